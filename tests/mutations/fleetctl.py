@@ -102,7 +102,7 @@ MUTATIONS = [
      "return set && set[0] && unit->set;",
      "tests/unit/fleetctl/test-changes", "--prune destroys only units of the folder's set"),
     ("apply-overwrites-what-others-brought", "fleetctl/apply/carry-out.c",
-     ".replaces = (char *)change->replaces,\n                .by",
+     ".replaces = change->replaces,\n                .by",
      ".by",
      "tests/unit/fleetctl/test_apply.py", "every write of apply names the content that it replaces"),
     ("apply-goes-on-against-another", "fleetctl/apply/rivals.c",
