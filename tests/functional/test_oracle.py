@@ -137,9 +137,8 @@ class Oracle(ClusterTest):
         wait_for(lambda: len(machine.unit_files()) == len(texts), 60, "fleet has written every file")
         written = {name: (machine.root / "run/fleet/units" / name).read_bytes() for name in texts}
         machine.fleetctl("destroy", *texts).ok()
-        # Only one unit can have a name on the bus, and systemd forgets those that are gone a moment later.
-        on_bus = [name for name, text in texts.items() if b"BusName=" in text]
-        wait_for(lambda: not machine.exec("systemctl", "list-units", "--all", "--no-legend", *on_bus).ok().strip(), what="systemd has forgotten the units")
+        # Only one unit can have a name on the bus. `destroy` cannot wait for units that the machine has not reported yet.
+        wait_for(lambda: not machine.unit_files(), 120, "fleet has removed every file")
         return written
 
     def test_systemd_finds_the_same_in_what_fleet_writes(self):
