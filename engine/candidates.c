@@ -2,11 +2,8 @@
 
 /* Pools of machines.
  *
- * A pool is a heap of numbers: the machine's load in the upper half, its rank (its place among all
- * machines by ID) in the lower. The smallest number is the machine to choose. During a round loads
- * mostly grow, and the pools are not updated: whoever reads the top first corrects its load, and
- * lets it sink. A load that shrank would go unnoticed, so a shrinking load drops all pools. That is
- * rare, because rows are given up before units are placed.
+ * During a round loads mostly grow. A pool's ranking would not notice a load that shrank, so that
+ * drops all pools. It is rare, because rows are given up before units are placed.
  *
  * Presence and metadata do not change during a round. After the round everything is freed: an idle
  * leader keeps no pools.
@@ -20,7 +17,6 @@
 
 enum {
         MACHINE_ID_SHORT = 8, /* length of the short form of a MachineID (compatibility.md 6) */
-        SKIPPED_MAX = 32,     /* unsuitable machines taken off a heap before all are examined */
 };
 
 void candidates_init(Candidates *candidates, Cluster *cluster) {
@@ -41,7 +37,8 @@ static void pool_free(CandidatesPool *pool) {
         }
         hash_map_done(&pool->excluded);
         free(pool->key);
-        free(pool->heap);
+        free(pool->ranks);
+        ranking_free(pool->ranking);
         free(pool);
 }
 
@@ -54,70 +51,6 @@ void candidates_done(Candidates *candidates) {
         }
         hash_map_done(&candidates->pools);
         candidates_init(candidates, candidates->cluster);
-}
-
-/* The heap */
-
-static uint64_t heap_entry(const ClusterMachine *machine) {
-        return (uint64_t)machine->n_wanted << 32 | machine->rank;
-}
-
-static ClusterMachine *entry_machine(const Candidates *candidates, uint64_t entry) {
-        return candidates->cluster->by_id[(uint32_t)entry];
-}
-
-static void heap_sink(CandidatesPool *pool, size_t index) {
-        uint64_t entry = pool->heap[index];
-
-        for (;;) {
-                size_t child = 2 * index + 1;
-
-                if (child >= pool->n_machines)
-                        break;
-                if (child + 1 < pool->n_machines && pool->heap[child + 1] < pool->heap[child])
-                        child++;
-                if (entry <= pool->heap[child])
-                        break;
-                pool->heap[index] = pool->heap[child];
-                index = child;
-        }
-        pool->heap[index] = entry;
-}
-
-static void heap_rise(CandidatesPool *pool, size_t index) {
-        uint64_t entry = pool->heap[index];
-
-        while (index > 0 && entry < pool->heap[(index - 1) / 2]) {
-                pool->heap[index] = pool->heap[(index - 1) / 2];
-                index = (index - 1) / 2;
-        }
-        pool->heap[index] = entry;
-}
-
-/* The least loaded machine, after correcting outdated loads. */
-static ClusterMachine *heap_top(const Candidates *candidates, CandidatesPool *pool) {
-        for (;;) {
-                ClusterMachine *machine = entry_machine(candidates, pool->heap[0]);
-
-                if (pool->heap[0] == heap_entry(machine))
-                        return machine;
-                pool->heap[0] = heap_entry(machine);
-                heap_sink(pool, 0);
-        }
-}
-
-static uint64_t heap_pop(CandidatesPool *pool) {
-        uint64_t entry = pool->heap[0];
-
-        pool->heap[0] = pool->heap[--pool->n_machines];
-        if (pool->n_machines > 0)
-                heap_sink(pool, 0);
-        return entry;
-}
-
-static void heap_push(CandidatesPool *pool, uint64_t entry) {
-        pool->heap[pool->n_machines] = entry;
-        heap_rise(pool, pool->n_machines++);
 }
 
 /* Pools */
@@ -138,121 +71,121 @@ static void pool_fill(const Cluster *cluster, CandidatesPool *pool,
                       const Requirements *requirements) {
         for (size_t i = 0; i < cluster->n_present; i++) {
                 const ClusterMachine *machine = cluster->by_id[i];
-                const char *key = fit_missing_key(requirements, &machine->merged);
+                const char *key = metadata_unmet_key(&machine->merged, requirements);
 
-                if (key) {
+                if (key)
                         count_missing(pool, key);
-                        continue;
-                }
-                if (pool->n_lowest < CANDIDATES_LISTED)
-                        pool->lowest[pool->n_lowest++] = machine->rank;
-                pool->heap[pool->n_machines++] = heap_entry(machine);
+                else
+                        pool->ranks[pool->n_machines++] = machine->rank;
         }
-        for (size_t i = pool->n_machines / 2; i > 0; i--)
-                heap_sink(pool, i - 1);
 }
 
 static int pool_new(Cluster *cluster, const Requirements *requirements, const char *key,
                     CandidatesPool **ret_pool) {
         CandidatesPool *pool = calloc(1, sizeof(*pool));
-        uint64_t *heap;
 
         if (!pool)
                 return -ENOMEM;
 
         cluster_sort_machines(cluster);
         pool->key = strdup(key);
-        pool->heap = malloc((cluster->n_present + 1) * sizeof(uint64_t));
-        if (!pool->key || !pool->heap) {
+        pool->ranks = malloc((cluster->n_present + 1) * sizeof(uint32_t));
+        if (!pool->key || !pool->ranks) {
                 pool_free(pool);
                 return -ENOMEM;
         }
 
         pool_fill(cluster, pool, requirements);
-        heap = realloc(pool->heap, (pool->n_machines + 1) * sizeof(uint64_t));
-        if (heap)
-                pool->heap = heap;
         *ret_pool = pool;
         return 0;
 }
 
-/* Appends a string as its length and its bytes, so that different lists of strings give different
- * keys. */
-static char *key_append(char *end, const char *string) {
-        size_t n = strlen(string);
+/* Appends a string and a newline, which no value of [X-Fleet] has: different lists of strings give
+ * different keys. */
+static int key_append(Buf *key, const char *string) {
+        int r = buf_append_string(key, string);
 
-        for (size_t rest = n; rest > 0; rest /= 16)
-                *end++ = (char)('a' + rest % 16);
-        *end++ = ':';
-        memcpy(end, string, n);
-        return end + n;
+        return r < 0 ? r : buf_append_string(key, "\n");
 }
 
-enum { KEY_LENGTH_MAX = 2 * sizeof(size_t) + 1 };
+static int key_append_list(Buf *key, const StrList *strings) {
+        int r = 0;
 
-/* The required metadata as a key, which the caller frees. */
-static char *metadata_key(const Requirements *requirements) {
-        char *key, *end;
-        size_t n = 1;
-
-        for (size_t i = 0; i < requirements->n_metadata; i++)
-                n += strlen(requirements->metadata[i].key) +
-                     strlen(requirements->metadata[i].value) + (size_t)2 * KEY_LENGTH_MAX;
-        key = end = malloc(n);
-        for (size_t i = 0; key && i < requirements->n_metadata; i++)
-                end = key_append(key_append(end, requirements->metadata[i].key),
-                                 requirements->metadata[i].value);
-        if (key)
-                *end = '\0';
-        return key;
+        for (size_t i = 0; r == 0 && i < strings->n_items; i++)
+                r = key_append(key, strings->items[i]);
+        return r < 0 ? r : key_append(key, "");
 }
 
-/* The same for Conflicts. */
-static char *conflicts_key(const Requirements *requirements) {
-        const StrList *globs = &requirements->conflicts;
-        char *key, *end;
-        size_t n = 1;
+/* Each type of instance has pools of its own: in the order of names, web@N.service and web@N.timer
+ * take turns, and a ranking counts one family at a time. */
+static int pool_key(const ClusterUnit *unit, Buf *key) {
+        const Requirements *requirements = unit->requirements;
+        int r = key_append(key, unit->family ? strrchr(unit->name, '.') : "");
 
-        for (size_t i = 0; i < globs->n_items; i++)
-                n += strlen(globs->items[i]) + KEY_LENGTH_MAX;
-        key = end = malloc(n);
-        for (size_t i = 0; key && i < globs->n_items; i++)
-                end = key_append(end, globs->items[i]);
-        if (key)
-                *end = '\0';
-        return key;
+        if (r == 0)
+                r = key_append_list(key, &requirements->spread);
+        for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
+                r = key_append(key, requirements->metadata[i].key);
+                if (r == 0)
+                        r = key_append(key, comparison_sign(&requirements->metadata[i]));
+                if (r == 0)
+                        r = key_append(key, requirements->metadata[i].value);
+        }
+        return r;
 }
 
-int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool) {
-        _cleanup_(freep) char *key = metadata_key(unit->requirements);
+static int add_pool(Candidates *candidates, const Requirements *requirements, const char *key,
+                    CandidatesPool **ret_pool) {
+        Cluster *cluster = candidates->cluster;
         CandidatesPool *pool;
-        HashNode *node;
         int r;
 
-        if (!key)
-                return -ENOMEM;
-
-        if (candidates->n_released != candidates->cluster->n_released)
+        if (candidates->n_bytes > CANDIDATES_MAX_BYTES)
                 candidates_done(candidates);
-        node = hash_map_get(&candidates->pools, key);
-        if (node) {
-                *ret_pool = container_of(node, CandidatesPool, node);
-                return 0;
-        }
-
-        r = pool_new(candidates->cluster, unit->requirements, key, &pool);
+        r = pool_new(cluster, requirements, key, &pool);
         if (r < 0)
                 return r;
-        if (candidates->n_entries + pool->n_machines > CANDIDATES_ENTRIES_MAX)
-                candidates_done(candidates);
         r = hash_map_put(&candidates->pools, &pool->node, pool->key);
         if (r < 0) {
                 pool_free(pool);
                 return r;
         }
 
-        candidates->n_entries += pool->n_machines;
+        candidates->n_bytes += cluster->n_present * sizeof(uint32_t) +
+                               ranking_bytes(cluster, pool->n_machines);
         *ret_pool = pool;
+        return 0;
+}
+
+static int find_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool) {
+        _cleanup_(buf_done) Buf key = buf_make(SIZE_MAX / 4);
+        HashNode *node;
+        int r;
+
+        r = pool_key(unit, &key);
+        if (r < 0)
+                return r;
+        node = hash_map_get(&candidates->pools, key.data);
+        if (!node)
+                return add_pool(candidates, unit->requirements, key.data, ret_pool);
+        *ret_pool = container_of(node, CandidatesPool, node);
+        return 0;
+}
+
+int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool) {
+        const ClusterUnit *last;
+        int r = 0;
+
+        if (candidates->n_released != candidates->cluster->n_released)
+                candidates_done(candidates);
+        last = candidates->last_unit;
+        if (!last || last->requirements != unit->requirements || last->family != unit->family)
+                r = find_pool(candidates, unit, &candidates->last_pool);
+        if (r < 0)
+                return r;
+
+        candidates->last_unit = unit;
+        *ret_pool = candidates->last_pool;
         return 0;
 }
 
@@ -264,49 +197,28 @@ static bool machine_is_better(const ClusterMachine *a, const ClusterMachine *b) 
         return strcmp(a->id, b->id) < 0;
 }
 
-static ClusterMachine *choose_among_all(const Candidates *candidates, const CandidatesPool *pool,
-                                        const ClusterUnit *unit) {
-        ClusterMachine *best = NULL;
+static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *pool,
+                                     const ClusterUnit *unit) {
+        ClusterMachine *machine;
 
-        for (size_t i = 0; i < pool->n_machines; i++) {
-                ClusterMachine *machine = entry_machine(candidates, pool->heap[i]);
-
-                if (machine_is_better(machine, best) &&
-                    fit_holds(candidates->cluster, unit, machine))
-                        best = machine;
-        }
-        return best;
-}
-
-static ClusterMachine *choose_from_top(const Candidates *candidates, CandidatesPool *pool,
-                                       const ClusterUnit *unit) {
-        uint64_t skipped[SKIPPED_MAX];
-        ClusterMachine *chosen = NULL;
-        size_t n_skipped = 0;
-
-        while (!chosen && pool->n_machines > 0 && n_skipped < SKIPPED_MAX) {
-                ClusterMachine *top = heap_top(candidates, pool);
-
-                if (fit_holds(candidates->cluster, unit, top))
-                        chosen = top;
-                else
-                        skipped[n_skipped++] = heap_pop(pool);
-        }
-        while (n_skipped > 0)
-                heap_push(pool, skipped[--n_skipped]);
-        return chosen;
+        /* With MachineMetadata=hostname=%i, each instance has a pool of its own, and no choice. */
+        ranking_count(pool->ranking, pool->n_machines > 1 ? unit->family : NULL);
+        while ((machine = ranking_first(pool->ranking)) && !fit_holds(cluster, unit, machine))
+                ranking_pass_over(pool->ranking, machine);
+        ranking_take_back(pool->ranking);
+        return machine;
 }
 
 /* Called when a unit fits nowhere. If its Conflicts alone exclude every machine, remembers them: no
  * other unit with the same Conflicts needs to search, since during the pool's life machines only
  * get fuller. */
 static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
-                             const ClusterUnit *unit, char *key) {
+                             const ClusterUnit *unit, const char *key) {
         CandidatesExcluded *excluded;
         int r;
 
         for (size_t i = 0; i < pool->n_machines; i++)
-                if (!fit_excludes_itself(unit, entry_machine(candidates, pool->heap[i])))
+                if (!fit_excludes_itself(unit, candidates->cluster->by_id[pool->ranks[i]]))
                         return 0;
 
         excluded = calloc(1, sizeof(*excluded));
@@ -321,21 +233,28 @@ static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
         return r;
 }
 
-static int choose_in_pool(const Candidates *candidates, CandidatesPool *pool,
-                          const ClusterUnit *unit, ClusterMachine **ret_machine) {
-        _cleanup_(freep) char *key = conflicts_key(unit->requirements);
+static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
+                          ClusterMachine **ret_machine) {
+        const Requirements *requirements = unit->requirements;
+        _cleanup_(buf_done) Buf conflicts = buf_make(SIZE_MAX / 4);
+        CandidatesPool *pool;
+        int r;
 
-        if (!key)
-                return -ENOMEM;
+        r = candidates_pool(candidates, unit, &pool);
+        if (r < 0 || pool->n_machines == 0)
+                return r;
+        if (!pool->ranking)
+                r = ranking_new(&pool->ranking, candidates->cluster, pool->ranks, pool->n_machines,
+                                &requirements->spread);
+        if (r == 0 && requirements->conflicts.n_items > 0)
+                r = key_append_list(&conflicts, &requirements->conflicts);
+        if (r < 0 || (conflicts.data && hash_map_get(&pool->excluded, conflicts.data)))
+                return r;
 
-        *ret_machine = NULL;
-        if (hash_map_get(&pool->excluded, key))
-                return 0;
-
-        *ret_machine = choose_from_top(candidates, pool, unit);
-        if (!*ret_machine)
-                *ret_machine = choose_among_all(candidates, pool, unit);
-        return *ret_machine ? 0 : remember_excluded(candidates, pool, unit, key);
+        *ret_machine = choose_ranked(candidates->cluster, pool, unit);
+        return *ret_machine || !conflicts.data
+                       ? 0
+                       : remember_excluded(candidates, pool, unit, conflicts.data);
 }
 
 /* Chooses among the machines of the unit's first peer; a global peer has many. */
@@ -410,23 +329,16 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine) {
         Cluster *cluster = candidates->cluster;
         const ClusterUnit *peer = first_peer(unit);
-        CandidatesPool *pool;
-        int r;
 
         *ret_machine = NULL;
         if (cluster->n_present == 0)
                 return 0;
-        if (peer)
+        /* Instances are spread over the machines of a global peer, too. */
+        if (peer && !(unit->family && peer->requirements && peer->requirements->global))
                 *ret_machine = choose_among_peers(cluster, unit, peer);
         else if (unit->requirements->machine_id)
                 *ret_machine = choose_named(candidates, unit);
-        else if (fit_holds(cluster, unit, cluster->present[0]))
-                *ret_machine = cluster->present[0];
-        else {
-                r = candidates_pool(candidates, unit, &pool);
-                if (r < 0)
-                        return r;
-                return choose_in_pool(candidates, pool, unit, ret_machine);
-        }
+        else
+                return choose_in_pool(candidates, unit, ret_machine);
         return 0;
 }

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Finds the least loaded machine that suits a unit, without looking at every machine for every
+/* Finds the machine that suits a unit best, without looking at every machine for every
  * unit: during one round of planning, the machines that satisfy a MachineMetadata are collected
  * once, in a pool.
  */
 
 #include "engine/cluster.h"
+#include "engine/ranking.h"
 
 enum {
         CANDIDATES_LISTED = 8, /* machines that a reason names individually */
         CANDIDATES_KEYS = 8,   /* keys of MachineMetadata that a reason counts separately */
-        /* Entries of all pools together, 8 bytes each. Beyond this the pools are dropped and made
-         * again. */
-        CANDIDATES_ENTRIES_MAX = 1 << 19,
+        /* Memory of all pools together. Beyond this they are dropped and made again. */
+        CANDIDATES_MAX_BYTES = 16 << 20,
 };
 
 /* How many machines do not satisfy a key. */
@@ -30,13 +30,11 @@ typedef struct CandidatesExcluded {
 
 /* The present machines that satisfy one MachineMetadata. */
 typedef struct CandidatesPool {
-        HashNode node;                      /* Candidates.pools, by the required metadata */
-        char *key;                          /* owned */
-        uint64_t *heap;                     /* owned: load and rank of each; the load may be out
-                                               of date, but never too high */
-        size_t n_machines;                  /* in the heap */
-        uint32_t lowest[CANDIDATES_LISTED]; /* ranks of those with the lowest IDs */
-        size_t n_lowest;
+        HashNode node;   /* Candidates.pools */
+        char *key;       /* owned */
+        uint32_t *ranks; /* owned: of its machines, ascending */
+        size_t n_machines;
+        Ranking *ranking;                           /* owned; NULL until a machine is chosen */
         CandidatesMissing missing[CANDIDATES_KEYS]; /* why the other machines do not satisfy it,
                                                        by their first missing key */
         size_t n_missing;
@@ -47,8 +45,10 @@ typedef struct CandidatesPool {
 typedef struct Candidates {
         Cluster *cluster; /* borrowed; no record may be applied to it during the round */
         HashMap pools;
-        size_t n_entries;    /* in all pools */
-        uint64_t n_released; /* Cluster.n_released when the first pool was made */
+        const ClusterUnit *last_unit; /* the last one that a pool was looked up for, or NULL */
+        CandidatesPool *last_pool;    /* its pool */
+        size_t n_bytes;               /* of all pools */
+        uint64_t n_released;          /* Cluster.n_released when the first pool was made */
 } Candidates;
 
 /* Begin a round; end it and free the pools. */
@@ -59,8 +59,8 @@ void candidates_done(Candidates *candidates);
  * -ENOMEM. */
 int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool);
 
-/* Choose the machine with the fewest units that the unit fits on, the lowest ID among equals; NULL
- * if there is none. Returns 0 or -ENOMEM. */
+/* Choose the first machine that the unit fits on, in the order of engine/ranking.h; NULL if there is
+ * none. Returns 0 or -ENOMEM. */
 int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine);
 

@@ -62,9 +62,28 @@ static void cluster_forget_requirements(Cluster *cluster, ClusterUnit *unit) {
                 cluster_mark_waiting_dirty(cluster);
         cluster->has_new_chains |= list_node_is_linked(&unit->replacer_node);
 
-        unit->requirements = requirements_free(unit->requirements);
+        unit->requirements = NULL;
+        unit->own = requirements_free(unit->own);
         list_remove(&unit->global_node);
         list_remove(&unit->replacer_node);
+}
+
+static bool has_specifiers(const UnitFile *fleet) {
+        for (size_t i = 0; i < fleet->n_options; i++)
+                if (strchr(fleet->options[i].value, '%'))
+                        return true;
+        return false;
+}
+
+/* Thousands of instances may have one file; mostly they can share their requirements, too. */
+static int unit_take_requirements(ClusterUnit *unit) {
+        ClusterFile *file = unit->file;
+        Requirements **slot = file->shared || !has_specifiers(file->fleet) ? &file->shared
+                                                                           : &unit->own;
+        int r = *slot ? 0 : requirements_new(slot, file->fleet, unit->name);
+
+        unit->requirements = *slot;
+        return r;
 }
 
 /* Reads the unit's requirements from its file. */
@@ -74,7 +93,7 @@ static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         cluster_forget_requirements(cluster, unit);
 
         if (unit->file && unit->file->fleet) {
-                r = requirements_new(&unit->requirements, unit->file->fleet, unit->name);
+                r = unit_take_requirements(unit);
                 if (r == 0)
                         r = cluster_link_peers(cluster, unit);
                 if (r < 0)
@@ -90,6 +109,20 @@ static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         cluster_count_unit(unit, true);
         cluster_mark_dirty(cluster, unit);
         return 0;
+}
+
+/* The file has become readable, and takes `fleet`; or with NULL, is so no longer. */
+static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fleet) {
+        int r = 0;
+
+        unit_file_free(file->fleet);
+        file->fleet = fleet;
+        for (ListNode *node = list_first(&file->units); r == 0 && node;
+             node = list_next(&file->units, node))
+                r = cluster_require(cluster, container_of(node, ClusterUnit, file_node));
+        if (!fleet)
+                file->shared = requirements_free(file->shared);
+        return r;
 }
 
 static int cluster_apply_file(Cluster *cluster, const Record *record) {
@@ -113,19 +146,9 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
         file->unused_since_us = 0;
-        if (!!file->fleet != !!fleet) {
-                unit_file_free(file->fleet);
-                file->fleet = TAKE(fleet);
-                for (ListNode *node = list_first(&file->units); node;
-                     node = list_next(&file->units, node)) {
-                        r = cluster_require(cluster, container_of(node, ClusterUnit, file_node));
-                        if (r < 0)
-                                return r;
-                }
-        }
-
+        r = !!file->fleet != !!fleet ? cluster_set_options(cluster, file, TAKE(fleet)) : 0;
         cluster_collect_file(cluster, file);
-        return 0;
+        return r;
 }
 
 static int cluster_set_file(Cluster *cluster, ClusterUnit *unit, const char *hash) {
@@ -134,6 +157,7 @@ static int cluster_set_file(Cluster *cluster, ClusterUnit *unit, const char *has
         if (old && hash && streq(old->hash, hash))
                 return 0;
 
+        cluster_forget_requirements(cluster, unit);
         list_remove(&unit->file_node);
         unit->file = NULL;
         if (hash) {
@@ -166,13 +190,21 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
         return cluster_set_file(cluster, unit, record->is_deleted ? NULL : record->unit.file);
 }
 
+/* What is configured goes before what the machine has found out. */
+static int own_metadata(const MachineRecord *record, Metadata *ret_metadata) {
+        _cleanup_(metadata_done) Metadata facts = { 0 };
+        int r = machine_record_facts(record, &facts);
+
+        return r < 0 ? r : metadata_merge(&facts, &record->metadata, ret_metadata);
+}
+
 /* Copies what the machine's record says; a deleted or damaged one says nothing. Returns 0, or
  * -ENOMEM, in which case the machine is unchanged. */
 static int machine_take_record(ClusterMachine *machine, const Record *record) {
         bool is_readable = !record->is_deleted && !record->is_bad;
         Metadata configured = { 0 }, merged = { 0 };
         Refusals refused = { 0 };
-        int r = is_readable ? metadata_copy(&record->machine.metadata, &configured) : 0;
+        int r = is_readable ? own_metadata(&record->machine, &configured) : 0;
 
         if (r == 0)
                 r = metadata_merge(&configured, &machine->over, &merged);

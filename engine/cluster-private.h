@@ -36,14 +36,11 @@ void cluster_mark_companions_dirty(Cluster *cluster, ClusterUnit *unit);
 /* In the next round, plan every unit that a change of the machine may concern. */
 void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine);
 
-/* The heap of present machines: engine/cluster-present.c */
+/* The present machines: engine/cluster-present.c */
 
 /* Add a machine to the present ones, or remove it. Adding returns 0 or -ENOMEM. */
 int cluster_present_add(Cluster *cluster, ClusterMachine *machine);
 void cluster_present_remove(Cluster *cluster, ClusterMachine *machine);
-
-/* Move a present machine to its place in the heap after its load has changed. */
-void cluster_present_sift(Cluster *cluster, ClusterMachine *machine);
 
 /* Wanted rows: engine/cluster-wishes.c */
 

@@ -25,12 +25,12 @@ void cluster_count_row(Cluster *cluster, ClusterRow *row, bool is_wanted) {
         ClusterMachine *machine = row->machine;
 
         row->is_wanted = is_wanted;
+        list_remove(&row->family_node);
+        if (is_wanted && row->unit->family)
+                list_append(&row->unit->family->rows, &row->family_node);
         machine->n_wanted += is_wanted ? 1 : (size_t)-1;
         cluster_count_rules(machine, row->unit->requirements, is_wanted);
-        if (machine->is_present) {
-                cluster_present_sift(cluster, machine);
-                cluster->n_released += !is_wanted;
-        }
+        cluster->n_released += machine->is_present && !is_wanted;
 }
 
 static bool schedule_equals(const ScheduleRecord *a, const ScheduleRecord *b) {

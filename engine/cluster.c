@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "engine/cluster-private.h"
+#include "lib/unit/unit-name.h"
 
 /* Files and machines */
 
@@ -36,6 +37,7 @@ ClusterFile *cluster_file(Cluster *cluster, const char *hash) {
 static void cluster_file_free(Cluster *cluster, ClusterFile *file) {
         hash_map_remove(&cluster->files, &file->node);
         unit_file_free(file->fleet);
+        requirements_free(file->shared);
         free(file);
 }
 
@@ -80,6 +82,47 @@ static void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
         free(machine);
 }
 
+/* Families */
+
+static ClusterFamily *cluster_family(Cluster *cluster, const char *instance) {
+        _cleanup_(freep) ClusterFamily *family = NULL;
+        _cleanup_(freep) char *name = NULL;
+        HashNode *node;
+
+        if (unit_name_template(instance, &name) < 0)
+                return NULL;
+        node = hash_map_get(&cluster->families, name);
+        if (node)
+                return container_of(node, ClusterFamily, node);
+
+        family = calloc(1, sizeof(*family));
+        if (!family || hash_map_put(&cluster->families, &family->node, name) < 0)
+                return NULL;
+        family->name = TAKE(name);
+        return TAKE(family);
+}
+
+static int cluster_join_family(Cluster *cluster, ClusterUnit *unit) {
+        if (!unit_name_is_instance(unit->name))
+                return 0;
+
+        unit->family = cluster_family(cluster, unit->name);
+        if (!unit->family)
+                return -ENOMEM;
+        unit->family->n_units++;
+        return 0;
+}
+
+static void cluster_leave_family(Cluster *cluster, ClusterUnit *unit) {
+        ClusterFamily *family = TAKE(unit->family);
+
+        if (!family || --family->n_units > 0)
+                return;
+        hash_map_remove(&cluster->families, &family->node);
+        free(family->name);
+        free(family);
+}
+
 /* Units */
 
 ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
@@ -94,7 +137,9 @@ ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
                 return NULL;
 
         unit->name = strdup(name);
-        if (!unit->name || hash_map_put(&cluster->units, &unit->node, unit->name) < 0) {
+        if (!unit->name || cluster_join_family(cluster, unit) < 0 ||
+            hash_map_put(&cluster->units, &unit->node, unit->name) < 0) {
+                cluster_leave_family(cluster, unit);
                 free(unit->name);
                 free(unit);
                 return NULL;
@@ -131,7 +176,8 @@ static void cluster_unit_free(Cluster *cluster, ClusterUnit *unit) {
         placement_record_done(&unit->stored);
         unit_record_done(&unit->record);
         strlist_done(&unit->left);
-        requirements_free(unit->requirements);
+        requirements_free(unit->own);
+        cluster_leave_family(cluster, unit);
         hash_map_remove(&cluster->units, &unit->node);
         free(unit->name);
         free(unit);
@@ -185,6 +231,7 @@ ClusterRow *cluster_row_new(ClusterUnit *unit, ClusterMachine *machine) {
 void cluster_row_free(ClusterRow *row) {
         list_remove(&row->unit_node);
         list_remove(&row->machine_node);
+        list_remove(&row->family_node);
         row->unit->n_rows--;
         row->machine->n_rows--;
         schedule_record_done(&row->wanted);
@@ -196,6 +243,7 @@ void cluster_row_free(ClusterRow *row) {
 
 void cluster_init(Cluster *cluster, uint64_t seed) {
         *cluster = (Cluster){
+                .families = hash_map_make(seed),
                 .files = hash_map_make(seed),
                 .machines = hash_map_make(seed),
                 .units = hash_map_make(seed),
@@ -239,9 +287,9 @@ void cluster_done(Cluster *cluster) {
         }
 
         hash_map_done(&cluster->units);
+        hash_map_done(&cluster->families);
         hash_map_done(&cluster->files);
         hash_map_done(&cluster->machines);
-        free(cluster->present);
         free(cluster->by_id);
         cluster_init(cluster, seed);
 }

@@ -30,6 +30,7 @@ struct ClusterFile {
         HashNode node; /* Cluster.files, by hash */
         char hash[UNIT_HASH_BYTES];
         UnitFile *fleet;      /* its [X-Fleet] options; NULL while the record is missing or bad */
+        Requirements *shared; /* owned: of all its units; NULL if they depend on the name */
         uint32_t stop_s;      /* for Exclusive units: how long systemd may take to stop it; valid
                             while `fleet` is set */
         int64_t mod_revision; /* 0 while the record is missing */
@@ -41,7 +42,7 @@ struct ClusterFile {
 struct ClusterMachine {
         HashNode node;         /* Cluster.machines, by ID */
         char *id;              /* owned */
-        Metadata configured;   /* from its record */
+        Metadata configured;   /* from its record, over its facts */
         Metadata over;         /* from the metadata record */
         Metadata merged;       /* both */
         Refusals refused;      /* from its record */
@@ -51,8 +52,7 @@ struct ClusterMachine {
         size_t n_conflicts;    /* of these rows, those of units with Conflicts */
         size_t n_replaces;     /* of these rows, those of units with Replaces */
         bool is_retained;      /* missing, but keeps its units for now (engine/brake.h) */
-        size_t heap_index;     /* in Cluster.present, while present */
-        uint32_t rank;         /* in Cluster.by_id, while that is sorted */
+        uint32_t rank;         /* its index in Cluster.by_id, while present */
         bool has_record;       /* it has a machine record, so Exclusive units may run there */
         ClusterRow *mark;      /* scratch of planning a global unit */
         bool is_present;       /* it has a record, and is not leaving */
@@ -61,6 +61,14 @@ struct ClusterMachine {
         ListNode leaving_node; /* Cluster.leaving_machines, while is_leaving */
 };
 
+/* The instances of one template. */
+typedef struct ClusterFamily {
+        HashNode node;  /* Cluster.families, by the template's name */
+        char *name;     /* owned */
+        size_t n_units; /* that refer to it */
+        List rows;      /* ClusterRow.family_node: the wanted ones, the latest last */
+} ClusterFamily;
+
 /* A unit that exists, or that rows, placements or peers name. */
 struct ClusterUnit {
         HashNode node;     /* Cluster.units, by name */
@@ -68,7 +76,9 @@ struct ClusterUnit {
         UnitRecord record; /* while is_known */
         ClusterFile *file; /* or NULL */
         ListNode file_node;
-        Requirements *requirements; /* NULL while unknown */
+        ClusterFamily *family;      /* NULL unless it is an instance */
+        Requirements *requirements; /* its own or the file's; NULL while unknown */
+        Requirements *own;          /* owned, or NULL */
         List rows;                  /* ClusterRow.unit_node */
         size_t n_rows;              /* how many */
         StrList left;               /* while it has no machine: those that it was taken from
@@ -112,6 +122,7 @@ struct ClusterRow {
         ClusterMachine *machine;
         ListNode unit_node;
         ListNode machine_node;
+        ListNode family_node;
         ScheduleRecord wanted; /* while is_wanted */
         ScheduleRecord stored; /* while is_stored */
         bool is_wanted;
@@ -120,11 +131,11 @@ struct ClusterRow {
 
 /* The view. */
 struct Cluster {
+        HashMap families;
         HashMap files;
         HashMap machines;
         HashMap units;
-        ClusterMachine **present; /* owned: heap of present machines, least (load, ID) first */
-        ClusterMachine **by_id;   /* owned: the same machines by ID, while is_sorted */
+        ClusterMachine **by_id; /* owned: the present machines; by ID while is_sorted */
         size_t n_present;
         List leaving_machines; /* ClusterMachine.leaving_node: machines that are leaving */
         size_t n_present_allocated;
@@ -140,7 +151,7 @@ struct Cluster {
         uint64_t n_visits;   /* walks over Replaces and MachineOf so far */
         uint64_t n_released; /* rows on present machines given up so far; if it changes, a load
                                 has shrunk */
-        bool is_sorted;      /* by_id and the ranks are up to date */
+        bool is_sorted;      /* by_id is in order */
         bool has_new_chains; /* a Replaces or MachineOf was added or removed since the last round */
         bool is_settled;     /* no record arrived since a list was complete: a missing file is
                                 really missing, not on its way */

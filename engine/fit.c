@@ -166,21 +166,6 @@ static const ClusterUnit *missing_peer(const ClusterUnit *unit, const ClusterMac
         return NULL;
 }
 
-const char *fit_missing_key(const Requirements *requirements, const Metadata *metadata) {
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const char *key = requirements->metadata[i].key;
-                const char *value = metadata_get(metadata, key);
-                bool is_satisfied = false;
-
-                for (size_t k = 0; value && !is_satisfied && k < requirements->n_metadata; k++)
-                        is_satisfied = streq(requirements->metadata[k].key, key) &&
-                                       streq(requirements->metadata[k].value, value);
-                if (!is_satisfied)
-                        return key;
-        }
-        return NULL;
-}
-
 /* Why the machine has refused the unit's last request, or NULL. A global unit stays, as it has no
  * other place: its state there says why. */
 static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *machine) {
@@ -191,7 +176,7 @@ static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *ma
 
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
         return machine->is_present && requirements_allow_machine(unit->requirements, machine->id) &&
-               metadata_satisfies(&machine->merged, unit->requirements) &&
+               !metadata_unmet_key(&machine->merged, unit->requirements) &&
                !why_refused(unit, machine);
 }
 
@@ -211,7 +196,7 @@ Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachi
         if (!requirements_allow_machine(requirements, machine->id))
                 return (Misfit){ .kind = MISFIT_MACHINE_ID };
 
-        key = fit_missing_key(requirements, &machine->merged);
+        key = metadata_unmet_key(&machine->merged, requirements);
         if (key)
                 return (Misfit){ .kind = MISFIT_METADATA, .key = key };
         if (why_refused(unit, machine))

@@ -47,9 +47,5 @@ bool fit_is_on(const ClusterUnit *unit, const ClusterMachine *machine);
 /* Would `other` keep the unit off a machine that `other` is on? Both must have requirements. */
 MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const ClusterUnit *unit);
 
-/* The first key of MachineMetadata that the machine does not satisfy, or NULL. Borrowed from the
- * unit. */
-const char *fit_missing_key(const Requirements *requirements, const Metadata *metadata);
-
 /* Should the unit be placed, and are its requirements known? */
 bool fit_is_placeable(const ClusterUnit *unit);

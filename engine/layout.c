@@ -261,7 +261,7 @@ static int block_find_domain(Layout *layout, LayoutBlock *block) {
         if (!block->domain)
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
-                uint32_t rank = (uint32_t)(pool ? pool->heap[i] : first + i);
+                uint32_t rank = (uint32_t)(pool ? pool->ranks[i] : first + i);
 
                 if (block_is_allowed(block, layout->cluster->by_id[rank]))
                         block->domain[block->n_domain++] = rank;

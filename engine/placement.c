@@ -248,7 +248,7 @@ static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_
                                bool *ret_is_short) {
         int r = 0;
 
-        /* In order of IDs, because the heap changes with the loads. */
+        /* In order of IDs, so that the order of the records makes no difference. */
         cluster_sort_machines(cluster);
         mark_rows(unit, true);
         for (size_t i = 0; r == 0 && i < cluster->n_present; i++) {

@@ -13,7 +13,7 @@ enum {
 };
 
 /* Plan every dirty unit. A unit keeps its machine while it fits there. Otherwise it goes to the
- * machine with the fewest units that it fits on, the lowest ID among equals. Units are taken by
+ * first machine that it fits on, in the order of engine/ranking.h. Units are taken by
  * name, peers before the units that follow them. For a unit that finds no room, others that are not
  * in the store yet may move (engine/layout.h). Global units get a row on every machine that they
  * fit on. Changes the wanted rows and placements accordingly. Returns 0 or -ENOMEM. Some units may

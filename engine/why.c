@@ -51,20 +51,30 @@ static int append_cut(Buf *out, const Buf *text, size_t n_max) {
         return r < 0 ? r : buf_append_string(out, dots);
 }
 
-/* The values that MachineMetadata accepts for the key: "disk=ssd or disk=hdd". */
-static int append_wanted(Buf *out, const Requirements *requirements, const char *key) {
-        const char *separator = "";
+/* Appends the comparisons of the key that are alternatives, or the others. `start` is where the
+ * first of all began. */
+static int append_comparisons(Buf *out, size_t start, const Requirements *requirements,
+                              const char *key, bool are_alternatives) {
+        const char *separator = are_alternatives ? " or " : " and ";
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
-                const MetadataRequirement *wanted = &requirements->metadata[i];
+                const Comparison *wanted = &requirements->metadata[i];
 
-                if (!streq(wanted->key, key))
-                        continue;
-                r = buf_printf(out, "%s%s=%s", separator, wanted->key, wanted->value);
-                separator = " or ";
+                if (streq(wanted->key, key) &&
+                    (wanted->kind == COMPARISON_EQUAL) == are_alternatives)
+                        r = buf_printf(out, "%s%s%s%s", out->n_bytes > start ? separator : "", key,
+                                       comparison_sign(wanted), wanted->value);
         }
         return r;
+}
+
+/* What MachineMetadata wants of the key: "disk=ssd or disk=hdd", "cores>=4 and cores<=8". */
+static int append_wanted(Buf *out, const Requirements *requirements, const char *key) {
+        size_t start = out->n_bytes;
+        int r = append_comparisons(out, start, requirements, key, true);
+
+        return r < 0 ? r : append_comparisons(out, start, requirements, key, false);
 }
 
 static int append_metadata_misfit(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine,
@@ -209,7 +219,7 @@ static size_t n_listed_without(const Why *why, const char *key) {
         size_t n = 0;
 
         for (size_t i = 0; i < why->n_machines; i++) {
-                const char *missing = fit_missing_key(requirements, &why->machines[i]->merged);
+                const char *missing = metadata_unmet_key(&why->machines[i]->merged, requirements);
 
                 n += missing && streq(missing, key);
         }
@@ -253,11 +263,11 @@ static int write_others(Why *why, Buf *out) {
         if (r < 0)
                 return r;
 
-        for (size_t i = 0; i < pool->n_lowest; i++)
-                list_machine(why, cluster->by_id[pool->lowest[i]]);
+        for (size_t i = 0; i < pool->n_machines && i < CANDIDATES_LISTED; i++)
+                list_machine(why, cluster->by_id[pool->ranks[i]]);
         why->n_close = why->n_machines;
         for (size_t i = 0; i < cluster->n_present && why->n_machines < CANDIDATES_LISTED; i++)
-                if (fit_missing_key(why->unit->requirements, &cluster->by_id[i]->merged))
+                if (metadata_unmet_key(&cluster->by_id[i]->merged, why->unit->requirements))
                         list_machine(why, cluster->by_id[i]);
 
         n_rest = cluster->n_present - why->n_machines;

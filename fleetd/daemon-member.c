@@ -75,6 +75,7 @@ static MachineRecord machine_record(const Daemon *daemon) {
                 .version = FLEET_VERSION,
                 .boot_id = daemon->identity->boot_id,
                 .metadata = daemon->config->metadata,
+                .facts = daemon->identity->facts,
                 .refused = *agent_refused(daemon->agent),
                 .is_leaving = daemon->leave >= LEAVE_HANDS_OVER,
         };

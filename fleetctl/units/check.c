@@ -198,7 +198,9 @@ static int find_fault(const UnitOption *option, const Requirements *requirements
         if (r == 0)
                 r = find_bad_glob(&requirements->replaces, finding);
         if (r == 0 && strstr(option->name, "Metadata") && requirements->n_metadata == 0)
-                r = diag_set(finding, -EINVAL, "it is not KEY=VALUE, and ignored");
+                r = diag_set(finding, -EINVAL,
+                             "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= "
+                             "and <=");
         return r;
 }
 

@@ -17,6 +17,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "fleetd/setup/facts.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
 
@@ -68,6 +69,8 @@ int identity_read(Identity *ret_identity, const char *root, Diag *diag) {
         int r;
 
         r = read_machine(root, identity.machine, diag);
+        if (r == 0)
+                r = facts_read(&identity.facts);
         if (r < 0)
                 return r;
 
@@ -94,5 +97,6 @@ int identity_read(Identity *ret_identity, const char *root, Diag *diag) {
 void identity_done(Identity *identity) {
         free(identity->boot_id);
         free(identity->hostname);
+        metadata_done(&identity->facts);
         *identity = (Identity){ 0 };
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 
 #include "lib/base/diag.h"
+#include "lib/model/metadata.h"
 
 enum { IDENTITY_MACHINE_BYTES = 33 /* 32 hexadecimal digits, NUL (machine-id(5)) */ };
 
@@ -14,6 +15,7 @@ typedef struct Identity {
         char machine[IDENTITY_MACHINE_BYTES]; /* /etc/machine-id */
         char *boot_id;  /* of the current boot (random(4)), or NULL if unknown */
         char *hostname; /* or NULL */
+        Metadata facts; /* see facts.h */
 } Identity;
 
 /* Read the identity from the files below `root` ("" for this machine). Returns 0, -ENOMEM, or a

@@ -19,17 +19,16 @@ void machine_done(Machine *machine) {
         free_text(machine->id);
         free_text(machine->primary_ip);
         metadata_done(&machine->metadata);
+        metadata_done(&machine->facts);
         *machine = (Machine){ 0 };
 }
 
 static void machine_write(const Machine *machine, JsonOut *out) {
         json_out_open(out, '{');
+        json_out_some_metadata(out, "facts", &machine->facts);
         json_out_string(out, "id", machine->id);
         json_out_true(out, "leaving", machine->is_leaving);
-        if (machine->metadata.n_entries > 0) {
-                json_out_key(out, "metadata");
-                json_out_metadata(out, &machine->metadata);
-        }
+        json_out_some_metadata(out, "metadata", &machine->metadata);
         if (machine->missing_since_s > 0)
                 json_out_number(out, "missingSince", machine->missing_since_s);
         json_out_string(out, "primaryIP", machine->primary_ip);
@@ -43,6 +42,8 @@ static int machine_read(const json_t *object, Machine *machine, Diag *diag) {
                 return diag_set(diag, -EBADMSG, "a machine must be an object");
 
         r = json_in_require_string(object, "id", &machine->id, diag);
+        if (r == 0)
+                r = json_in_get_metadata(object, "facts", &machine->facts, diag);
         if (r == 0)
                 r = json_in_get_bool(object, "leaving", &machine->is_leaving, diag);
         if (r == 0)

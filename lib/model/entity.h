@@ -65,6 +65,7 @@ typedef struct Machine {
         const char *id;         /* machine ID */
         const char *primary_ip; /* or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
+        Metadata facts;         /* our addition ("facts"): metadata that nobody had to set */
         bool is_leaving; /* our addition ("leaving"): it is leaving the cluster and handing over
                               its units */
 } Machine;

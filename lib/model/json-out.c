@@ -164,6 +164,13 @@ void json_out_metadata(JsonOut *out, const Metadata *metadata) {
         json_out_close(out, '}');
 }
 
+void json_out_some_metadata(JsonOut *out, const char *key, const Metadata *metadata) {
+        if (metadata->n_entries == 0)
+                return;
+        json_out_key(out, key);
+        json_out_metadata(out, metadata);
+}
+
 void json_out_strings(JsonOut *out, const char *key, const StrList *strings) {
         json_out_key(out, key);
         json_out_open(out, '[');

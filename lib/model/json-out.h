@@ -61,6 +61,9 @@ void json_out_number(JsonOut *out, const char *key, uint64_t number);
 /* Write metadata as an object, including entries with empty values. */
 void json_out_metadata(JsonOut *out, const Metadata *metadata);
 
+/* Write metadata as a member, unless it is empty. */
+void json_out_some_metadata(JsonOut *out, const char *key, const Metadata *metadata);
+
 /* Write a member with an array of strings. */
 void json_out_strings(JsonOut *out, const char *key, const StrList *strings);
 

@@ -142,21 +142,30 @@ int metadata_copy(const Metadata *metadata, Metadata *ret_copy) {
         return 0;
 }
 
-bool metadata_satisfies(const Metadata *metadata, const Requirements *requirements) {
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const MetadataRequirement *wanted = requirements->metadata;
-                const char *value = metadata_get(metadata, wanted[i].key);
-                bool is_met = value && streq(value, wanted[i].value);
+static bool is_an_alternative(const Requirements *requirements, const char *key,
+                              const char *value) {
+        for (size_t i = 0; value && i < requirements->n_metadata; i++) {
+                const Comparison *wanted = &requirements->metadata[i];
 
-                /* Another required value of the same key will also do. */
-                for (size_t j = 0; value && !is_met && j < requirements->n_metadata; j++)
-                        is_met = streq(wanted[j].key, wanted[i].key) &&
-                                 streq(wanted[j].value, value);
-
-                if (!is_met)
-                        return false;
+                if (wanted->kind == COMPARISON_EQUAL && streq(wanted->key, key) &&
+                    comparison_holds(wanted, value))
+                        return true;
         }
-        return true;
+        return false;
+}
+
+const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements) {
+        for (size_t i = 0; i < requirements->n_metadata; i++) {
+                const Comparison *wanted = &requirements->metadata[i];
+                const char *value = metadata_get(metadata, wanted->key);
+
+                if (comparison_holds(wanted, value))
+                        continue;
+                if (wanted->kind != COMPARISON_EQUAL ||
+                    !is_an_alternative(requirements, wanted->key, value))
+                        return wanted->key;
+        }
+        return NULL;
 }
 
 /* Removes ASCII white space from both ends. */

@@ -40,9 +40,10 @@ int metadata_merge(const Metadata *base, const Metadata *over, Metadata *ret_mer
 /* Copy. Returns 0 or -ENOMEM. */
 int metadata_copy(const Metadata *metadata, Metadata *ret_copy);
 
-/* Does a machine with this metadata satisfy MachineMetadata (rule 5.2 of docs/compatibility.md:
- * same key = any, different keys = all)? */
-bool metadata_satisfies(const Metadata *metadata, const Requirements *requirements);
+/* The first key of MachineMetadata that a machine with this metadata does not satisfy, or NULL. Of
+ * the values with "=" for one key, one suffices; every other comparison must hold (rule 5.2 of
+ * docs/compatibility.md). Borrowed from the requirements. */
+const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements);
 
 /* Parse the configuration's "k=v,k=v" (section 8 of docs/compatibility.md). Keys and values are
  * trimmed, the last of duplicate keys wins, and a value may contain '='. A pair without '=' is an

@@ -20,6 +20,7 @@ void machine_record_done(MachineRecord *record) {
         free_text(record->version);
         free_text(record->boot_id);
         metadata_done(&record->metadata);
+        metadata_done(&record->facts);
         refusals_done(&record->refused);
         *record = (MachineRecord){ 0 };
 }
@@ -37,12 +38,20 @@ int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
             !copy_text(record->version, &copy.version) ||
             !copy_text(record->boot_id, &copy.boot_id) ||
             metadata_copy(&record->metadata, &copy.metadata) < 0 ||
+            metadata_copy(&record->facts, &copy.facts) < 0 ||
             refusals_copy(&record->refused, &copy.refused) < 0)
                 return -ENOMEM;
 
         *ret_copy = copy;
         copy = (MachineRecord){ 0 };
         return 0;
+}
+
+int machine_record_facts(const MachineRecord *record, Metadata *ret_facts) {
+        MetadataEntry name = { .key = "hostname", .value = record->hostname };
+        const Metadata named = { .entries = &name, .n_entries = record->hostname ? 1 : 0 };
+
+        return metadata_merge(&record->facts, &named, ret_facts);
 }
 
 static void refusals_write(const Refusals *refusals, JsonOut *out) {
@@ -95,12 +104,10 @@ int machine_record_encode(const MachineRecord *record, char **ret_json) {
         json_out_open(&out, '{');
         json_out_string(&out, "address", record->address);
         json_out_string(&out, "bootID", record->boot_id);
+        json_out_some_metadata(&out, "facts", &record->facts);
         json_out_string(&out, "hostname", record->hostname);
         json_out_true(&out, "leaving", record->is_leaving);
-        if (record->metadata.n_entries > 0) {
-                json_out_key(&out, "metadata");
-                json_out_metadata(&out, &record->metadata);
-        }
+        json_out_some_metadata(&out, "metadata", &record->metadata);
         refusals_write(&record->refused, &out);
         json_out_string(&out, "version", record->version);
         json_out_close(&out, '}');
@@ -113,6 +120,8 @@ static int machine_record_read(const json_t *root, MachineRecord *record, Diag *
         r = json_in_get_string(root, "address", &record->address, diag);
         if (r == 0)
                 r = json_in_get_string(root, "bootID", &record->boot_id, diag);
+        if (r == 0)
+                r = json_in_get_metadata(root, "facts", &record->facts, diag);
         if (r == 0)
                 r = json_in_get_string(root, "hostname", &record->hostname, diag);
         if (r == 0)

@@ -39,6 +39,7 @@ typedef struct MachineRecord {
         const char *version;  /* of fleetd, or NULL */
         const char *boot_id;  /* /proc/sys/kernel/random/boot_id (random(4)), or NULL */
         Metadata metadata;    /* configured metadata */
+        Metadata facts;       /* what it has found out about itself: arch, cores, memory */
         Refusals refused;     /* units that it refuses because it has its own of that name */
         bool is_leaving;      /* it is leaving the cluster and handing over its units */
 } MachineRecord;
@@ -54,6 +55,10 @@ int machine_record_encode(const MachineRecord *record, char **ret_json);
 /* Copy it. Returns 0 or -ENOMEM. */
 int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy);
 int machine_record_decode(const char *json, size_t n_bytes, MachineRecord *ret_record, Diag *diag);
+
+/* The metadata that a machine has without configuration: its facts and its host name. Returns 0 or
+ * -ENOMEM. */
+int machine_record_facts(const MachineRecord *record, Metadata *ret_facts);
 
 /* metadata/<machine>: metadata set over the API, as a flat JSON object; an empty value is a
  * tombstone. */

@@ -77,8 +77,9 @@ static bool needs_restart(const UnitOption *option) {
         return option_change(option) >= UNIT_CHANGE_RESTART;
 }
 
+/* Nothing that runs moves for Spread. */
 static bool is_for_placement(const UnitOption *option) {
-        return streq(option->section, "X-Fleet");
+        return streq(option->section, "X-Fleet") && !streq(option->name, "Spread");
 }
 
 /* The next option from number `*i` on that counts, or NULL. */

@@ -45,6 +45,7 @@ typedef enum Kind {
         KIND_GLOBAL,
         KIND_EXCLUSIVE,
         KIND_REPLACES,
+        KIND_SPREAD,
         KIND_FILE, /* lib/unit/attached.h */
 } Kind;
 
@@ -68,6 +69,7 @@ static const Key keys[] = {
         { "Global", KIND_GLOBAL, 0 },
         { "Exclusive", KIND_EXCLUSIVE, 0 },
         { "Replaces", KIND_REPLACES, 0 },
+        { "Spread", KIND_SPREAD, 0 },
         { "File", KIND_FILE, 0 },
 };
 
@@ -110,7 +112,7 @@ static int read_machine_id(Reader *reader, const Key *key, const char *value) {
 static int metadata_reserve(Reader *reader) {
         Requirements *requirements = reader->requirements;
         size_t n = reader->n_metadata_allocated ? 2 * reader->n_metadata_allocated : 1;
-        MetadataRequirement *metadata;
+        Comparison *metadata;
 
         if (requirements->n_metadata < reader->n_metadata_allocated)
                 return 0;
@@ -126,41 +128,31 @@ static int metadata_reserve(Reader *reader) {
 
 static int read_metadata(Reader *reader, const char *value) {
         Requirements *requirements = reader->requirements;
-        const char *equals = strchr(value, '=');
-        MetadataRequirement requirement;
-        int r;
+        int r = metadata_reserve(reader);
 
-        if (!equals || equals == value || !equals[1] || strchr(equals + 1, '='))
-                return 0;
-
-        r = metadata_reserve(reader);
-        if (r < 0)
-                return r;
-
-        requirement.key = strndup(value, (size_t)(equals - value));
-        requirement.value = strdup(equals + 1);
-        if (!requirement.key || !requirement.value) {
-                free(requirement.key);
-                free(requirement.value);
-                return -ENOMEM;
-        }
-
-        requirements->metadata[requirements->n_metadata++] = requirement;
-        return 0;
+        if (r == 0)
+                r = comparison_parse(value, &requirements->metadata[requirements->n_metadata]);
+        requirements->n_metadata += r == 0;
+        return r == -EINVAL ? 0 : r;
 }
 
-/* Conflicts is the only key whose values are also split at white space. */
-static int read_conflicts(Reader *reader, const char *value) {
-        static const char space[] = " \t\n\v\f\r";
+static int read_words(StrList *words, const char *value, const char *separators) {
         int r = 0;
 
-        for (value += strspn(value, space); r == 0 && *value; value += strspn(value, space)) {
-                size_t n_bytes = strcspn(value, space);
+        while (r == 0 && *(value += strspn(value, separators))) {
+                size_t n_bytes = strcspn(value, separators);
 
-                r = strlist_add_bytes(&reader->requirements->conflicts, value, n_bytes);
+                r = strlist_add_bytes(words, value, n_bytes);
                 value += n_bytes;
         }
         return r;
+}
+
+/* An empty value resets the list, as in systemd's own options. */
+static int read_spread(Reader *reader, const char *value) {
+        if (!*value)
+                strlist_done(&reader->requirements->spread);
+        return read_words(&reader->requirements->spread, value, ", \t\n");
 }
 
 /* Returns whether it is true, and notes a value that means nothing. Empty is the default, which is
@@ -183,7 +175,9 @@ static int read_part(Reader *reader, const Key *key, const char *part) {
         case KIND_METADATA:
                 return read_metadata(reader, part);
         case KIND_CONFLICTS:
-                return read_conflicts(reader, part);
+                return read_words(&reader->requirements->conflicts, part, " \t\n\v\f\r");
+        case KIND_SPREAD:
+                return read_spread(reader, part);
         case KIND_GLOBAL:
                 reader->requirements->global = read_boolean(reader, part);
                 return 0;
@@ -299,10 +293,9 @@ Requirements *requirements_free(Requirements *requirements) {
         strlist_done(&requirements->machine_of);
         strlist_done(&requirements->conflicts);
         strlist_done(&requirements->replaces);
-        for (size_t i = 0; i < requirements->n_metadata; i++) {
-                free(requirements->metadata[i].key);
-                free(requirements->metadata[i].value);
-        }
+        strlist_done(&requirements->spread);
+        for (size_t i = 0; i < requirements->n_metadata; i++)
+                comparison_done(&requirements->metadata[i]);
         free(requirements->metadata);
         free(requirements);
         return NULL;
@@ -333,6 +326,9 @@ static int check_sizes(const Requirements *requirements, Diag *diag) {
                 r = diag_set(diag, -EINVAL,
                              "MachineMetadata has %zu values, more than the maximum of %d",
                              requirements->n_metadata, MAX_VALUES);
+        if (r == 0 && requirements->spread.n_items > REQUIREMENTS_SPREAD_MAX)
+                r = diag_set(diag, -EINVAL, "Spread has %zu keys, more than the maximum of %d",
+                             requirements->spread.n_items, REQUIREMENTS_SPREAD_MAX);
         return r;
 }
 
@@ -387,11 +383,27 @@ static int check_booleans(const Requirements *requirements, const UnitFile *file
         return option->line > 0 ? diag_wrap(diag, -EINVAL, "line %u", option->line) : -EINVAL;
 }
 
+/* A specifier may become anything. */
+static int check_comparisons(const Requirements *requirements, Diag *diag) {
+        for (size_t i = 0; i < requirements->n_metadata; i++) {
+                const Comparison *wanted = &requirements->metadata[i];
+
+                if (comparison_lacks_integer(wanted) && !strchr(wanted->value, '%'))
+                        return diag_set(diag, -EINVAL,
+                                        "MachineMetadata=%.100s%s%.100s: only integers can be "
+                                        "compared, as in memory>=8192",
+                                        wanted->key, comparison_sign(wanted), wanted->value);
+        }
+        return 0;
+}
+
 int requirements_check(const Requirements *requirements, const UnitFile *file, Diag *diag) {
         uint32_t stop_s;
         int r;
 
         r = check_booleans(requirements, file, diag);
+        if (r == 0)
+                r = check_comparisons(requirements, diag);
         if (r == 0)
                 r = attached_check(file, diag);
         if (r == 0)

@@ -10,13 +10,10 @@
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
+#include "lib/unit/comparison.h"
 #include "lib/unit/unit-file.h"
 
-/* One "key=value" of MachineMetadata. Strings owned by the Requirements. */
-typedef struct MetadataRequirement {
-        char *key;   /* not empty */
-        char *value; /* not empty; if a key has several values, one of them suffices */
-} MetadataRequirement;
+enum { REQUIREMENTS_SPREAD_MAX = 3 /* keys of Spread: region, zone and rack, say */ };
 
 typedef struct Requirements Requirements;
 
@@ -27,12 +24,12 @@ struct Requirements {
         StrList machine_of; /* units that must be on the same machine, all of them */
         StrList conflicts;  /* globs of units that may not be on the same machine */
         StrList replaces;   /* globs of units that this one replaces */
-        MetadataRequirement
-                *metadata; /* owned array: same key = any of its values, different keys = all */
-        size_t n_metadata; /* how many */
-        bool global;       /* runs on every machine that fits */
-        bool exclusive;    /* never runs twice, whatever fails */
-        unsigned unclear;  /* number of the first option that should be a boolean and is not, from 1
+        StrList spread;     /* metadata keys over which the instances of its template are spread */
+        Comparison *metadata; /* owned array: MachineMetadata; see metadata_unmet_key() */
+        size_t n_metadata;    /* how many */
+        bool global;          /* runs on every machine that fits */
+        bool exclusive;       /* never runs twice, whatever fails */
+        unsigned unclear; /* number of the first option that should be a boolean and is not, from 1
                               in the file; 0 if there is none */
 };
 
@@ -47,7 +44,7 @@ Requirements *requirements_free(Requirements *requirements);
 DEFINE_CLEANUP(Requirements, requirements_free)
 
 /* Check the requirements, and report the first violation. First come booleans that are neither true
- * nor false, then the limits: at most 256 values per key and 256 bytes per unit or glob; then the rules of section 4.6 of docs/compatibility.md,
+ * nor false, then comparisons that need an integer and have none, then the limits: at most 256 values per key and 256 bytes per unit or glob; then the rules of section 4.6 of docs/compatibility.md,
  * from the second on, in their order; last, what Exclusive demands of the rest of the file. The
  * first and the last are not in fleet 1.0. `file` is what the requirements were read from. Returns
  * 0, or -EINVAL with the rule's message. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Measures how fast the leader decides: builds a view of many machines and units in memory, and
- * plans it, for one kind of unit after the other. Prints placements per second of planning alone,
+ * plans it, for one kind of unit after the other. Prints placements per second of processor time for planning alone,
  * and the cost of building the view, committing, and planning again. Not a test.
  *
  *     placement [machines] [units]
@@ -24,7 +24,7 @@ typedef struct Scenario {
 static double now_s(void) {
         struct timespec t;
 
-        (void)clock_gettime(CLOCK_MONOTONIC, &t);
+        (void)clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &t);
         return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
@@ -43,13 +43,14 @@ static void add_machines(Cluster *cluster, size_t n_machines) {
         static const char *const disks[] = { "hdd", "ssd", "tape", "none" };
 
         for (size_t i = 0; i < n_machines; i++) {
-                char id[33];
+                char id[33], metadata[64];
                 Record record = { .key = { .kind = RECORD_MACHINE, .machine = id },
                                   .mod_revision = 1 };
 
                 machine_id(i, id);
-                must(metadata_set(&record.machine.metadata, "disk", disks[i % ELEMENTSOF(disks)]),
-                     "make metadata");
+                (void)snprintf(metadata, sizeof(metadata), "disk=%s,rack=r%zu,zone=z%zu",
+                               disks[i % ELEMENTSOF(disks)], i / 40, i / 40 % 3);
+                must(metadata_parse(metadata, &record.machine.metadata, NULL), "make metadata");
                 must(cluster_apply(cluster, &record), "apply a machine");
                 machine_record_done(&record.machine);
         }
@@ -155,6 +156,13 @@ static void run(const Scenario *scenario, size_t n_machines, size_t n_units) {
 int main(int argc, char **argv) {
         static const Scenario scenarios[] = {
                 { "no requirements", "", 0, 0, false },
+                { "one template", "", 1, 0, false },
+                { "1,000 templates", "", 1000, 0, false },
+                { "Spread, one template", "Spread=rack", 1, 0, false },
+                { "Spread, 1,000", "Spread=rack", 1000, 0, false },
+                { "Spread, 30,000", "Spread=rack", 30000, 0, false },
+                { "Spread, two keys", "Spread=zone rack\nMachineMetadata=disk!=tape", 1000, 0,
+                  false },
                 { "MachineMetadata", "MachineMetadata=disk=ssd", 0, 0, false },
                 { "MachineMetadata or", "MachineMetadata=disk=ssd\nMachineMetadata=disk=hdd", 0, 0,
                   false },

@@ -81,6 +81,8 @@ static bool is_behind(const Story *story, size_t machine) {
 static void check_row(Story *story, const MirrorKey *key, bool is_deletion) {
         StoryUnit *role = &story->units[key->unit - story->mirror.units];
 
+        if (!is_deletion)
+                story_check_spread(story, key);
         role->was_behind[key->machine] = is_deletion && is_behind(story, (size_t)key->machine);
         if (is_deletion && key->unit->rows[key->machine].exists &&
             !may_be_taken(story, key->unit, role, (size_t)key->machine))

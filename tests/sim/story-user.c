@@ -34,9 +34,10 @@ static char *unit_text(const StoryUnit *unit) {
 
         if (unit->needs)
                 (void)snprintf(needs, sizeof(needs), "[Unit]\nRequires=%s\n", unit->needs->name);
-        ck_assert_int_gt(asprintf(&text, "%s[Service]\nExecStart=/bin/version%u\n%s", needs,
-                                  unit->version, extra[unit->kind]),
-                         0);
+        ck_assert_int_gt(
+                asprintf(&text, "%s[Service]\nExecStart=/bin/version%u\n%s", needs, unit->version,
+                         strchr(unit->name, '@') ? "[X-Fleet]\nSpread=zone\n" : extra[unit->kind]),
+                0);
         return text;
 }
 
@@ -118,6 +119,11 @@ static void send_unit(SimMachine *server, StoryUnit *unit, JobState desired, boo
         ck_assert_int_eq(unit_encode(&entity, &body), 0);
         (void)snprintf(path, sizeof(path), "/fleet/v1/units/%s", unit->name);
         exchange_send(&server->server, "PUT", path, body.data, on_answer, request);
+}
+
+void story_ask(Story *story, StoryUnit *unit, JobState desired) {
+        story_tell(story, "a user wants %s %s", unit->name, job_state_to_string(desired));
+        send_unit(draw_server(story), unit, desired, true, false);
 }
 
 /* Sends one request for several units, from this one on. */

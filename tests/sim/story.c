@@ -102,18 +102,11 @@ void story_violate(Story *story, const char *format, ...) {
         story->is_violated = true;
 }
 
-bool story_fits(const Story *story, const StoryUnit *unit, size_t machine) {
+bool story_is_in_zone_a(const Story *story, size_t machine) {
         _cleanup_(metadata_done) Metadata over = { 0 };
         StoreBytes value;
         const char *zone;
         char key[128];
-
-        if (story_is_own(story, unit, machine, UINT64_MAX))
-                return false;
-        if (unit->kind == STORY_FOLLOWER || unit->kind == STORY_NEEDY)
-                return story->mirror.units[0].rows[machine].exists;
-        if (unit->kind != STORY_ZONED)
-                return true;
 
         (void)snprintf(key, sizeof(key), "/fleet/metadata/%s", story->sim.machines[machine].id);
         if (memory_store_read(story->sim.rig.memory, key, &value))
@@ -124,6 +117,14 @@ bool story_fits(const Story *story, const StoryUnit *unit, size_t machine) {
         if (!zone)
                 zone = strstr(story->sim.machines[machine].metadata, "zone=") + strlen("zone=");
         return streq(zone, "a");
+}
+
+bool story_fits(const Story *story, const StoryUnit *unit, size_t machine) {
+        if (story_is_own(story, unit, machine, UINT64_MAX))
+                return false;
+        if (unit->kind == STORY_FOLLOWER || unit->kind == STORY_NEEDY)
+                return story->mirror.units[0].rows[machine].exists;
+        return unit->kind != STORY_ZONED || story_is_in_zone_a(story, machine);
 }
 
 /* Events of the simulated world */
@@ -171,6 +172,15 @@ void story_observe(Story *story, size_t i) {
 
 /* The course */
 
+static void begin_class(Story *story) {
+        if (story->options.seed >= STORY_SPREAD_FROM)
+                story_spread_begin(story);
+        else if (story->options.seed >= STORY_LIFELIKE_FROM)
+                story_life_begin(story);
+        else if (story->options.seed >= STORY_STRAINED_FROM)
+                story_strain_begin(story);
+}
+
 void story_begin(Story *story, const StoryOptions *options) {
         static const StoryKind specials[] = {
                 STORY_FOLLOWER,  STORY_GLOBAL,    STORY_LONER,         STORY_LONER,
@@ -204,10 +214,7 @@ void story_begin(Story *story, const StoryOptions *options) {
                 story->sim.machines[i].metadata = i % 2 == 0 ? "zone=a" : "zone=b";
                 story_own_client(story, i);
         }
-        if (options->seed >= STORY_LIFELIKE_FROM)
-                story_life_begin(story);
-        else if (options->seed >= STORY_STRAINED_FROM)
-                story_strain_begin(story);
+        begin_class(story);
         for (size_t i = 0; i < story->options.n_machines; i++) { /* with their metadata */
                 sim_stop(&story->sim, i);
                 story_start_daemon(story, i);
@@ -423,6 +430,8 @@ bool story_play(Story *story, const StoryOptions *options) {
                 play_calm(story);
         if (!story->is_violated && has_changes(options->seed))
                 play_changes(story);
+        if (options->seed >= STORY_SPREAD_FROM)
+                story_spread_in_calm(story);
         story_end(story);
         return !story->is_violated;
 }

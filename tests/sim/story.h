@@ -12,6 +12,7 @@
 #include "tests/sim/story-changes.h"
 #include "tests/sim/story-life.h"
 #include "tests/sim/story-requests.h"
+#include "tests/sim/story-spread.h"
 #include "tests/sim/story-strain.h"
 
 enum { STORY_UNITS_MAX = MIRROR_UNITS_MAX };
@@ -150,6 +151,9 @@ void story_tell(Story *story, const char *format, ...) __attribute__((format(pri
 /* Report a broken promise. */
 void story_violate(Story *story, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Is the machine in zone a, rather than b? */
+bool story_is_in_zone_a(const Story *story, size_t machine);
+
 /* Does any machine currently meet the unit's requirements? */
 bool story_fits(const Story *story, const StoryUnit *unit, size_t machine);
 
@@ -204,3 +208,6 @@ void story_user_acts(Story *story);
 
 /* Have users restart every running unit, and wait; or start it, which changes nothing. */
 void story_ask_all(Story *story, bool is_restart);
+
+/* Have a user send the unit with this desired state, in calm weather. */
+void story_ask(Story *story, StoryUnit *unit, JobState desired);

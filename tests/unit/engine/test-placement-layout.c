@@ -248,11 +248,11 @@ static bool brute_solve(Brute *brute, size_t i) {
                 return brute_is_right(brute);
 
         for (size_t k = 0; k < brute->cluster->n_present; k++) {
-                const ClusterMachine *machine = brute->cluster->present[k];
+                const ClusterMachine *machine = brute->cluster->by_id[k];
                 const Requirements *requirements = brute->units[i]->requirements;
 
                 if (!requirements_allow_machine(requirements, machine->id) ||
-                    !metadata_satisfies(&machine->merged, requirements))
+                    metadata_unmet_key(&machine->merged, requirements))
                         continue;
                 brute->on[i] = machine;
                 if (brute_solve(brute, i + 1))

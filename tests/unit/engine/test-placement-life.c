@@ -317,7 +317,7 @@ START_TEST(test_long_rounds) {
                 ck_assert_uint_lt(++n_rounds, 20);
         }
         ck_assert_uint_gt(n_rounds, 1);
-        ck_assert_uint_eq(cluster.present[0]->n_wanted, N);
+        ck_assert_uint_eq(cluster.by_id[0]->n_wanted, N);
         cluster_done(&cluster);
 }
 END_TEST

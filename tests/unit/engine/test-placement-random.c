@@ -59,7 +59,7 @@ static void check_row(const ClusterRow *row) {
                 return;
 
         ck_assert(requirements_allow_machine(unit->requirements, row->machine->id));
-        ck_assert(metadata_satisfies(&row->machine->merged, unit->requirements));
+        ck_assert(!metadata_unmet_key(&row->machine->merged, unit->requirements));
         for (ListNode *node = list_first(&unit->follows); node;
              node = list_next(&unit->follows, node))
                 ck_assert_ptr_nonnull(row_on(

@@ -163,7 +163,7 @@ START_TEST(test_satisfies) {
                 ck_assert_int_eq(buf_printf(&text, "[X-Fleet]\n%s\n", row->options), 0);
                 ck_assert_int_eq(unit_file_parse(text.data, text.n_bytes, &file, NULL), 0);
                 ck_assert_int_eq(requirements_new(&requirements, file, NULL), 0);
-                ck_assert_int_eq(metadata_satisfies(&metadata, requirements), row->fits);
+                ck_assert_int_eq(!metadata_unmet_key(&metadata, requirements), row->fits);
         }
 }
 END_TEST

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Orders machines by how well they suit the next instance of a template. The first machine is the one
+ * with, in this order:
+ *
+ *   the fewest instances in its domain of the first key of Spread (its zone, say),
+ *   the fewest in its domain of the next key within that (its rack), and so on,
+ *   the fewest instances itself,
+ *   the fewest units,
+ *   the lowest ID.
+ *
+ * Machines that lack a key are one domain. For a unit that is no instance, only the last two count.
+ * A ranking is valid as long as no record is applied, and no present machine loses a row.
+ */
+
+#include "engine/cluster.h"
+
+typedef struct Ranking Ranking;
+
+/* Rank `n_machines` > 0 machines, given as indexes into Cluster.by_id, which must be sorted. Of the
+ * keys in `spread`, REQUIREMENTS_SPREAD_MAX count. Returns 0 or -ENOMEM. */
+int ranking_new(Ranking **ret_ranking, const Cluster *cluster, const uint32_t *ranks,
+                size_t n_machines, const StrList *spread);
+
+/* Takes NULL; returns NULL. */
+Ranking *ranking_free(Ranking *ranking);
+DEFINE_CLEANUP(Ranking, ranking_free)
+
+/* How much memory a ranking of so many machines takes. */
+size_t ranking_bytes(const Cluster *cluster, size_t n_machines);
+
+/* Count the instances of this family, or none. If it is the same as last time, this costs only as
+ * much as there are new ones. */
+void ranking_count(Ranking *ranking, const ClusterFamily *family);
+
+/* The first machine that was not passed over, or NULL. */
+ClusterMachine *ranking_first(Ranking *ranking);
+
+/* Pass over the machine that ranking_first() has just returned; take back all that were. */
+void ranking_pass_over(Ranking *ranking, const ClusterMachine *machine);
+void ranking_take_back(Ranking *ranking);

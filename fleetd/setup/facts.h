@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The metadata that a machine has without configuration. */
+
+#include "lib/model/metadata.h"
+
+/* systemd's name (ConditionArchitecture= in systemd.unit(5)) for what uname(2) calls `machine`.
+ * Static, or `machine` itself. */
+const char *facts_architecture(const char *machine);
+
+/* Add this machine's `arch`, `cores` (processors that are online) and `memory` (MiB). What the kernel
+ * does not tell is left out. Returns 0 or -ENOMEM. */
+int facts_read(Metadata *facts);

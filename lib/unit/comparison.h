@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* One comparison of MachineMetadata: "disk=ssd", "arch!=arm64", "cores>=8", "memory<=4096". */
+
+#include <stdbool.h>
+
+/* How a machine's value is compared with the unit's. */
+typedef enum ComparisonKind {
+        COMPARISON_EQUAL,
+        COMPARISON_UNEQUAL,  /* also holds if the machine does not have the key */
+        COMPARISON_AT_LEAST, /* of decimal integers of 64 bits; holds for nothing else */
+        COMPARISON_AT_MOST,  /* likewise */
+} ComparisonKind;
+
+/* Strings are owned, and not empty. */
+typedef struct Comparison {
+        char *key;
+        char *value;
+        ComparisonKind kind;
+} Comparison;
+
+/* Read a comparison. Blanks around "!=", ">=" and "<=" do not count; those around "=" belong to key
+ * and value, as in fleet 1.0. Returns 0, -ENOMEM, or -EINVAL if the text is no comparison. */
+int comparison_parse(const char *text, Comparison *ret_comparison);
+
+/* Free the strings. */
+void comparison_done(Comparison *comparison);
+
+/* "=", "!=", ">=" or "<=". Static. */
+const char *comparison_sign(const Comparison *comparison);
+
+/* Does it compare integers, although its own value is none? Then it never holds. */
+bool comparison_lacks_integer(const Comparison *comparison);
+
+/* Does it hold for a machine's value? NULL = the machine does not have the key. */
+bool comparison_holds(const Comparison *comparison, const char *value);
