@@ -23,6 +23,9 @@ enum {
         BRAKE_NAMES_MAX = 8,              /* machines that one log line names */
         BRAKE_RETRY_US = US_PER_S,        /* delay before deciding again when out of memory */
         BRAKE_EVICTS_PER_WRITE_MAX = 100, /* evict/ records removed by one transaction */
+        /* engine/brake is written again a second later at the earliest for each so many machines in it:
+         * else thousands that return one by one would fill the store's history with it. */
+        BRAKE_MACHINES_PER_S = 500,
 };
 
 static Loop *brake_loop(const Brake *brake) {
@@ -159,6 +162,7 @@ void brake_begin(Brake *brake, const char *predecessor) {
 void brake_end(Brake *brake) {
         brake->is_leading = false;
         timer_clear(&brake->timer);
+        timer_clear(&brake->pause);
         pulse_drop(&brake->pulse);
         roll_done(&brake->roll);
         strlist_done(&brake->given_up);
@@ -332,12 +336,7 @@ void brake_turn(Brake *brake, Cluster *cluster) {
 
         if (store_is_fresh(brake))
                 roll_give_time(roll, brake->back_us + ROLL_RETURN_US);
-        for (ListNode *node = list_first(&roll->missing); node;
-             node = list_next(&roll->missing, node)) {
-                RollMachine *machine = container_of(node, RollMachine, missing_node);
-
-                machine->is_given_up = strlist_has(&brake->given_up, machine->id);
-        }
+        roll_set_given_up(roll, &brake->given_up);
         r = roll_judge(roll, now_us(brake), wall_us(brake));
         if (roll->is_retaining != was_retaining)
                 brake_tell(brake);
@@ -375,10 +374,18 @@ static bool evict_is_over(const Brake *brake, const Cluster *cluster, const char
         return machine->n_rows == 0 && (!missing || !brake->roll.is_retaining);
 }
 
+static void on_pause_over(LoopTimer *timer) {
+        container_of(timer, Brake, pause)->is_dirty = true;
+}
+
+static bool brake_is_due(const Brake *brake) {
+        return brake->told != brake->roll.version && !timer_is_set(&brake->pause);
+}
+
 bool brake_has_news(const Brake *brake, const Cluster *cluster) {
         if (!brake->is_synced)
                 return false;
-        if (brake->roll.is_retaining ? brake->told != brake->roll.version : brake->is_recorded)
+        if (brake->roll.is_retaining ? brake_is_due(brake) : brake->is_recorded)
                 return true;
         for (size_t i = 0; i < brake->given_up.n_items; i++)
                 if (evict_is_over(brake, cluster, brake->given_up.items[i]))
@@ -420,7 +427,11 @@ void brake_fill(Brake *brake, const Cluster *cluster, RegistryWrite *write) {
         StrList *given_up = &brake->given_up;
         unsigned n_removed = 0;
 
-        if (brake->roll.is_retaining && brake->told != brake->roll.version) {
+        if (brake->roll.is_retaining && brake_is_due(brake)) {
+                uint64_t pause_s = brake->roll.n_missing / BRAKE_MACHINES_PER_S;
+
+                if (pause_s > 0)
+                        timer_set_in(brake_loop(brake), &brake->pause, pause_s * US_PER_S);
                 brake_put(brake, write);
                 brake->is_recorded = true;
                 brake->told = brake->roll.version;
@@ -453,6 +464,7 @@ void brake_init(Brake *brake, Registry *registry, const char *machine, uint64_t 
                 .registry = registry,
                 .machine = machine,
                 .timer.fn = on_timer,
+                .pause.fn = on_pause_over,
                 .pulse_ended = pulse_ended,
         };
         roll_init(&brake->roll, seed);
@@ -462,6 +474,7 @@ void brake_init(Brake *brake, Registry *registry, const char *machine, uint64_t 
 void brake_done(Brake *brake) {
         store_unlisten(&brake->connection);
         timer_clear(&brake->timer);
+        timer_clear(&brake->pause);
         roll_done(&brake->roll);
         strlist_done(&brake->given_up);
         free(TAKE(brake->predecessor));

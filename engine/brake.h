@@ -45,6 +45,7 @@ struct Brake {
                               after losing one */
         char *predecessor; /* owned: the previous leader, or NULL */
         uint64_t told;     /* Roll.version at which engine/brake was last written */
+        LoopTimer pause;   /* set while it may not be written again */
         int64_t lease;     /* this machine's; 0 = none */
         bool had_lease;    /* ever */
         bool was_away;     /* the store is unreachable */

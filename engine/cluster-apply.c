@@ -111,6 +111,12 @@ static int cluster_require(Cluster *cluster, ClusterUnit *unit) {
         return 0;
 }
 
+/* The file was written, or a unit refers to it: its time of grace begins again. */
+static void file_touch(ClusterFile *file) {
+        file->unused_since_us = 0;
+        list_remove(&file->unused_node);
+}
+
 /* The file has become readable, and takes `fleet`; or with NULL, is so no longer. */
 static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fleet) {
         int r = 0;
@@ -145,7 +151,7 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
         if (fleet && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
-        file->unused_since_us = 0;
+        file_touch(file);
         r = !!file->fleet != !!fleet ? cluster_set_options(cluster, file, TAKE(fleet)) : 0;
         cluster_collect_file(cluster, file);
         return r;
@@ -165,7 +171,7 @@ static int cluster_set_file(Cluster *cluster, ClusterUnit *unit, const char *has
                 if (!unit->file)
                         return -ENOMEM;
                 list_append(&unit->file->units, &unit->file_node);
-                unit->file->unused_since_us = 0;
+                file_touch(unit->file);
         }
         if (old)
                 cluster_collect_file(cluster, old);

@@ -36,6 +36,7 @@ ClusterFile *cluster_file(Cluster *cluster, const char *hash) {
 
 static void cluster_file_free(Cluster *cluster, ClusterFile *file) {
         hash_map_remove(&cluster->files, &file->node);
+        list_remove(&file->unused_node);
         unit_file_free(file->fleet);
         requirements_free(file->shared);
         free(file);
@@ -319,8 +320,9 @@ void cluster_mark_uncommitted(Cluster *cluster, ClusterUnit *unit) {
 }
 
 void cluster_mark_waiting_dirty(Cluster *cluster) {
-        for (ListNode *node = list_first(&cluster->waiting); node;
-             node = list_next(&cluster->waiting, node))
+        ListNode *node;
+
+        while ((node = list_pop(&cluster->waiting)))
                 cluster_mark_dirty(cluster, container_of(node, ClusterUnit, waiting_node));
 }
 

@@ -36,6 +36,7 @@ struct ClusterFile {
         int64_t mod_revision; /* 0 while the record is missing */
         List units;           /* ClusterUnit.file_node: units that refer to it */
         uint64_t unused_since_us; /* when it was first found unused; 0 = in use */
+        ListNode unused_node;     /* Cluster.unused */
 };
 
 /* A machine that is registered, or that rows or metadata name. */
@@ -147,6 +148,7 @@ struct Cluster {
         List leaving_units;  /* units without a machine that may still be ending somewhere
                                (ClusterUnit.left) */
         List unplaced;       /* units that found no machine in this round and need a reason */
+        List unused;         /* files to remove (engine/sweep.h) */
         uint64_t n_looked;   /* machines, rows and pairs of units examined so far */
         uint64_t n_visits;   /* walks over Replaces and MachineOf so far */
         uint64_t n_released; /* rows on present machines given up so far; if it changes, a load
@@ -172,7 +174,7 @@ int cluster_apply(Cluster *cluster, const Record *record);
 /* Plan this unit in the next round. */
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit);
 
-/* Plan the waiting units in the next round. */
+/* Plan the waiting units in the next round, which decides whether they go on waiting. */
 void cluster_mark_waiting_dirty(Cluster *cluster);
 
 /* Say whether a missing machine keeps its units. */

@@ -29,6 +29,7 @@
 #include <syslog.h>
 
 #include "engine/brake.h"
+#include "engine/catch-up.h"
 #include "engine/cluster.h"
 #include "engine/commit.h"
 #include "engine/election.h"
@@ -37,17 +38,15 @@
 #include "engine/kept.h"
 #include "engine/left.h"
 #include "engine/placement.h"
+#include "engine/sweep.h"
 #include "lib/base/log.h"
 #include "lib/registry/own-writes.h"
 
 enum {
-        ENGINE_RELIST_US = 600 * US_PER_S,    /* read everything again */
-        ENGINE_SWEEP_US = 60 * US_PER_S,      /* look for unused files and lost machines */
-        ENGINE_FILE_GRACE_US = 60 * US_PER_S, /* how long an unused file is kept */
-        ENGINE_MEND_US = US_PER_S,            /* delay after others changed our records */
-        ENGINE_FRESH_US = US_PER_S, /* how old a list may be when it is complete; see on_synced() */
-        ENGINE_CATCH_UP_MAX_US = 5 * US_PER_S,
-        ENGINE_RETRY_US = US_PER_S, /* delay after a failed commit */
+        ENGINE_RELIST_US = 600 * US_PER_S, /* read everything again */
+        ENGINE_SWEEP_US = 60 * US_PER_S,   /* look for unused files and lost machines */
+        ENGINE_MEND_US = US_PER_S,         /* delay after others changed our records */
+        ENGINE_RETRY_US = US_PER_S,        /* delay after a failed commit */
 };
 
 struct Engine {
@@ -58,7 +57,7 @@ struct Engine {
         Cluster cluster;
         Holds holds; /* of Exclusive units (engine/holds.h) */
         Brake brake;
-        Gone gone;
+        CatchUp catch_up;
         Kept kept;
         RegistryFollow follow; /* the whole view, while leading */
         RegistryWrite commit;
@@ -66,10 +65,9 @@ struct Engine {
         LoopHook hook; /* plans once a turn */
         LoopTimer relist;
         LoopTimer sweep;
-        LoopTimer retry;    /* when to read again after a failure */
-        LoopTimer catch_up; /* when to trust a list that took long */
-        LoopTimer mend;     /* when to read again after others changed our records */
-        OwnWrites own;      /* our commits, to notice changes by others */
+        LoopTimer retry; /* when to read again after a failure */
+        LoopTimer mend;  /* when to read again after others changed our records */
+        OwnWrites own;   /* our commits, to notice changes by others */
         LoopDeferred closing;
         EngineStats stats;
         CommitCounts in_flight;  /* what the commit changes */
@@ -116,12 +114,17 @@ static void engine_mend_later(Engine *engine) {
 static void engine_maybe_closed(Engine *engine) {
         if (engine->is_election_closed && !registry_write_is_pending(&engine->commit) &&
             !left_is_busy(&engine->left) && !holds_is_busy(&engine->holds) &&
-            !brake_is_pending(&engine->brake) && !kept_is_busy(&engine->kept))
+            !brake_is_pending(&engine->brake) && !kept_is_busy(&engine->kept) &&
+            !catch_up_is_busy(&engine->catch_up))
                 loop_defer(engine->loop, &engine->closing);
 }
 
 static void on_left_read_ended(LeftCheck *check) {
         engine_maybe_closed(container_of(check, Engine, left));
+}
+
+static void on_catch_up_read_ended(CatchUp *catch_up) {
+        engine_maybe_closed(container_of(catch_up, Engine, catch_up));
 }
 
 static void on_kept_ended(Kept *kept) {
@@ -178,12 +181,18 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         }
 }
 
+/* Begins a transaction that the store refuses unless we still lead. */
+static void engine_begin_commit(Engine *engine) {
+        engine->in_flight = (CommitCounts){ 0 };
+        registry_write_begin(&engine->commit, engine->registry);
+        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);
+}
+
 static void engine_commit(Engine *engine) {
         CommitCounts *counts = &engine->in_flight;
         int r;
 
-        registry_write_begin(&engine->commit, engine->registry);
-        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);
+        engine_begin_commit(engine);
         r = commit_fill(&engine->cluster, &engine->commit, counts);
         if (r == 0 && registry_write_is_empty(&engine->commit))
                 return;
@@ -203,15 +212,33 @@ static void engine_commit(Engine *engine) {
 
 /* Commits the brake's records. */
 static void engine_commit_brake(Engine *engine) {
-        engine->in_flight = (CommitCounts){ 0 };
-        registry_write_begin(&engine->commit, engine->registry);
-        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);
+        engine_begin_commit(engine);
         brake_fill(&engine->brake, &engine->cluster, &engine->commit);
         engine->is_brake_in_flight = registry_write_commit(&engine->commit, on_committed) == 0;
         if (engine->is_brake_in_flight)
                 engine->stats.n_commits++;
         else
                 engine_read_again_later(engine);
+}
+
+static void on_files_removed(RegistryWrite *write, int status, int64_t revision) {
+        /* On a conflict a file was written again: it stays, and the watch reports it. */
+        on_committed(write, status == REGISTRY_E_CONFLICT ? -ECANCELED : status, revision);
+}
+
+static void engine_remove_files(Engine *engine) {
+        engine_begin_commit(engine);
+        sweep_fill(&engine->cluster, &engine->commit);
+        if (registry_write_commit(&engine->commit, on_files_removed) == 0)
+                engine->stats.n_commits++;
+}
+
+/* Commits what can wait for the schedule. */
+static void engine_commit_rest(Engine *engine) {
+        if (brake_has_news(&engine->brake, &engine->cluster))
+                engine_commit_brake(engine);
+        else if (engine->is_synced && !list_is_empty(&engine->cluster.unused))
+                engine_remove_files(engine);
 }
 
 /* Plans one round. Units that it leaves dirty are planned after the commit, or in the next turn if
@@ -252,90 +279,20 @@ static void on_turn(LoopHook *hook) {
                 left_turn(&engine->left);
         if (plans)
                 metrics_observe(&engine->stats.plans, env_now_us(env) - begin_us);
-        if (!registry_write_is_pending(&engine->commit) &&
-            brake_has_news(&engine->brake, &engine->cluster))
-                engine_commit_brake(engine);
+        if (!registry_write_is_pending(&engine->commit))
+                engine_commit_rest(engine);
 }
 
-/* Sweeping */
-
-/* Is there a unit whose record does not parse? Its file is unknown, so no file may be removed. */
-static bool engine_has_bad_unit(const Engine *engine) {
-        for (HashNode *node = hash_map_first(&engine->cluster.units); node;
-             node = hash_map_next(&engine->cluster.units, node))
-                if (container_of(node, ClusterUnit, node)->is_bad)
-                        return true;
-        return false;
-}
-
-/* Does a row refer to the file, or is it the former content of a unit that is getting a new one? */
-static bool file_is_needed(const Engine *engine, const ClusterFile *file) {
-        for (HashNode *node = hash_map_first(&engine->cluster.units); node;
-             node = hash_map_next(&engine->cluster.units, node)) {
-                const ClusterUnit *unit = container_of(node, ClusterUnit, node);
-                const UnitRollout *rollout = unit->record.rollout;
-
-                if (rollout && streq(rollout->former, file->hash))
-                        return true;
-                for (ListNode *r = list_first(&unit->rows); r; r = list_next(&unit->rows, r))
-                        if (streq(container_of(r, ClusterRow, unit_node)->stored.file, file->hash))
-                                return true;
-        }
-        return false;
-}
-
-static void on_file_removed(RegistryWrite *write, int status, int64_t revision) {
-        /* On a conflict the file was written again: it stays, and the watch reports it. */
-        on_committed(write, status == REGISTRY_E_CONFLICT ? -ECANCELED : status, revision);
-}
-
-static void engine_remove_file(Engine *engine, ClusterFile *file) {
-        RecordKey key = { .kind = RECORD_FILE, .unit = file->hash };
-
-        engine->in_flight = (CommitCounts){ 0 };
-        registry_write_begin(&engine->commit, engine->registry);
-        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);
-        registry_write_if_modified_at(&engine->commit, key, file->mod_revision);
-        registry_write_delete(&engine->commit, key);
-        if (registry_write_commit(&engine->commit, on_file_removed) == 0)
-                engine->stats.n_commits++;
-}
-
-/* Removes one file that has been unused for ENGINE_FILE_GRACE_US. The transaction compares the
- * file's revision, so a file written again meanwhile stays. Returns whether one was removed. */
-static bool sweep_files(Engine *engine, uint64_t now_us) {
-        if (engine_has_bad_unit(engine))
-                return false;
-
-        for (HashNode *node = hash_map_first(&engine->cluster.files); node;
-             node = hash_map_next(&engine->cluster.files, node)) {
-                ClusterFile *file = container_of(node, ClusterFile, node);
-
-                if (file->mod_revision == 0 || registry_write_is_pending(&engine->commit) ||
-                    !list_is_empty(&file->units))
-                        continue;
-                if (file->unused_since_us == 0)
-                        file->unused_since_us = now_us;
-                else if (now_us - file->unused_since_us >= ENGINE_FILE_GRACE_US &&
-                         !file_is_needed(engine, file)) {
-                        engine_remove_file(engine, file);
-                        return true;
-                }
-        }
-        return false;
-}
-
-/* Removes unused files, and the rows of global units on machines that are gone for good. */
+/* Looks for unused files, and for the rows of global units on machines that are gone for good. */
 static void on_sweep(LoopTimer *timer) {
         Engine *engine = container_of(timer, Engine, sweep);
         uint64_t now_us = loop_now_us(engine->loop);
-        bool has_more = false;
 
         if (engine->is_synced) {
-                has_more = sweep_files(engine, now_us);
-                gone_look(&engine->gone, &engine->cluster, now_us);
+                sweep_look(&engine->cluster, now_us);
+                gone_look(&engine->brake.roll, &engine->cluster, now_us);
         }
-        timer_set_in(engine->loop, &engine->sweep, has_more ? US_PER_S : ENGINE_SWEEP_US);
+        timer_set_in(engine->loop, &engine->sweep, ENGINE_SWEEP_US);
 }
 
 /* The view */
@@ -343,7 +300,7 @@ static void on_sweep(LoopTimer *timer) {
 static void on_reset(RegistryFollow *follow) {
         Engine *engine = container_of(follow, Engine, follow);
 
-        timer_clear(&engine->catch_up);
+        catch_up_stop(&engine->catch_up);
         engine->is_synced = false;
         engine->is_tainted = registry_write_is_pending(&engine->commit);
         cluster_done(&engine->cluster);
@@ -373,6 +330,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (engine->is_synced && record->key.kind == RECORD_MACHINE)
                 engine_note_machine(engine, record);
 
+        catch_up_hear(&engine->catch_up, record);
         r = cluster_apply(&engine->cluster, record);
         if (r == 0)
                 r = holds_apply(&engine->holds, record);
@@ -385,7 +343,9 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 }
 
 /* The view now matches the store: start planning. */
-static void engine_believe(Engine *engine) {
+static void on_caught_up(CatchUp *catch_up) {
+        Engine *engine = container_of(catch_up, Engine, catch_up);
+
         engine->is_synced = true;
         engine->cluster.is_settled = true;
         holds_synced(&engine->holds);
@@ -394,13 +354,6 @@ static void engine_believe(Engine *engine) {
                 engine_read_again_later(engine);
 }
 
-static void on_catch_up(LoopTimer *timer) {
-        engine_believe(container_of(timer, Engine, catch_up));
-}
-
-/* A list shows the store as of its first page; later changes arrive by the watch a moment later.
- * After a slow list, planning waits for them: else units would be taken from machines that have
- * come back meanwhile. */
 static void on_synced(RegistryFollow *follow, int64_t revision) {
         Engine *engine = container_of(follow, Engine, follow);
         const uint64_t age_us = loop_now_us(engine->loop) - follow->read_us;
@@ -414,11 +367,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         }
 
         log_line(LOG_DEBUG, "View of the cluster complete at revision %lld", (long long)revision);
-        if (age_us > ENGINE_FRESH_US)
-                timer_set_in(engine->loop, &engine->catch_up,
-                             age_us < ENGINE_CATCH_UP_MAX_US ? age_us : ENGINE_CATCH_UP_MAX_US);
-        else
-                engine_believe(engine);
+        catch_up_begin(&engine->catch_up, revision, age_us);
 }
 
 static void on_noticed(RegistryFollow *follow, int64_t revision) {
@@ -494,14 +443,13 @@ static void engine_end(Engine *engine) {
         timer_clear(&engine->relist);
         timer_clear(&engine->sweep);
         timer_clear(&engine->retry);
-        timer_clear(&engine->catch_up);
+        catch_up_stop(&engine->catch_up);
         timer_clear(&engine->mend);
         registry_write_cancel(&engine->commit);
         left_stop(&engine->left);
         holds_end(&engine->holds);
         brake_end(&engine->brake);
         kept_end(&engine->kept);
-        gone_done(&engine->gone);
         cluster_done(&engine->cluster);
 }
 
@@ -516,6 +464,27 @@ static void on_leading(Election *election, bool is_leading) {
 
 /* Public */
 
+static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
+        *engine = (Engine){
+                .registry = registry,
+                .loop = registry_loop(registry),
+                .hook.prepare = on_turn,
+                .relist.fn = on_relist,
+                .sweep.fn = on_sweep,
+                .retry.fn = on_retry,
+                .mend.fn = on_mend,
+                .closing.fn = on_closing,
+                .catch_up = { .registry = registry,
+                              .done = on_caught_up,
+                              .read_ended = on_catch_up_read_ended },
+                .left = { .registry = registry,
+                          .cluster = &engine->cluster,
+                          .read_ended = on_left_read_ended },
+        };
+        cluster_init(&engine->cluster, seed);
+        holds_init(&engine->holds, registry, &engine->cluster, &engine->brake.roll, on_holds_idle);
+}
+
 int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options) {
         Engine *engine = calloc(1, sizeof(*engine));
         uint64_t seed;
@@ -524,24 +493,8 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
         if (!engine)
                 return -ENOMEM;
 
-        *engine = (Engine){
-                .registry = registry,
-                .loop = registry_loop(registry),
-                .hook.prepare = on_turn,
-                .relist.fn = on_relist,
-                .sweep.fn = on_sweep,
-                .retry.fn = on_retry,
-                .catch_up.fn = on_catch_up,
-                .mend.fn = on_mend,
-                .closing.fn = on_closing,
-                .left = { .registry = registry,
-                          .cluster = &engine->cluster,
-                          .read_ended = on_left_read_ended },
-        };
-        env_random_bytes(loop_env(engine->loop), &seed, sizeof(seed));
-        cluster_init(&engine->cluster, seed);
-        holds_init(&engine->holds, registry, &engine->cluster, seed, on_holds_idle);
-
+        env_random_bytes(loop_env(registry_loop(registry)), &seed, sizeof(seed));
+        engine_init(engine, registry, seed);
         engine->machine = strdup(options->machine);
         r = engine->machine ? election_start(&engine->election, registry, engine->machine,
                                              options->is_disabled, on_leading)
@@ -617,7 +570,6 @@ Engine *engine_free(Engine *engine) {
 
         brake_done(&engine->brake);
         kept_done(&engine->kept);
-        gone_done(&engine->gone);
         registry_write_clear(&engine->commit);
         holds_done(&engine->holds);
         free(engine->machine);

@@ -32,8 +32,7 @@ struct Hold {
         char *unit;             /* owned */
         HoldRecord record;      /* of `revision` */
         int64_t revision;       /* revision of its last change */
-        uint64_t absent_us;     /* since when the machine has been seen absent with the hold at
-                                   this revision; 0 = present */
+        uint64_t seen_us;       /* when this leader first saw that revision */
         uint64_t not_before_us; /* earliest time of the next attempt */
         bool is_listed;         /* reported since the last reset */
 };
@@ -42,13 +41,14 @@ static void on_timer(LoopTimer *timer) {
         container_of(timer, Holds, timer)->is_dirty = true;
 }
 
-void holds_init(Holds *holds, Registry *registry, const Cluster *cluster, uint64_t seed,
+void holds_init(Holds *holds, Registry *registry, const Cluster *cluster, Roll *roll,
                 void (*idle)(Holds *holds)) {
         *holds = (Holds){
                 .registry = registry,
                 .cluster = cluster,
                 .idle = idle,
-                .by_unit = hash_map_make(seed),
+                .roll = roll,
+                .by_unit = hash_map_make(cluster->units.seed),
                 .timer.fn = on_timer,
         };
 }
@@ -142,7 +142,7 @@ static int apply_hold(Holds *holds, const Record *record) {
         }
 
         if (hold->revision != record->mod_revision) {
-                hold->absent_us = 0;
+                hold->seen_us = loop_now_us(registry_loop(holds->registry));
                 list_remove(&hold->due_node);
         }
         hold_record_done(&hold->record);
@@ -171,10 +171,11 @@ static bool machine_is_there(const Holds *holds, const char *machine) {
         return found && found->has_record;
 }
 
-static uint64_t hold_due_us(const Hold *hold) {
+static uint64_t hold_due_us(const Hold *hold, uint64_t absent_us) {
         uint64_t stop_s = hold->record.stop_s < EXCLUSIVE_STOP_MAX_S ? hold->record.stop_s
                                                                      : EXCLUSIVE_STOP_MAX_S;
-        uint64_t due_us = hold->absent_us + stop_s * US_PER_S;
+        uint64_t due_us = (absent_us > hold->seen_us ? absent_us : hold->seen_us) +
+                          stop_s * US_PER_S;
 
         return due_us > hold->not_before_us ? due_us : hold->not_before_us;
 }
@@ -242,14 +243,12 @@ static void holds_look(Holds *holds) {
                 uint64_t due_us;
 
                 if (machine_is_there(holds, hold->record.machine)) {
-                        hold->absent_us = 0;
                         list_remove(&hold->due_node);
                         continue;
                 }
 
-                if (hold->absent_us == 0)
-                        hold->absent_us = now_us;
-                due_us = hold_due_us(hold);
+                due_us = hold_due_us(
+                        hold, roll_absent_since_us(holds->roll, hold->record.machine, now_us));
                 if (due_us > now_us)
                         next_us = due_us < next_us ? due_us : next_us;
                 else if (!list_node_is_linked(&hold->due_node) && hold != holds->removing)
@@ -284,7 +283,7 @@ void holds_count(const Holds *holds, uint64_t *ret_n_holds, uint64_t *ret_n_lost
 
         for (HashNode *node = hash_map_first(&holds->by_unit); node;
              node = hash_map_next(&holds->by_unit, node))
-                n_lost += container_of(node, Hold, node)->absent_us > 0;
+                n_lost += !machine_is_there(holds, container_of(node, Hold, node)->record.machine);
         *ret_n_holds = holds->by_unit.n_nodes;
         *ret_n_lost = n_lost;
 }

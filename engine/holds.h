@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "engine/cluster.h"
+#include "engine/roll.h"
 #include "lib/registry/write.h"
 
 typedef struct Hold Hold;
@@ -17,6 +18,7 @@ typedef struct Hold Hold;
 typedef struct Holds {
         Registry *registry;     /* borrowed */
         const Cluster *cluster; /* borrowed: tells which machines are present */
+        Roll *roll;             /* borrowed: tells since when the others are absent */
         int64_t fence;          /* of the leader's record while leading, else 0 */
         HashMap by_unit;        /* Hold.node */
         List due;               /* Hold.due_node: holds to remove */
@@ -29,7 +31,7 @@ typedef struct Holds {
 } Holds;
 
 /* Set up; `cluster` need not be complete yet, and `idle` runs from the loop. */
-void holds_init(Holds *holds, Registry *registry, const Cluster *cluster, uint64_t seed,
+void holds_init(Holds *holds, Registry *registry, const Cluster *cluster, Roll *roll,
                 void (*idle)(Holds *holds));
 
 /* Begin to lead, with the leader's record created at `fence`. The view is built from scratch. */
@@ -38,8 +40,7 @@ void holds_begin(Holds *holds, int64_t fence);
 /* Stop leading: forget everything. A removal in flight may still have to end. */
 void holds_end(Holds *holds);
 
-/* The view is read again: holds that are not reported again before holds_synced() are gone. How
- * long machines have been absent is remembered. */
+/* The view is read again: holds that are not reported again before holds_synced() are gone. */
 void holds_reset(Holds *holds);
 void holds_synced(Holds *holds);
 

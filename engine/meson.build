@@ -1,3 +1,3 @@
-engine = static_library('engine', 'brake.c', 'candidates.c', 'cluster.c', 'cluster-apply.c', 'cluster-present.c', 'cluster-wishes.c', 'commit.c', 'election.c', 'engine.c', 'evict.c', 'fit.c', 'gone.c', 'holds.c', 'kept.c', 'layout.c', 'left.c', 'placement.c', 'pulse.c', 'ranking.c', 'roll.c', 'why.c',
+engine = static_library('engine', 'brake.c', 'candidates.c', 'catch-up.c', 'cluster.c', 'cluster-apply.c', 'cluster-present.c', 'cluster-wishes.c', 'commit.c', 'election.c', 'engine.c', 'evict.c', 'fit.c', 'gone.c', 'holds.c', 'kept.c', 'layout.c', 'left.c', 'placement.c', 'pulse.c', 'ranking.c', 'roll.c', 'sweep.c', 'why.c',
   link_with: [base, loop, unit, model, store, registry],
   include_directories: root)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The roll. All machines are in the map; the missing ones are in a list as well, so that the cost
+/* The roll. The missing machines are in a list as well as in the map, so that the cost
  * of a decision depends only on their number. */
 
 #include "engine/roll.h"
@@ -10,7 +10,38 @@
 #include <string.h>
 
 void roll_init(Roll *roll, uint64_t seed) {
-        *roll = (Roll){ .machines = hash_map_make(seed) };
+        *roll = (Roll){ .machines = hash_map_make(seed), .gone = hash_map_make(seed) };
+}
+
+static RollMachine *machine_new(HashMap *map, const char *id) {
+        RollMachine *machine = calloc(1, sizeof(*machine));
+
+        if (!machine)
+                return NULL;
+
+        machine->id = strdup(id);
+        if (!machine->id || hash_map_put(map, &machine->node, machine->id) < 0) {
+                free(machine->id);
+                free(machine);
+                return NULL;
+        }
+        return machine;
+}
+
+static RollMachine *machine_find(const HashMap *map, const char *id) {
+        HashNode *node = hash_map_get(map, id);
+
+        return node ? container_of(node, RollMachine, node) : NULL;
+}
+
+static void machine_free(HashMap *map, RollMachine *machine) {
+        if (!machine)
+                return;
+        hash_map_remove(map, &machine->node);
+        metadata_done(&machine->metadata);
+        free(machine->address);
+        free(machine->id);
+        free(machine);
 }
 
 static void roll_free_machine(Roll *roll, RollMachine *machine) {
@@ -19,11 +50,7 @@ static void roll_free_machine(Roll *roll, RollMachine *machine) {
         else
                 roll->n_present--;
         list_remove(&machine->missing_node);
-        hash_map_remove(&roll->machines, &machine->node);
-        metadata_done(&machine->metadata);
-        free(machine->address);
-        free(machine->id);
-        free(machine);
+        machine_free(&roll->machines, machine);
 }
 
 void roll_done(Roll *roll) {
@@ -33,32 +60,25 @@ void roll_done(Roll *roll) {
                 next = hash_map_next(&roll->machines, node);
                 roll_free_machine(roll, container_of(node, RollMachine, node));
         }
+        roll_drop_gone(roll, 0, UINT64_MAX);
+        hash_map_done(&roll->gone);
         hash_map_done(&roll->machines);
         *roll = (Roll){ .machines = hash_map_make(roll->machines.seed),
+                        .gone = hash_map_make(roll->gone.seed),
                         .rule = roll->rule,
                         .window_us = roll->window_us };
 }
 
 RollMachine *roll_find(const Roll *roll, const char *id) {
-        HashNode *node = hash_map_get(&roll->machines, id);
-
-        return node ? container_of(node, RollMachine, node) : NULL;
+        return machine_find(&roll->machines, id);
 }
 
 /* Adds a present machine of which nothing is known yet. NULL if out of memory. */
 static RollMachine *roll_new_machine(Roll *roll, const char *id) {
-        RollMachine *machine = calloc(1, sizeof(*machine));
+        RollMachine *machine = machine_new(&roll->machines, id);
 
-        if (!machine)
-                return NULL;
-
-        machine->id = strdup(id);
-        if (!machine->id || hash_map_put(&roll->machines, &machine->node, machine->id) < 0) {
-                free(machine->id);
-                free(machine);
-                return NULL;
-        }
-        roll->n_present++;
+        machine_free(&roll->gone, machine_find(&roll->gone, id));
+        roll->n_present += machine != NULL;
         return machine;
 }
 
@@ -126,6 +146,7 @@ void roll_gone(Roll *roll, const char *id, uint64_t now_us, uint64_t wall_us) {
 void roll_left(Roll *roll, const char *id) {
         RollMachine *machine = roll_find(roll, id);
 
+        machine_free(&roll->gone, machine_find(&roll->gone, id));
         if (!machine)
                 return;
 
@@ -193,6 +214,18 @@ void roll_give_up_looks(Roll *roll) {
                 container_of(node, RollMachine, missing_node)->is_unlooked = false;
 }
 
+void roll_set_given_up(Roll *roll, const StrList *ids) {
+        for (ListNode *node = list_first(&roll->missing); node;
+             node = list_next(&roll->missing, node))
+                container_of(node, RollMachine, missing_node)->is_given_up = false;
+        for (size_t i = 0; i < ids->n_items; i++) {
+                RollMachine *machine = roll_find(roll, ids->items[i]);
+
+                if (machine)
+                        machine->is_given_up = list_node_is_linked(&machine->missing_node);
+        }
+}
+
 /* Does the machine keep its units for now, whatever happens to others? */
 static bool machine_has_time(const RollMachine *machine, uint64_t now_us) {
         return machine->is_unlooked || machine->retain_until_us > now_us;
@@ -256,14 +289,23 @@ int roll_judge(Roll *roll, uint64_t now_us, uint64_t wall_us) {
         return r;
 }
 
+static void roll_add_gone(Roll *roll, const char *id, uint64_t since_us) {
+        RollMachine *machine = machine_new(&roll->gone, id);
+
+        if (machine)
+                machine->vanished_us = since_us;
+}
+
 void roll_forget(Roll *roll, uint64_t now_us) {
         for (ListNode *next, *node = list_first(&roll->missing); node; node = next) {
                 RollMachine *machine = container_of(node, RollMachine, missing_node);
 
                 next = list_next(&roll->missing, node);
                 if (!roll->is_retaining && !machine->is_retained &&
-                    evict_forgets(machine->vanished_us, now_us, roll->window_us))
+                    evict_forgets(machine->vanished_us, now_us, roll->window_us)) {
+                        roll_add_gone(roll, machine->id, machine->vanished_us);
                         roll_free_machine(roll, machine);
+                }
         }
 }
 
@@ -281,4 +323,26 @@ uint64_t roll_next_us(const Roll *roll, uint64_t now_us) {
                         next_us = at_us;
         }
         return next_us;
+}
+
+uint64_t roll_absent_since_us(Roll *roll, const char *id, uint64_t now_us) {
+        const RollMachine *machine = roll_find(roll, id);
+
+        if (machine)
+                return list_node_is_linked(&machine->missing_node) ? machine->vanished_us : now_us;
+        machine = machine_find(&roll->gone, id);
+        if (machine)
+                return machine->vanished_us;
+        roll_add_gone(roll, id, now_us);
+        return now_us;
+}
+
+void roll_drop_gone(Roll *roll, uint64_t for_us, uint64_t now_us) {
+        for (HashNode *next, *node = hash_map_first(&roll->gone); node; node = next) {
+                RollMachine *machine = container_of(node, RollMachine, node);
+
+                next = hash_map_next(&roll->gone, node);
+                if (now_us - machine->vanished_us >= for_us)
+                        machine_free(&roll->gone, machine);
+        }
 }

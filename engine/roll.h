@@ -11,8 +11,8 @@
  *   or it has been given time to come back,
  *   or all evictions are held (engine/evict.h), and for ROLL_RETURN_US after that,
  *
- * unless an operator has given it up. It is forgotten once it keeps nothing and vanished too long
- * ago to count. So machines that are gone for good are not in the roll.
+ * unless an operator has given it up. Once it keeps nothing and vanished too long ago to count, it is no
+ * longer missing, but gone. The roll still knows since when, for all parts of the engine.
  */
 
 #include "engine/evict.h"
@@ -30,7 +30,7 @@ enum {
 
 /* A machine, present or missing. */
 typedef struct RollMachine {
-        HashNode node;         /* Roll.machines, by ID */
+        HashNode node;         /* Roll.machines or Roll.gone, by ID */
         ListNode missing_node; /* Roll.missing, while it is missing */
         char *id;              /* owned */
         char *address;         /* owned: as last known, or NULL */
@@ -47,7 +47,8 @@ typedef struct RollMachine {
 
 /* The roll. */
 typedef struct Roll {
-        HashMap machines;
+        HashMap machines; /* present and missing ones */
+        HashMap gone;
         List missing; /* RollMachine.missing_node */
         size_t n_missing;
         size_t n_present;
@@ -64,7 +65,7 @@ void roll_init(Roll *roll, uint64_t seed);
 /* Free everything; the rule and the window stay. */
 void roll_done(Roll *roll);
 
-/* The machine, or NULL. */
+/* The machine if it is present or missing, else NULL. */
 RollMachine *roll_find(const Roll *roll, const char *id);
 
 /* A machine is present, with this record (NULL: it does not parse) on this lease. Cancels an
@@ -97,12 +98,22 @@ void roll_look_again(Roll *roll, uint64_t now_us);
 /* Stop waiting for looks at leases: none can be made. */
 void roll_give_up_looks(Roll *roll);
 
+/* Say which machines an operator has given up; all others are not. */
+void roll_set_given_up(Roll *roll, const StrList *ids);
+
 /* Decide: sets is_retaining, and is_retained of every missing machine. Returns 0 or -ENOMEM, on
  * which all missing machines are retained. */
 int roll_judge(Roll *roll, uint64_t now_us, uint64_t wall_us);
 
-/* Forget the missing machines that no longer count. */
+/* Missing machines that no longer count are gone. */
 void roll_forget(Roll *roll, uint64_t now_us);
 
 /* When to decide again even if nothing happens; 0 = never. */
 uint64_t roll_next_us(const Roll *roll, uint64_t now_us);
+
+/* Since when this leader has seen no record of a machine that has none now. Of a machine that it never
+ * saw, or that left on purpose, it counts from the first call on; from a later one if memory is out. */
+uint64_t roll_absent_since_us(Roll *roll, const char *id, uint64_t now_us);
+
+/* Drop the machines that have been gone for `for_us` or longer. */
+void roll_drop_gone(Roll *roll, uint64_t for_us, uint64_t now_us);

@@ -107,7 +107,7 @@ static void tell_held(Cli *cli) {
         (void)fprintf(stderr,
                       "\nMissing, %zu, and keep their units, since more than %" PRIu64
                       " vanished at once (eviction_limit):\n",
-                      retained.n_machines, retained.limit);
+                      retained.n_machines + (size_t)retained.n_more, retained.limit);
         for (size_t i = 0; i < retained.n_machines; i++) {
                 const Machine *machine = &retained.machines[i];
 
@@ -118,6 +118,8 @@ static void tell_held(Cli *cli) {
                         return;
         }
         (void)fwrite(text.data, 1, text.n_bytes, stderr);
+        if (retained.n_more > 0)
+                (void)fprintf(stderr, "... and %" PRIu64 " more\n", retained.n_more);
         (void)fprintf(stderr, "They go on where they were when they are back. Units of one that "
                               "will not come back move after: fleetctl evict MACHINE\n");
 }

@@ -16,16 +16,42 @@ void brake_record_done(BrakeRecord *record) {
         *record = (BrakeRecord){ 0 };
 }
 
-int brake_record_encode(const BrakeRecord *record, char **ret_json) {
-        _cleanup_(buf_done) Buf buf = buf_make(RECORD_MAX_BYTES);
+static int encode_whole(const BrakeRecord *record, char **ret_json) {
+        _cleanup_(buf_done) Buf buf = buf_make(BRAKE_RECORD_MAX_BYTES);
         JsonOut out = json_out_begin(&buf);
 
         json_out_open(&out, '{');
         json_out_number(&out, "limit", record->limit);
         machine_list_write(record->machines, record->n_machines, &out);
+        if (record->n_more > 0)
+                json_out_number(&out, "more", record->n_more);
         json_out_number(&out, "since", record->since_s);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
+}
+
+static int encode_shortened(BrakeRecord record, char **ret_json) {
+        _cleanup_(freep) Machine *bare = calloc(record.n_machines, sizeof(Machine));
+        int r;
+
+        if (!bare)
+                return -ENOMEM;
+        for (size_t i = 0; i < record.n_machines; i++) {
+                bare[i] = record.machines[i];
+                bare[i].metadata = (Metadata){ 0 };
+        }
+        record.machines = bare;
+        while ((r = encode_whole(&record, ret_json)) == -ENOBUFS) {
+                record.n_more += record.n_machines - record.n_machines / 2;
+                record.n_machines /= 2;
+        }
+        return r;
+}
+
+int brake_record_encode(const BrakeRecord *record, char **ret_json) {
+        int r = encode_whole(record, ret_json);
+
+        return r == -ENOBUFS ? encode_shortened(*record, ret_json) : r;
 }
 
 int brake_record_decode(const char *json, size_t n_bytes, BrakeRecord *ret_record, Diag *diag) {
@@ -38,6 +64,8 @@ int brake_record_decode(const char *json, size_t n_bytes, BrakeRecord *ret_recor
                 r = json_in_get_number(root, "limit", &record.limit, diag);
         if (r == 0)
                 r = machine_list_read(root, &record.machines, &record.n_machines, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "more", &record.n_more, diag);
         if (r == 0)
                 r = json_in_get_number(root, "since", &record.since_s, diag);
         if (r < 0)

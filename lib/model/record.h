@@ -207,7 +207,12 @@ typedef struct BrakeRecord {
         uint64_t limit;    /* how many may vanish at once */
         Machine *machines; /* owned: the missing machines as last known, sorted by ID */
         size_t n_machines;
+        uint64_t n_more; /* missing machines for which the record had no room */
 } BrakeRecord;
+
+/* Longest engine/brake: leaves room in its request. To stay within this, the encoder leaves out the
+ * machines' metadata, and then the last machines. */
+enum { BRAKE_RECORD_MAX_BYTES = 1024 * 1024 };
 
 /* Free the members and zero them; to JSON; from JSON. As described above. */
 void brake_record_done(BrakeRecord *record);

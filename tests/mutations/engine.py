@@ -3,9 +3,7 @@
 
 MUTATIONS = [
     ("engine-without-fence", "engine/engine.c",
-     "        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);\n"
-     "        r = commit_fill(",
-     "        r = commit_fill(",
+     "        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);\n", "",
      "tests/sim/simulate", "no write of a deposed engine is accepted"),
     ("engine-unknown-is-failure", "engine/engine.c",
      "                election_resign(&engine->election);\n                break;\n        case REGISTRY_E_CONFLICT",
@@ -35,24 +33,14 @@ MUTATIONS = [
     ("engine-fetches-what-is-held", "engine/layout.c",
      "(is_placed ? !is_movable(peer) : is_retained(peer))", "(is_placed && !is_movable(peer))",
      "tests/sim/simulate", "when too many machines vanish at once, all keep their units"),
-    ("engine-removes-former-content", "engine/engine.c",
-     "if (rollout && streq(rollout->former, file->hash))", "if (false)",
+    ("engine-removes-former-content", "engine/sweep.c",
+     "if (unit->record.rollout)", "if (false)",
      "tests/unit/engine/test-engine", "a machine where new content fails gets the former one back"),
     ("engine-gives-all-the-new-content", "engine/cluster-wishes.c",
      "unit_record_file_on(record, row->machine->id)", "record->file",
      "tests/unit/engine/test-placement-globals", "a broken version of a global unit is down on one machine"),
-    ("engine-removes-used-files", "engine/engine.c",
-     "                    !list_is_empty(&file->units))\n"
-     "                        continue;\n"
-     "                if (file->unused_since_us == 0)\n"
-     "                        file->unused_since_us = now_us;\n"
-     "                else if (now_us - file->unused_since_us >= ENGINE_FILE_GRACE_US &&\n"
-     "                         !file_is_needed(engine, file)) {",
-     "                    false)\n"
-     "                        continue;\n"
-     "                if (file->unused_since_us == 0)\n"
-     "                        file->unused_since_us = now_us;\n"
-     "                else if (now_us - file->unused_since_us >= ENGINE_FILE_GRACE_US) {",
+    ("engine-removes-used-files", "engine/sweep.c",
+     " || !list_is_empty(&file->units)", "",
      "tests/sim/simulate", "a file stays while a unit refers to it"),
     ("engine-insists-on-a-refused-unit", "engine/fit.c",
      "!metadata_unmet_key(&machine->merged, unit->requirements) &&\n               !why_refused(unit, machine);",
@@ -92,10 +80,10 @@ MUTATIONS = [
      "if (true)\n                return false;",
      "tests/sim/simulate", "the cluster has a leader within bounded time"),
     ("engine-takes-holds-too-soon", "engine/holds.c",
-     "uint64_t due_us = hold->absent_us + stop_s * US_PER_S;", "uint64_t due_us = hold->absent_us + 0 * stop_s;",
+     "stop_s * US_PER_S;", "0 * stop_s;",
      "tests/sim/simulate", "an Exclusive unit runs on one machine at most, ever"),
-    ("engine-removes-file-written-again", "engine/engine.c",
-     "        registry_write_if_modified_at(&engine->commit, key, file->mod_revision);\n",
+    ("engine-removes-file-written-again", "engine/sweep.c",
+     "        registry_write_if_modified_at(write, key, file->mod_revision);\n",
      "",
      "tests/unit/engine/test-engine", "a unit submitted again keeps its content"),
     ("engine-forgets-unwritten-brake", "engine/engine.c",
@@ -135,16 +123,18 @@ MUTATIONS = [
      "if ((n & (n - 1)) == 0 || n % LEFT_LOOKS_MAX == 0)",
      "tests/unit/engine/test-engine", "a unit that is stopped right after it was started counts as ended before its machine has reported it"),
     ("old-catch-up-believes-a-new-list", "engine/engine.c",
-     "        timer_clear(&engine->catch_up);\n        engine->is_synced = false;\n",
+     "        catch_up_stop(&engine->catch_up);\n        engine->is_synced = false;\n",
      "        engine->is_synced = false;\n",
      "tests/unit/engine/test-engine", "if a slow store makes the leader list everything twice in a row, it plans with half of a list"),
     ("brake-keeps-its-time-when-polling-begins", "engine/brake.c",
      "        roll_look_again(&brake->roll, now_us(brake));\n",
      "",
      "tests/sim/test-brake", "a mass failure moves nothing, even if disable_watches is set while machines vanish"),
-    ("return-does-not-end-the-absence", "engine/gone.c",
-     "                if (machine->is_away && !all) {\n                        machine->is_away = false;\n                        continue;\n                }\n",
-     "                if (machine->is_away && !all)\n                        continue;\n",
+    ("catch-up-awaits-nothing", "engine/catch-up.c",
+     "catch_up->awaited = page->records[i].mod_revision;", "continue;",
+     "tests/unit/engine/test-scale", "a machine that came back during a slow list keeps its units"),
+    ("return-does-not-end-the-absence", "engine/roll.c",
+     "        machine_free(&roll->gone, machine_find(&roll->gone, id));\n        roll->n_present +=", "        roll->n_present +=",
      "tests/sim/test-gone", "A machine that was away for a moment, and is away again an hour later, loses its global units at once: they are stopped when it returns."),
     ("pools-kept-after-loads-shrank", "engine/candidates.c",
      "        if (candidates->n_released != candidates->cluster->n_released)\n                candidates_done(candidates);\n",

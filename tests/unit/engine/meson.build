@@ -7,7 +7,7 @@ foreach name : ['candidates', 'evict', 'holds', 'kept', 'moves', 'placement-conf
     suite: 'unit', env: ['CK_FORK=no'])
 endforeach
 
-foreach name : ['engine', 'leadership']
+foreach name : ['engine', 'leadership', 'scale']
   test('engine ' + name,
     executable('test-engine-' + name, 'test-' + name + '.c', 'nodes.c', dependencies: unit_test, link_with: [rig, engine]),
     suite: 'unit', env: ['CK_FORK=no'])

@@ -16,6 +16,7 @@ enum { STOP_S = 20 };
 typedef struct Fixture {
         Rig rig;
         Cluster cluster;
+        Roll roll;
         Holds holds;
         RegistryFollow follow;
         LoopHook hook;
@@ -30,6 +31,10 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Fixture *f = container_of(follow, Fixture, follow);
 
         ck_assert_int_eq(cluster_apply(&f->cluster, record), 0);
+        if (record->key.kind == RECORD_MACHINE && record->is_deleted)
+                roll_gone(&f->roll, record->key.machine, loop_now_us(f->rig.loop), 0);
+        else if (record->key.kind == RECORD_MACHINE)
+                ck_assert_int_eq(roll_seen(&f->roll, record->key.machine, NULL, 0), 0);
         ck_assert_int_eq(holds_apply(&f->holds, record), 0);
 }
 
@@ -72,7 +77,7 @@ static void set_up(Fixture *f) {
         rig_init(&f->rig, 1);
         registry = f->rig.registries[rig_connect(&f->rig)];
         cluster_init(&f->cluster, 1);
-        holds_init(&f->holds, registry, &f->cluster, 1, on_idle);
+        holds_init(&f->holds, registry, &f->cluster, &f->roll, on_idle);
         rig_set(&f->rig, "engine/leader", "{}");
         holds_begin(&f->holds, rig_revision(&f->rig));
         rig_set(&f->rig, "machine/m1", "{}");
@@ -94,6 +99,7 @@ static void tear_down(Fixture *f) {
         rig_run_ms(&f->rig, 10000);
         ck_assert(!holds_is_busy(&f->holds));
         holds_done(&f->holds);
+        roll_done(&f->roll);
         cluster_done(&f->cluster);
         rig_done(&f->rig);
 }

@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "engine/catch-up.h"
+
+static void on_timer(LoopTimer *timer) {
+        CatchUp *catch_up = container_of(timer, CatchUp, timer);
+
+        catch_up_stop(catch_up);
+        catch_up->done(catch_up);
+}
+
+static void end_if_caught_up(CatchUp *catch_up) {
+        if (timer_is_set(&catch_up->timer) && catch_up->heard >= catch_up->awaited)
+                timer_set_in(registry_loop(catch_up->registry), &catch_up->timer, 0);
+}
+
+static void on_machines(RegistryRead *read, int status, const RegistryPage *page) {
+        CatchUp *catch_up = container_of(read, CatchUp, read);
+
+        if (status == 0) {
+                catch_up->awaited = 0;
+                for (size_t i = 0; i < page->n_records; i++)
+                        if (page->records[i].mod_revision > catch_up->awaited)
+                                catch_up->awaited = page->records[i].mod_revision;
+                end_if_caught_up(catch_up);
+        }
+        catch_up->read_ended(catch_up);
+}
+
+void catch_up_begin(CatchUp *catch_up, int64_t revision, uint64_t age_us) {
+        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
+
+        if (age_us <= CATCH_UP_FRESH_US) {
+                catch_up->done(catch_up);
+                return;
+        }
+
+        catch_up->heard = revision;
+        catch_up->awaited = INT64_MAX;
+        catch_up->timer.fn = on_timer;
+        timer_set_in(registry_loop(catch_up->registry), &catch_up->timer,
+                     age_us < CATCH_UP_MAX_US ? age_us : CATCH_UP_MAX_US);
+        /* Without an answer, the timer decides. */
+        if (!catch_up_is_busy(catch_up))
+                (void)registry_read(catch_up->registry, &catch_up->read, &machines, on_machines);
+}
+
+void catch_up_hear(CatchUp *catch_up, const Record *record) {
+        if (record->key.kind != RECORD_MACHINE)
+                return;
+        catch_up->heard = record->mod_revision;
+        end_if_caught_up(catch_up);
+}
+
+void catch_up_stop(CatchUp *catch_up) {
+        timer_clear(&catch_up->timer);
+        registry_read_cancel(&catch_up->read);
+}
+
+bool catch_up_is_busy(const CatchUp *catch_up) {
+        return registry_read_is_pending(&catch_up->read);
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Decides when a leader may plan by a list that took long.
+ *
+ * A list shows the store as of its first page; later changes arrive by the watch a moment later. A
+ * leader that planned at once would take units from machines that have come back meanwhile. So it asks
+ * when a machine's record was last written, and waits until the watch has come that far. If that takes
+ * as long as the list did, or CATCH_UP_MAX_US, it plans all the same. */
+
+#include "lib/registry/registry.h"
+
+enum {
+        CATCH_UP_FRESH_US = US_PER_S, /* a list of at most this age needs no catching up */
+        CATCH_UP_MAX_US = 5 * US_PER_S,
+};
+
+typedef struct CatchUp CatchUp;
+
+/* Embed it, zero it, and set the first three members. */
+struct CatchUp {
+        Registry *registry;                    /* borrowed */
+        void (*done)(CatchUp *catch_up);       /* the leader may plan */
+        void (*read_ended)(CatchUp *catch_up); /* catch_up_is_busy() has become false */
+        RegistryRead read;
+        LoopTimer timer; /* set while it waits */
+        int64_t heard;   /* revision up to which the view knows the machines */
+        int64_t awaited; /* revision up to which it must; INT64_MAX while unknown */
+};
+
+/* The list as of `revision` is complete, and `age_us` old. Calls `done`: at once for a fresh list, else
+ * from the loop. */
+void catch_up_begin(CatchUp *catch_up, int64_t revision, uint64_t age_us);
+
+/* The watch has reported a record. */
+void catch_up_hear(CatchUp *catch_up, const Record *record);
+
+/* Stop waiting, without calling `done`. A read in flight may still have to end. */
+void catch_up_stop(CatchUp *catch_up);
+
+/* Is a read in flight? Then the object may not be freed. */
+bool catch_up_is_busy(const CatchUp *catch_up);

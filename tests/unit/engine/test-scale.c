@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <stdio.h>
+
+#include "engine/catch-up.h"
+#include "lib/base/log.h"
+#include "tests/unit/engine/nodes.h"
+#include "tests/unit/fault.h"
+
+/* What only a large cluster shows: slow lists, thousands of missing machines, and of unused files. */
+
+typedef struct Waiter {
+        CatchUp catch_up;
+        unsigned n_done, n_reads;
+} Waiter;
+
+static void on_done(CatchUp *catch_up) {
+        container_of(catch_up, Waiter, catch_up)->n_done++;
+}
+
+static void on_read_ended(CatchUp *catch_up) {
+        container_of(catch_up, Waiter, catch_up)->n_reads++;
+}
+
+static void hear(Waiter *waiter, RecordKind kind, int64_t revision) {
+        catch_up_hear(&waiter->catch_up, &(Record){ .key.kind = kind, .mod_revision = revision });
+}
+
+static void waiter_init(Waiter *waiter, Rig *rig) {
+        rig_init(rig, 1);
+        *waiter = (Waiter){ .catch_up = { .registry = rig->registries[rig_connect(rig)],
+                                          .done = on_done,
+                                          .read_ended = on_read_ended } };
+        rig_set(rig, "machine/m2", "{}");
+}
+
+START_TEST(test_a_slow_list_waits_only_for_machines_that_came) {
+        Waiter waiter;
+        int64_t listed;
+        Rig rig;
+
+        waiter_init(&waiter, &rig);
+        listed = rig_revision(&rig);
+        catch_up_begin(&waiter.catch_up, listed, 3 * US_PER_S);
+        rig_run_ms(&rig, 10);
+        ck_assert_uint_eq(waiter.n_done, 1);
+
+        rig_set(&rig, "machine/m3", "{}");
+        rig_set(&rig, "machine/m1", "{}");
+        catch_up_begin(&waiter.catch_up, listed, 3 * US_PER_S);
+        hear(&waiter, RECORD_MACHINE, listed + 1);
+        hear(&waiter, RECORD_UNIT, listed + 3);
+        rig_run_ms(&rig, 1000);
+        ck_assert_uint_eq(waiter.n_done, 1);
+        hear(&waiter, RECORD_MACHINE, listed + 2);
+        rig_run_ms(&rig, 10);
+        ck_assert_uint_eq(waiter.n_done, 2);
+        hear(&waiter, RECORD_MACHINE, listed + 4);
+        rig_run_ms(&rig, 10000);
+        ck_assert_uint_eq(waiter.n_done, 2);
+        rig_done(&rig);
+}
+END_TEST
+
+START_TEST(test_catching_up_without_an_answer) {
+        Waiter waiter;
+        Rig rig;
+
+        waiter_init(&waiter, &rig);
+        rig_cut(&rig, 0, true);
+        catch_up_begin(&waiter.catch_up, 1, 60 * US_PER_S);
+        rig_run_ms(&rig, 4900);
+        ck_assert_uint_eq(waiter.n_done, 0);
+        rig_run_ms(&rig, 200);
+        ck_assert_uint_eq(waiter.n_done, 1);
+
+        catch_up_begin(&waiter.catch_up, 1, 60 * US_PER_S);
+        catch_up_stop(&waiter.catch_up);
+        rig_run_ms(&rig, 10000);
+        ck_assert_uint_eq(waiter.n_done, 1);
+        ck_assert_uint_eq(waiter.n_reads, 2);
+        rig_done(&rig);
+}
+END_TEST
+
+START_TEST(test_many_unused_files_go_together) {
+        enum { FILES = 1000 };
+        static char keys[FILES][64];
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        for (unsigned i = 0; i < FILES; i++) {
+                char text[64], hash[UNIT_HASH_BYTES];
+
+                (void)snprintf(text, sizeof(text), "[Service]\nExecStart=/bin/%u\n", i);
+                rig_set_file(&f.rig, text, hash);
+                (void)snprintf(keys[i], sizeof(keys[i]), "file/%s", hash);
+        }
+        rig_run_ms(&f.rig, 130 * 1000);
+        for (unsigned i = 0; i < FILES; i++)
+                ck_assert(!rig_has(&f.rig, keys[i]));
+        ck_assert_uint_le(engine_stats(f.nodes[0].engine).n_commits, FILES / 100);
+        tear_down(&f);
+}
+END_TEST
+
+static void set_machine(Fixture *f, unsigned number, bool is_there) {
+        char key[64], value[512];
+
+        (void)snprintf(key, sizeof(key), "machine/%032x", number);
+        (void)snprintf(value, sizeof(value),
+                       "{\"address\":\"192.0.2.1\",\"metadata\":{\"a\":\"%0300d\"}}", 0);
+        if (is_there)
+                rig_set(&f->rig, key, value);
+        else
+                rig_remove(&f->rig, key);
+}
+
+static size_t count_retained(Fixture *f) {
+        _cleanup_(brake_record_done) BrakeRecord record = { 0 };
+        const char *text = rig_get(&f->rig, "engine/brake");
+
+        ck_assert_ptr_nonnull(text);
+        ck_assert_int_eq(brake_record_decode(text, strlen(text), &record, NULL), 0);
+        ck_assert_str_eq(record.machines[0].primary_ip, "192.0.2.1");
+        return record.n_machines;
+}
+
+/* They are all named, and do not cause a write each when they return. */
+START_TEST(test_five_thousand_missing_machines) {
+        enum { MACHINES = 5000, BACK = 50 };
+        uint64_t n_commits;
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        log_set_max_priority(LOG_CRIT);
+        engine_set_evictions(f.nodes[0].engine, (EvictRule){ .percent = 30 }, TTL_S * US_PER_S);
+        for (unsigned i = 0; i < MACHINES; i++)
+                set_machine(&f, i, true);
+        rig_run_ms(&f.rig, 10000);
+        for (unsigned i = 0; i < MACHINES; i++)
+                set_machine(&f, i, false);
+        rig_run_ms(&f.rig, 60000);
+        ck_assert_uint_eq(count_retained(&f), MACHINES);
+
+        n_commits = engine_stats(f.nodes[0].engine).n_commits;
+        for (unsigned i = 0; i < BACK; i++) {
+                set_machine(&f, i, true);
+                rig_run_ms(&f.rig, 100);
+        }
+        rig_run_ms(&f.rig, 10000);
+        ck_assert_uint_eq(count_retained(&f), MACHINES - BACK);
+        ck_assert_uint_eq(engine_stats(f.nodes[0].engine).n_commits, n_commits + 2);
+        tear_down(&f);
+}
+END_TEST
+
+START_TEST(test_missing_machines_without_room_are_counted) {
+        static Machine machines[30000];
+        const BrakeRecord all = { .machines = machines, .n_machines = ELEMENTSOF(machines) };
+        _cleanup_(brake_record_done) BrakeRecord read = { 0 };
+        _cleanup_(freep) char *json = NULL;
+
+        for (size_t i = 0; i < ELEMENTSOF(machines); i++)
+                machines[i].id = "0123456789abcdef0123456789abcdef";
+        ck_assert_int_eq(brake_record_encode(&all, &json), 0);
+        ck_assert_uint_le(strlen(json), BRAKE_RECORD_MAX_BYTES);
+        ck_assert_int_eq(brake_record_decode(json, strlen(json), &read, NULL), 0);
+        ck_assert_uint_gt(read.n_machines, 5000);
+        ck_assert_uint_eq(read.n_machines + read.n_more, all.n_machines);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_a_slow_list_waits_only_for_machines_that_came,
+                test_catching_up_without_an_answer,
+                test_many_unused_files_go_together,
+                test_five_thousand_missing_machines,
+                test_missing_machines_without_room_are_counted,
+        };
+
+        return tests_run("engine scale", tests, ELEMENTSOF(tests));
+}
