@@ -24,6 +24,7 @@ enum {
         API_WAITS_MAX = 64,        /* waits at a time */
         API_WAIT_UNITS_MAX = 4096, /* units of one wait */
         API_WAIT_NARROW_MAX = 16,  /* units of a wait that watches each by itself */
+        API_WAIT_SPARE_MAX = 256,  /* units of all larger waits that do so, in a large cluster */
         API_BATCH_MAX = 4096, /* units of one batch: as many operations as a transaction can hold */
 
         /* Not enough for a page at the largest token_limit, of the largest files: that must fail,
@@ -60,6 +61,7 @@ struct Api {
         bool is_closing;
         List calls; /* ApiCall.node */
         unsigned n_waits;
+        size_t n_spare;   /* in use of API_WAIT_SPARE_MAX */
         bool has_checkup; /* a checkup is under way */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];

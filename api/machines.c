@@ -12,15 +12,14 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "api/api-private.h"
+#include "api/list.h"
 #include "lib/model/entity.h"
 
 /* GET machines */
 
 typedef struct MachinesCall {
-        ApiCall call;
-        PageToken token;
-        int64_t revision;
+        ListCall list;
+        bool wants_facts;
         Machine *machines; /* owned */
         size_t n_machines;
         char *last; /* owned: last key of the stretch */
@@ -28,13 +27,13 @@ typedef struct MachinesCall {
 } MachinesCall;
 
 static void machines_free(ApiCall *call) {
-        MachinesCall *machines = container_of(call, MachinesCall, call);
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
 
         for (size_t i = 0; i < machines->n_machines; i++)
                 machine_done(&machines->machines[i]);
         free(machines->machines);
         free(machines->last);
-        page_token_done(&machines->token);
+        list_call_done(&machines->list);
         free(machines);
 }
 
@@ -64,127 +63,66 @@ static int machines_merge(MachinesCall *machines, const RegistryPage *page) {
 }
 
 static void on_metadata(ApiCall *call, const RegistryPage *page) {
-        MachinesCall *machines = container_of(call, MachinesCall, call);
-        _cleanup_(freep) char *token = NULL;
-        Buf body = buf_make(API_REPLY_MAX_BYTES);
-        int r;
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
+        int r = machines_merge(machines, page);
 
-        r = machines_merge(machines, page);
-        if (r == 0 && machines->more) {
-                token = page_token_encode(call->token_limit, machines->revision, machines->last);
-                r = token ? 0 : -ENOMEM;
-        }
-        if (r == 0)
-                r = page_encode(&(Page){ .machines = machines->machines,
-                                         .n_machines = machines->n_machines,
-                                         .next_page_token = token },
-                                &body);
-        if (r == 0)
-                api_call_reply(call, 200, &body);
-        else
+        if (r < 0)
                 api_call_fail(call, r);
-        buf_done(&body);
+        else
+                list_reply(&machines->list,
+                           (Page){ .machines = machines->machines,
+                                   .n_machines = machines->n_machines },
+                           machines->more ? machines->last : NULL);
+}
+
+static int machines_add(MachinesCall *machines, const Record *record) {
+        Machine *machine = &machines->machines[machines->n_machines++];
+
+        machine->id = strdup(record->key.machine);
+        machine->is_leaving = record->machine.is_leaving;
+        if (record->machine.address)
+                machine->primary_ip = strdup(record->machine.address);
+        if (!machine->id || (record->machine.address && !machine->primary_ip) ||
+            metadata_copy(&record->machine.metadata, &machine->metadata) < 0)
+                return -ENOMEM;
+        return machines->wants_facts ? machine_record_facts(&record->machine, &machine->facts) : 0;
 }
 
 static int machines_take(MachinesCall *machines, const RegistryPage *page) {
-        machines->machines = calloc(page->n_records + 1, sizeof(Machine));
-        machines->last = strdup(page->n_records > 0 ? page->records[page->n_records - 1].key.machine
-                                                    : "");
+        size_t n = list_cut(&machines->list, page);
+        int r = 0;
+
+        machines->more = page->more || n < page->n_records;
+        machines->machines = calloc(n, sizeof(Machine));
+        machines->last = list_place(&page->records[n - 1].key);
         if (!machines->machines || !machines->last)
                 return -ENOMEM;
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-                Machine *machine = &machines->machines[machines->n_machines];
-                int r;
-
-                if (record->is_bad)
-                        continue;
-                machines->n_machines++;
-                machine->id = strdup(record->key.machine);
-                machine->is_leaving = record->machine.is_leaving;
-                if (record->machine.address)
-                        machine->primary_ip = strdup(record->machine.address);
-                r = metadata_copy(&record->machine.metadata, &machine->metadata);
-                if (!machine->id || (record->machine.address && !machine->primary_ip) || r < 0)
-                        return -ENOMEM;
-        }
-        return 0;
+        for (size_t i = 0; r == 0 && i < n; i++)
+                if (!page->records[i].is_bad)
+                        r = machines_add(machines, &page->records[i]);
+        return r;
 }
 
 static void on_machines(ApiCall *call, const RegistryPage *page) {
-        MachinesCall *machines = container_of(call, MachinesCall, call);
-        RegistryRange range = { .key = { .kind = RECORD_METADATA } };
-        int r;
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
+        int r = machines_take(machines, page);
+        const RegistryRange range = list_stretch(&machines->list, RECORD_METADATA, machines->last);
 
-        machines->revision = page->revision;
-        machines->more = page->more;
-        r = machines_take(machines, page);
-        if (r < 0) {
+        if (r < 0)
                 api_call_fail(call, r);
-                return;
-        }
-
-        range.after = machines->token.after;
-        range.until = machines->last;
-        range.revision = machines->revision;
-        api_call_read(call, &range, on_metadata);
-}
-
-static void machines_read(MachinesCall *machines) {
-        const RegistryRange range = {
-                .key = { .kind = RECORD_MACHINE },
-                .after = machines->token.after,
-                .revision = machines->token.revision,
-                .limit = machines->call.token_limit,
-        };
-
-        api_call_read(&machines->call, &range, on_machines);
-}
-
-static void on_skipped(ApiCall *call, const RegistryPage *page) {
-        MachinesCall *machines = container_of(call, MachinesCall, call);
-        Buf empty = buf_make(2);
-
-        if (page->more && page->n_records > 0) {
-                machines->token.revision = page->revision;
-                machines->token.after = strdup(page->records[page->n_records - 1].key.machine);
-                if (machines->token.after)
-                        machines_read(machines);
-                else
-                        api_call_fail(call, -ENOMEM);
-                return;
-        }
-
-        if (buf_append_string(&empty, "{}") == 0)
-                api_call_reply(call, 200, &empty);
         else
-                api_call_fail(call, -ENOMEM);
-        buf_done(&empty);
+                api_call_read(call, &range, on_metadata);
 }
 
 void api_machines_list(Api *api, HttpExchange *exchange, const char *name) {
-        RegistryRange range = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
-        MachinesCall *machines;
-        PageToken token;
+        MachinesCall *machines = list_call_new(sizeof(*machines), api, exchange, &machines_vtable);
 
         (void)name;
-        if (!api_page_token(api, exchange, &token))
+        if (!machines)
                 return;
-
-        machines = api_call_new(sizeof(*machines), api, exchange, &machines_vtable);
-        if (!machines) {
-                page_token_done(&token);
-                return;
-        }
-
-        machines->token = token;
-        if (token.page <= 1) {
-                machines_read(machines);
-                return;
-        }
-        range.limit = (int64_t)(token.page - 1) * api->options.token_limit;
-        api_call_read(&machines->call, &range, on_skipped);
+        machines->wants_facts = list_parameter_is(exchange, "facts", "true");
+        list_read(&machines->list, RECORD_MACHINE, on_machines);
 }
 
 /* PATCH machines */

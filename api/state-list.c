@@ -11,13 +11,13 @@
  * than the page holds, so that a token is returned exactly when something follows.
  *
  * With machineID= the list is a stretch of that machine's states. With unitName= the walk has a
- * single unit.
+ * single unit, with unitPrefix= those that begin so.
  */
 
 #include <assert.h>
 #include <errno.h>
 
-#include "api/api-private.h"
+#include "api/list.h"
 #include "lib/model/entity.h"
 #include "lib/unit/unit-name.h"
 
@@ -38,10 +38,9 @@ typedef struct StatesPair {
 } StatesPair;
 
 typedef struct StatesCall {
-        ApiCall call;
+        ListCall list;
         char *machine;      /* owned: machineID=, or NULL */
         char *unit;         /* owned: unitName=, or NULL */
-        int64_t revision;   /* 0 before the first read */
         char *from_unit;    /* owned: the last entry of the previous page, or NULL */
         char *from_machine; /* owned */
         size_t n_skip;      /* entries to skip, for a token in the form of fleet 1.0 */
@@ -74,7 +73,7 @@ static void states_free_units(StatesCall *states) {
 }
 
 static void states_free(ApiCall *call) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
 
         states_free_units(states);
         for (size_t i = 0; i < states->n_machines; i++)
@@ -91,47 +90,32 @@ static void states_free(ApiCall *call) {
         free(states->from_machine);
         free(states->chunk_after);
         free(states->chunk_last);
+        list_call_done(&states->list);
         free(states);
 }
 
 static const ApiCallVtable states_vtable = { .free = states_free };
 
 static size_t states_limit(const StatesCall *states) {
-        return states->call.token_limit;
+        return states->list.call.token_limit;
 }
 
 /* The answer */
 
-static char *states_token(const StatesCall *states) {
-        const UnitState *last = &states->entries[states_limit(states) - 1];
-        _cleanup_(buf_done) Buf key = buf_make(1024);
-
-        if (buf_printf(&key, "%s/%s", last->name, last->machine_id) < 0)
-                return NULL;
-        return page_token_encode((uint16_t)states_limit(states), states->revision, key.data);
-}
-
 static void states_reply(StatesCall *states) {
-        _cleanup_(freep) char *token = NULL;
-        Buf body = buf_make(API_REPLY_MAX_BYTES);
-        size_t limit = states_limit(states);
-        bool more = states->n_entries > limit;
+        _cleanup_(buf_done) Buf last = buf_make(1024);
+        Page page = { .states = states->entries, .n_states = states->n_entries };
         int r = 0;
 
-        if (more) {
-                token = states_token(states);
-                r = token ? 0 : -ENOMEM;
+        if (page.n_states > states_limit(states)) {
+                page.n_states = states_limit(states);
+                r = buf_printf(&last, "%s/%s", page.states[page.n_states - 1].name,
+                               page.states[page.n_states - 1].machine_id);
         }
         if (r == 0)
-                r = page_encode(&(Page){ .states = states->entries,
-                                         .n_states = more ? limit : states->n_entries,
-                                         .next_page_token = token },
-                                &body);
-        if (r == 0)
-                api_call_reply(&states->call, 200, &body);
+                list_reply(&states->list, page, last.data);
         else
-                api_call_fail(&states->call, r);
-        buf_done(&body);
+                api_call_fail(&states->list.call, r);
 }
 
 static int state_copy(const Record *record, UnitState *ret_state) {
@@ -179,16 +163,16 @@ static int states_add(StatesCall *states, UnitState *state) {
 static void states_next(ApiCall *call);
 
 static void round_range(ApiCall *call, size_t i, RegistryRange *range) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
 
         range->key = (RecordKey){ .kind = RECORD_STATE,
                                   .machine = states->pairs[i].machine,
                                   .unit = states->pairs[i].unit };
-        range->revision = states->revision;
+        range->revision = states->list.token.revision;
 }
 
 static int round_take(ApiCall *call, size_t i, const RegistryPage *page) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
 
         if (page->n_records == 0 || page->records->is_bad)
                 return 0;
@@ -196,7 +180,7 @@ static int round_take(ApiCall *call, size_t i, const RegistryPage *page) {
 }
 
 static void on_round(ApiCall *call) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
 
         for (size_t i = 0; i < states->n_pairs; i++) {
                 if (states->round[i].name && states_add(states, &states->round[i]) < 0) {
@@ -210,7 +194,7 @@ static void on_round(ApiCall *call) {
 static void round_add(StatesCall *states, const char *unit, const char *machine) {
         bool is_before = states->is_resuming && strcmp(machine, states->from_machine) <= 0;
 
-        if (!is_before)
+        if (!is_before && begins_with(machine, states->list.machine_prefix))
                 states->pairs[states->n_pairs++] = (StatesPair){ .unit = unit, .machine = machine };
 }
 
@@ -235,7 +219,7 @@ static bool round_add_unit(StatesCall *states) {
 }
 
 static void on_all_machines(ApiCall *call, const RegistryPage *page) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
 
         states->machines = calloc(page->n_records + 1, sizeof(char *));
         for (size_t i = 0; states->machines && i < page->n_records; i++) {
@@ -255,9 +239,9 @@ static void on_all_machines(ApiCall *call, const RegistryPage *page) {
 static void states_read_chunk(StatesCall *states);
 
 static void states_next(ApiCall *call) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
         const RegistryRange machines = { .key = { .kind = RECORD_MACHINE },
-                                         .revision = states->revision,
+                                         .revision = states->list.token.revision,
                                          .keys_only = true };
         bool needs_machines = false;
 
@@ -324,7 +308,7 @@ static int states_take_placement(StatesCall *states, const Record *record, size_
 }
 
 static void on_placements(ApiCall *call, const RegistryPage *page) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
         size_t i = 0;
 
         for (size_t n = 0; n < page->n_records; n++) {
@@ -364,22 +348,23 @@ static int states_take_units(StatesCall *states, const RegistryPage *page) {
 }
 
 static void on_chunk(ApiCall *call, const RegistryPage *page) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
         RegistryRange range = { .key = { .kind = RECORD_PLACEMENT } };
         const char *single = states->unit          ? states->unit
                              : states->is_resuming ? states->from_unit
                                                    : NULL;
 
-        states->revision = page->revision;
+        states->list.token.revision = page->revision;
         states->more_units = page->more || (states->is_resuming && !states->unit);
         if (states_take_units(states, page) < 0) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
 
-        range.revision = states->revision;
+        range.revision = states->list.token.revision;
         range.key.unit = single;
         if (!single) {
+                range.prefix = states->list.unit_prefix;
                 range.after = states->chunk_after;
                 range.until = states->more_units ? states->chunk_last : NULL;
         }
@@ -388,7 +373,8 @@ static void on_chunk(ApiCall *call, const RegistryPage *page) {
 
 /* Read the next chunk. */
 static void states_read_chunk(StatesCall *states) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT }, .revision = states->revision };
+        RegistryRange range = { .key = { .kind = RECORD_UNIT },
+                                .revision = states->list.token.revision };
 
         if (states->chunk_last) {
                 free(states->chunk_after);
@@ -396,7 +382,7 @@ static void states_read_chunk(StatesCall *states) {
                                                           : TAKE(states->chunk_last);
                 states->is_resuming = false;
                 if (!states->chunk_after) {
-                        api_call_fail(&states->call, -ENOMEM);
+                        api_call_fail(&states->list.call, -ENOMEM);
                         return;
                 }
         }
@@ -404,21 +390,22 @@ static void states_read_chunk(StatesCall *states) {
         if (states->unit || states->is_resuming) {
                 range.key.unit = states->unit ? states->unit : states->from_unit;
         } else {
+                range.prefix = states->list.unit_prefix;
                 range.after = states->chunk_after;
                 range.limit = states->chunk;
                 states->chunk = 4 * states->chunk < STORE_PAGE_KEYS ? 4 * states->chunk
                                                                     : STORE_PAGE_KEYS;
         }
-        api_call_read(&states->call, &range, on_chunk);
+        api_call_read(&states->list.call, &range, on_chunk);
 }
 
 /* One machine's states */
 
 static void on_machine_states(ApiCall *call, const RegistryPage *page) {
-        StatesCall *states = container_of(call, StatesCall, call);
+        StatesCall *states = container_of(call, StatesCall, list.call);
         int r = 0;
 
-        states->revision = page->revision;
+        states->list.token.revision = page->revision;
         for (size_t i = 0; i < page->n_records && r == 0; i++) {
                 UnitState state = { 0 };
 
@@ -438,12 +425,13 @@ static void on_machine_states(ApiCall *call, const RegistryPage *page) {
 static void states_read_machine(StatesCall *states) {
         const RegistryRange range = {
                 .key = { .kind = RECORD_STATE, .machine = states->machine, .unit = states->unit },
+                .prefix = states->list.unit_prefix,
                 .after = states->unit ? NULL : states->from_unit,
-                .revision = states->revision,
+                .revision = states->list.token.revision,
                 .limit = (int64_t)states_limit(states) + 1 + (int64_t)states->n_skip,
         };
 
-        api_call_read(&states->call, &range, on_machine_states);
+        api_call_read(&states->list.call, &range, on_machine_states);
 }
 
 /* Requests */
@@ -452,7 +440,6 @@ static void states_read_machine(StatesCall *states) {
 static int states_set_place(StatesCall *states, PageToken *token) {
         char *slash = token->after ? strchr(token->after, '/') : NULL;
 
-        states->revision = token->revision;
         states->n_skip = token->page > 1 ? (size_t)(token->page - 1) * states_limit(states) : 0;
         if (!token->after)
                 return 0;
@@ -472,36 +459,21 @@ static bool is_key_part(const char *text) {
         return *text && strlen(text) <= UNIT_NAME_MAX_BYTES && !strchr(text, '/');
 }
 
-void api_states_list(Api *api, HttpExchange *exchange, const char *name) {
-        PageToken token;
-        StatesCall *states;
+static void list_states_by_unit(Api *api, HttpExchange *exchange) {
+        StatesCall *states = list_call_new(sizeof(*states), api, exchange, &states_vtable);
         int r;
 
-        (void)name;
-        if (!api_page_token(api, exchange, &token))
+        if (!states)
                 return;
 
-        states = api_call_new(sizeof(*states), api, exchange, &states_vtable);
-        if (!states) {
-                page_token_done(&token);
-                return;
-        }
-
-        states->machine = http_exchange_parameter(exchange, "machineID", 0);
-        states->unit = http_exchange_parameter(exchange, "unitName", 0);
+        states->machine = list_parameter(exchange, "machineID");
+        states->unit = list_parameter(exchange, "unitName");
         states->chunk = api->options.token_limit + 1;
-        /* An empty filter is ignored, as in fleet 1.0. */
-        if (states->machine && !*states->machine)
-                free(TAKE(states->machine));
-        if (states->unit && !*states->unit)
-                free(TAKE(states->unit));
-
-        r = states_set_place(states, &token);
-        page_token_done(&token);
+        r = states_set_place(states, &states->list.token);
         if (r == -EINVAL)
-                api_call_error(&states->call, 400, "invalid page token");
+                api_call_error(&states->list.call, 400, "invalid page token");
         else if (r < 0)
-                api_call_fail(&states->call, r);
+                api_call_fail(&states->list.call, r);
         else if ((states->machine && !is_key_part(states->machine)) ||
                  (states->unit && unit_name_check(states->unit, NULL) < 0))
                 states_reply(states);
@@ -509,4 +481,12 @@ void api_states_list(Api *api, HttpExchange *exchange, const char *name) {
                 states_read_machine(states);
         else
                 states_read_chunk(states);
+}
+
+void api_states_list(Api *api, HttpExchange *exchange, const char *name) {
+        (void)name;
+        if (list_parameter_is(exchange, "order", "machine"))
+                list_states_by_machine(api, exchange);
+        else
+                list_states_by_unit(api, exchange);
 }

@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "api/api-private.h"
+#include "api/list.h"
 #include "lib/model/entity.h"
 #include "lib/unit/unit-name.h"
 
@@ -49,15 +49,7 @@ static int state_keep(StateCall *state, const RegistryPage *page) {
         if (page->n_records == 0 || record->is_bad || state->body.n_bytes > 0)
                 return 0;
 
-        entity = (UnitState){
-                .name = record->key.unit,
-                .machine_id = record->key.machine,
-                .hash = record->state.hash,
-                .load = record->state.load,
-                .active = record->state.active,
-                .sub = record->state.sub,
-                .why = state_record_reason(&record->state),
-        };
+        entity = list_state_of(record);
         return unit_state_encode(&entity, &state->body);
 }
 
@@ -80,6 +72,9 @@ static void machine_range(ApiCall *call, size_t i, RegistryRange *range) {
 
 static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
         (void)i;
+        /* One copy is enough: start no further reads. */
+        if (page->n_records > 0 && !page->records->is_bad)
+                call->fetch.next = call->fetch.n_items;
         return state_keep(container_of(call, StateCall, call), page);
 }
 

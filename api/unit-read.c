@@ -12,59 +12,19 @@
  * unit says what is wrong.
  */
 
-#include <assert.h>
+#include "api/unit-read.h"
+
 #include <errno.h>
 
-#include "api/api-private.h"
-#include "lib/base/hash-map.h"
-#include "lib/model/entity.h"
 #include "lib/unit/requirements.h"
-#include "lib/unit/unit-name.h"
-
-/* A file that units of the page use. */
-typedef struct UnitsFile {
-        char hash[UNIT_HASH_BYTES];
-        UnitFile *file; /* owned; NULL if the record is missing or bad */
-        HashNode node;  /* key: hash */
-} UnitsFile;
-
-/* A unit of the page. Strings owned. */
-typedef struct UnitsItem {
-        char *name;
-        int64_t create_revision;
-        char hash[UNIT_HASH_BYTES]; /* hash of its file */
-        JobState desired;
-        UnitRollout *rollout; /* or NULL */
-        UnitsFile *file;      /* borrowed */
-        char *machine;        /* of its placement, or NULL */
-        char *why;            /* or NULL */
-        char *set;            /* or NULL */
-        JobState current;
-} UnitsItem;
-
-/* GET units, GET units/NAME */
-typedef struct UnitsCall {
-        ApiCall call;
-        char *name; /* owned: the requested unit; NULL for a list */
-        PageToken token;
-        bool wants_sets;
-        int64_t revision;
-        UnitsItem *items; /* owned */
-        size_t n_items;
-        bool more;
-        char *last;         /* owned: last name of the stretch, bad records included */
-        HashMap files;      /* UnitsFile.node */
-        HashNode **fetched; /* owned array: the files, in the order of the fetch */
-        size_t *placed;     /* owned array: indexes of items with a machine */
-        size_t n_placed;
-} UnitsCall;
 
 static void units_free(ApiCall *call) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         for (size_t i = 0; i < units->n_items; i++) {
                 free(units->items[i].name);
                 free(units->items[i].machine);
+                free(units->items[i].scheduled);
                 free(units->items[i].why);
                 free(units->items[i].set);
                 free(units->items[i].rollout);
@@ -77,7 +37,7 @@ static void units_free(ApiCall *call) {
                 free(file);
         }
         hash_map_done(&units->files);
-        page_token_done(&units->token);
+        list_call_done(&units->list);
         free(units->fetched);
         free(units->placed);
         free(units->items);
@@ -86,7 +46,7 @@ static void units_free(ApiCall *call) {
         free(units);
 }
 
-static const ApiCallVtable units_vtable = { .free = units_free };
+const ApiCallVtable units_vtable = { .free = units_free };
 
 /* The answer */
 
@@ -128,7 +88,7 @@ static void units_reply_one(UnitsCall *units) {
         int r;
 
         if (!item->file->file) {
-                api_call_error(&units->call, 500,
+                api_call_error(&units->list.call, 500,
                                "the content of unit %s (record file/%s) is missing or damaged: "
                                "submit the unit again",
                                item->name, item->hash);
@@ -139,62 +99,53 @@ static void units_reply_one(UnitsCall *units) {
         if (r == 0)
                 r = unit_encode(&unit, &body);
         if (r == 0)
-                api_call_reply(&units->call, 200, &body);
+                api_call_reply(&units->list.call, 200, &body);
         else
-                api_call_fail(&units->call, r);
+                api_call_fail(&units->list.call, r);
         buf_done(&body);
 }
 
-static int units_encode(UnitsCall *units, Buf *body) {
-        _cleanup_(freep) Unit *entities = calloc(units->n_items + 1, sizeof(*entities));
-        _cleanup_(freep) char *token = NULL;
+static bool item_is_shown(const UnitsItem *item) {
+        return item->file && item->file->file &&
+               (!item->scheduled || streq_optional(item->scheduled, item->machine));
+}
+
+static void units_reply_page(UnitsCall *units) {
+        _cleanup_(freep) Unit *entities = calloc(units->n_shown + 1, sizeof(*entities));
         Page page = { .units = entities };
-        int r = 0;
+        int r = entities ? 0 : -ENOMEM;
 
-        if (units->more)
-                token = page_token_encode(units->call.token_limit, units->revision, units->last);
-        if (!entities || (units->more && !token))
-                return -ENOMEM;
-
-        page.next_page_token = token;
-        for (size_t i = 0; i < units->n_items && r == 0; i++) {
-                if (units->items[i].file->file)
+        for (size_t i = 0; i < units->n_shown && r == 0; i++)
+                if (item_is_shown(&units->items[i]))
                         r = item_to_unit(&units->items[i], &entities[page.n_units++]);
-        }
-        return r < 0 ? r : page_encode(&page, body);
+        if (r == 0)
+                list_reply(&units->list, page, units->more ? units->last : NULL);
+        else
+                api_call_fail(&units->list.call, r);
 }
 
 static void units_reply(ApiCall *call) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
-        Buf body = buf_make(API_REPLY_MAX_BYTES);
-        int r;
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
 
-        if (units->name) {
+        if (units->name)
                 units_reply_one(units);
-                return;
-        }
-
-        r = units_encode(units, &body);
-        if (r == 0)
-                api_call_reply(call, 200, &body);
         else
-                api_call_fail(call, r);
-        buf_done(&body);
+                units_reply_page(units);
 }
 
 /* States */
 
 static void state_range(ApiCall *call, size_t i, RegistryRange *range) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
         const UnitsItem *item = &units->items[units->placed[i]];
 
         range->key =
                 (RecordKey){ .kind = RECORD_STATE, .machine = item->machine, .unit = item->name };
-        range->revision = units->revision;
+        range->revision = units->list.token.revision;
 }
 
 static int state_take(ApiCall *call, size_t i, const RegistryPage *page) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
         UnitsItem *item = &units->items[units->placed[i]];
         const Record *record = page->records;
         const char *why;
@@ -212,15 +163,39 @@ static int state_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return 0;
 }
 
+static size_t item_bytes(const UnitsItem *item) {
+        const UnitFile *file = item->file ? item->file->file : NULL;
+
+        return file ? (1 + file->n_options) * LIST_ENTRY_BYTES + unit_file_bytes(file) : 0;
+}
+
+/* Ends a large page where it has enough bytes, now that the files are known. */
+static int units_cut(UnitsCall *units) {
+        size_t n = 0;
+
+        for (size_t n_bytes = 0;
+             n < units->n_items && (!units->list.is_large || n_bytes < LIST_LARGE_BYTES); n++)
+                n_bytes += item_bytes(&units->items[n]);
+        units->n_shown = n;
+        if (n == units->n_items)
+                return 0;
+
+        free(units->last);
+        units->last = list_place(&(RecordKey){ .machine = units->items[n - 1].scheduled,
+                                               .unit = units->items[n - 1].name });
+        units->more = true;
+        return units->last ? 0 : -ENOMEM;
+}
+
 static void units_fetch_states(ApiCall *call) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         units->placed = calloc(units->n_items + 1, sizeof(*units->placed));
-        if (!units->placed) {
+        if (!units->placed || units_cut(units) < 0) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
-        for (size_t i = 0; i < units->n_items; i++) {
+        for (size_t i = 0; i < units->n_shown; i++) {
                 if (units->items[i].machine)
                         units->placed[units->n_placed++] = i;
         }
@@ -230,25 +205,30 @@ static void units_fetch_states(ApiCall *call) {
         api_call_fetch(call, units->n_placed, units_reply);
 }
 
-/* Placements (item 0 of the fetch), files, and versions (the last item) */
+/* One fetch reads the files, then the placements, then the versions. */
 
-/* The records of one kind that belong to the units of the page. */
-static void stretch_range(const UnitsCall *units, RecordKind kind, RegistryRange *range) {
-        range->key = (RecordKey){ .kind = kind, .unit = units->name };
-        range->after = units->token.after;
-        range->until = units->last;
+/* Units that follow each other by name need one read for each kind of record, others one each. */
+static bool is_stretch(const UnitsCall *units) {
+        return units->list.kind == RECORD_UNIT;
+}
+
+static size_t n_reads_per_kind(const UnitsCall *units) {
+        return is_stretch(units) ? 1 : units->n_items;
 }
 
 static void content_range(ApiCall *call, size_t i, RegistryRange *range) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+        size_t n_files = units->files.n_nodes, n = n_reads_per_kind(units);
+        RecordKind kind = i < n_files + n ? RECORD_PLACEMENT : RECORD_VERSIONS;
 
-        range->revision = units->revision;
-        if (i == 0)
-                stretch_range(units, RECORD_PLACEMENT, range);
-        else if (i <= units->files.n_nodes)
-                range->key = (RecordKey){ .kind = RECORD_FILE, .unit = units->fetched[i - 1]->key };
+        range->revision = units->list.token.revision;
+        if (i < n_files)
+                range->key = (RecordKey){ .kind = RECORD_FILE, .unit = units->fetched[i]->key };
+        else if (is_stretch(units))
+                *range = list_stretch(&units->list, kind, units->last);
         else
-                stretch_range(units, RECORD_VERSIONS, range);
+                range->key = (RecordKey){ .kind = kind,
+                                          .unit = units->items[(i - n_files) % n].name };
 }
 
 static int placement_take(UnitsItem *item, const Record *record) {
@@ -272,41 +252,56 @@ static int versions_take(UnitsItem *item, const Record *record) {
         return item->set ? 0 : -ENOMEM;
 }
 
-/* Joins the records with the items; both are sorted by name. */
-static int stretch_take(UnitsCall *units, const RegistryPage *page,
-                        int (*take)(UnitsItem *item, const Record *record)) {
-        size_t i = 0;
+/* Joins the records with the items from number `i` on; both are sorted by name. */
+static int stretch_take(UnitsCall *units, size_t i, const RegistryPage *page) {
         int r = 0;
 
         for (size_t n = 0; n < page->n_records && r == 0; n++) {
-                while (i < units->n_items &&
-                       strcmp(units->items[i].name, page->records[n].key.unit) < 0)
+                const Record *record = &page->records[n];
+
+                while (i < units->n_items && strcmp(units->items[i].name, record->key.unit) < 0)
                         i++;
-                if (i < units->n_items && streq(units->items[i].name, page->records[n].key.unit))
-                        r = take(&units->items[i], &page->records[n]);
+                if (i < units->n_items && streq(units->items[i].name, record->key.unit))
+                        r = record->key.kind == RECORD_PLACEMENT
+                                    ? placement_take(&units->items[i], record)
+                                    : versions_take(&units->items[i], record);
         }
         return r;
 }
 
 static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
         const Record *record = page->records;
         UnitsFile *file;
         int r;
 
-        if (i == 0)
-                return stretch_take(units, page, placement_take);
-        if (i > units->files.n_nodes)
-                return stretch_take(units, page, versions_take);
+        if (i >= units->files.n_nodes)
+                return stretch_take(units, (i - units->files.n_nodes) % n_reads_per_kind(units),
+                                    page);
         if (page->n_records == 0 || record->is_bad)
                 return 0;
 
-        file = container_of(units->fetched[i - 1], UnitsFile, node);
+        file = container_of(units->fetched[i], UnitsFile, node);
         r = unit_file_parse(record->text, record->n_text_bytes, &file->file, NULL);
         return r == -ENOMEM ? r : 0;
 }
 
-/* The names */
+void units_complete(ApiCall *call) {
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
+        int r = hash_map_sorted(&units->files, &units->fetched);
+
+        call->fetch.range = content_range;
+        call->fetch.take = content_take;
+        if (r < 0)
+                api_call_fail(call, r);
+        else
+                api_call_fetch(call,
+                               units->files.n_nodes +
+                                       n_reads_per_kind(units) * (units->wants_sets ? 2 : 1),
+                               units_fetch_states);
+}
+
+/* Records of units */
 
 static int item_set_file(UnitsCall *units, UnitsItem *item) {
         HashNode *node = hash_map_get(&units->files, item->hash);
@@ -336,161 +331,12 @@ static int item_set_rollout(UnitsItem *item, const UnitRollout *rollout) {
         return item->rollout ? 0 : -ENOMEM;
 }
 
-static int item_take(UnitsCall *units, UnitsItem *item, const Record *record) {
+int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
         int r;
 
         item->desired = record->unit.desired;
         item->create_revision = record->create_revision;
         memcpy(item->hash, record->unit.file, sizeof(item->hash));
-        item->name = strdup(record->key.unit);
-        if (!item->name)
-                return -ENOMEM;
         r = item_set_rollout(item, record->unit.rollout);
         return r < 0 ? r : item_set_file(units, item);
-}
-
-static int units_take_names(UnitsCall *units, const RegistryPage *page) {
-        units->items = calloc(page->n_records + 1, sizeof(*units->items));
-        if (!units->items)
-                return -ENOMEM;
-
-        for (size_t i = 0; i < page->n_records; i++) {
-                int r = 0;
-
-                if (!page->records[i].is_bad)
-                        r = item_take(units, &units->items[units->n_items++], &page->records[i]);
-                if (r < 0)
-                        return r;
-        }
-
-        if (units->name)
-                return 0;
-        units->more = page->more;
-        units->last = strdup(page->n_records > 0 ? page->records[page->n_records - 1].key.unit
-                                                 : "");
-        return units->last ? 0 : -ENOMEM;
-}
-
-static void on_names(ApiCall *call, const RegistryPage *page) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
-        int r;
-
-        units->revision = page->revision;
-        if (units->name && page->n_records == 0) {
-                api_call_error(call, 404, "unit does not exist");
-                return;
-        }
-        if (units->name && page->records->is_bad) {
-                api_call_error(call, 500,
-                               "the record of unit %s is damaged (%s): submit or destroy the unit",
-                               units->name, page->records->why_bad);
-                return;
-        }
-
-        r = units_take_names(units, page);
-        if (r == 0)
-                r = hash_map_sorted(&units->files, &units->fetched);
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
-        if (units->n_items == 0) {
-                units_reply(call);
-                return;
-        }
-
-        call->fetch.range = content_range;
-        call->fetch.take = content_take;
-        api_call_fetch(call, 1 + units->files.n_nodes + units->wants_sets, units_fetch_states);
-}
-
-static bool asks_for_sets(const HttpExchange *exchange) {
-        _cleanup_(freep) char *value = http_exchange_parameter(exchange, "sets", 0);
-
-        return value && streq(value, "true");
-}
-
-static void units_read_names(UnitsCall *units) {
-        const RegistryRange range = {
-                .key = { .kind = RECORD_UNIT },
-                .after = units->token.after,
-                .revision = units->token.revision,
-                .limit = units->call.token_limit,
-        };
-
-        api_call_read(&units->call, &range, on_names);
-}
-
-/* The names before the page were read, for a token in the form of fleet 1.0: the page begins after
- * the last of them. */
-static void on_skipped(ApiCall *call, const RegistryPage *page) {
-        UnitsCall *units = container_of(call, UnitsCall, call);
-
-        if (!page->more || page->n_records == 0) {
-                Buf empty = buf_make(2);
-                int r = page_encode(&(Page){ 0 }, &empty);
-
-                if (r == 0)
-                        api_call_reply(call, 200, &empty);
-                else
-                        api_call_fail(call, r);
-                buf_done(&empty);
-                return;
-        }
-
-        units->token.revision = page->revision;
-        units->token.after = strdup(page->records[page->n_records - 1].key.unit);
-        if (!units->token.after) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        units_read_names(units);
-}
-
-void api_units_list(Api *api, HttpExchange *exchange, const char *name) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT }, .keys_only = true };
-        PageToken token;
-        UnitsCall *units;
-
-        (void)name;
-        if (!api_page_token(api, exchange, &token))
-                return;
-
-        units = api_call_new(sizeof(*units), api, exchange, &units_vtable);
-        if (!units) {
-                page_token_done(&token);
-                return;
-        }
-
-        units->token = token;
-        units->wants_sets = asks_for_sets(exchange);
-        if (token.page <= 1) {
-                units_read_names(units);
-                return;
-        }
-        range.limit = (int64_t)(token.page - 1) * api->options.token_limit;
-        api_call_read(&units->call, &range, on_skipped);
-}
-
-void api_unit_get(Api *api, HttpExchange *exchange, const char *name) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT } };
-        UnitsCall *units;
-
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit does not exist");
-                return;
-        }
-
-        units = api_call_new(sizeof(*units), api, exchange, &units_vtable);
-        if (!units)
-                return;
-
-        units->wants_sets = asks_for_sets(exchange);
-        units->name = strdup(name);
-        if (!units->name) {
-                api_call_fail(&units->call, -ENOMEM);
-                return;
-        }
-        range.key.unit = units->name;
-        api_call_read(&units->call, &range, on_names);
 }

@@ -182,7 +182,12 @@ static void on_wide_synced(RegistryFollow *follow, int64_t revision) {
                 unit_synced(&wait->units[i]);
 }
 
-static const RegistryFollowFns wide_fns = { .on_reset = on_wide_reset,
+static bool wide_wants(RegistryFollow *follow, const char *name) {
+        return hash_map_get(&container_of(follow, WaitCall, wide)->by_name, name);
+}
+
+static const RegistryFollowFns wide_fns = { .wants = wide_wants,
+                                            .on_reset = on_wide_reset,
                                             .on_record = on_wide_record,
                                             .on_synced = on_wide_synced };
 
@@ -215,7 +220,15 @@ static void on_unit_synced(RegistryFollow *follow, int64_t revision) {
         unit_synced(narrow->owner);
 }
 
-static const RegistryFollowFns unit_fns = { .on_reset = on_unit_reset,
+/* It may follow the rows of all units; see wait_row_keys(). */
+static bool unit_wants(RegistryFollow *follow, const char *name) {
+        const WaitUnit *unit = container_of(follow, WaitNarrow, unit)->owner;
+
+        return streq(name, unit->name) || streq_optional(name, unit->hint);
+}
+
+static const RegistryFollowFns unit_fns = { .wants = unit_wants,
+                                            .on_reset = on_unit_reset,
                                             .on_record = on_unit_record,
                                             .on_synced = on_unit_synced };
 

@@ -76,6 +76,7 @@ static void wait_free(ApiCall *call) {
         hash_map_done(&wait->by_name);
         free(wait->kinds);
         free(wait->units);
+        call->api->n_spare -= wait->n_spare;
         call->api->n_waits--;
         free(wait);
 }
@@ -156,7 +157,7 @@ static void on_retry(LoopTimer *timer) {
 /* Starting */
 
 static void wait_start(WaitCall *wait) {
-        bool must_be_wide = wait->n_units > API_WAIT_NARROW_MAX;
+        bool must_be_wide = wait->n_units > API_WAIT_NARROW_MAX && wait->n_spare == 0;
         int r;
 
         /* Without a hint, a leaving unit may be on any machine. */
@@ -198,9 +199,38 @@ static int place_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return unit->hint ? 0 : -ENOMEM;
 }
 
+static void wait_begin_narrow(WaitCall *wait) {
+        bool is_leaving = wait->target == WAIT_INACTIVE || wait->target == WAIT_GONE;
+
+        wait->call.fetch.range = place_range;
+        wait->call.fetch.take = place_take;
+        api_call_fetch(&wait->call, is_leaving ? wait->n_units : 0, on_places);
+}
+
+static bool may_be_narrow(const WaitCall *wait) {
+        return !wait->wants_machines &&
+               wait->call.api->n_spare + wait->n_units <= API_WAIT_SPARE_MAX;
+}
+
+/* Where there are more machines than awaited units, most records are none of our business. */
+static void on_machines(ApiCall *call, const RegistryPage *page) {
+        WaitCall *wait = container_of(call, WaitCall, call);
+
+        if (!page->more || !may_be_narrow(wait)) {
+                wait_start(wait);
+                return;
+        }
+        wait->n_spare = wait->n_units;
+        call->api->n_spare += wait->n_spare;
+        wait_begin_narrow(wait);
+}
+
 static void wait_begin(WaitCall *wait, uint64_t timeout_ms) {
         uint64_t timeout_us = timeout_ms > UINT64_MAX / US_PER_MS ? UINT64_MAX
                                                                   : timeout_ms * US_PER_MS;
+        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE },
+                                         .limit = (int64_t)wait->n_units,
+                                         .keys_only = true };
         ApiCall *call = &wait->call;
 
         api_count_reply(call->api, call->exchange, 200);
@@ -211,14 +241,12 @@ static void wait_begin(WaitCall *wait, uint64_t timeout_ms) {
 
         if (wait->n_units == 0)
                 loop_defer(wait_loop(wait), &wait->evaluate);
-        else if (wait->n_units <= API_WAIT_NARROW_MAX &&
-                 (wait->target == WAIT_INACTIVE || wait->target == WAIT_GONE)) {
-                call->fetch.range = place_range;
-                call->fetch.take = place_take;
-                api_call_fetch(call, wait->n_units, on_places);
-        } else {
+        else if (wait->n_units <= API_WAIT_NARROW_MAX)
+                wait_begin_narrow(wait);
+        else if (may_be_narrow(wait))
+                api_call_read(call, &machines, on_machines);
+        else
                 wait_start(wait);
-        }
 }
 
 static WaitTarget target_from_string(const char *state) {

@@ -122,6 +122,7 @@ struct WaitCall {
         List unread;      /* WaitMachine.unread */
         WaitUnit **kinds; /* owned: units whose file is being read; room for n_units */
         size_t n_kinds;
+        size_t n_spare; /* its share of Api.n_spare */
         RegistryFollow wide;
         bool is_wide;
         bool wide_is_synced;

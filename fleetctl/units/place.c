@@ -36,10 +36,6 @@ int places_read(Cli *cli, Places *places) {
         return r;
 }
 
-static bool begins_with(const char *text, const char *prefix) {
-        return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static Place place_of(const Places *places, const Machine *machine) {
         Place place = { .id = machine->id };
 

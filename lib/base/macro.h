@@ -40,6 +40,11 @@ static inline bool streq_optional(const char *a, const char *b) {
         return a && b ? streq(a, b) : a == b;
 }
 
+/* Does the string begin with `prefix`? Every string begins with NULL. */
+static inline bool begins_with(const char *string, const char *prefix) {
+        return !prefix || strncmp(string, prefix, strlen(prefix)) == 0;
+}
+
 /* Free a string whose owner has it as `const char *`, because nobody changes it. It may be NULL. */
 static inline void free_text(const char *text) {
         free((char *)text);

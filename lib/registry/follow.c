@@ -41,11 +41,26 @@ typedef struct FollowPage {
 
 static void follow_list_page(RegistryFollow *follow);
 
+static bool follow_wants(RegistryFollow *follow, const StoreBytes *key) {
+        char name[REGISTRY_KEY_MAX_BYTES];
+        const char *slash;
+
+        if (!follow->fns->wants || key->n_bytes >= sizeof(name))
+                return true;
+        memcpy(name, key->data, key->n_bytes);
+        name[key->n_bytes] = '\0';
+        slash = strrchr(name, '/');
+        return !slash || follow->fns->wants(follow, slash + 1);
+}
+
 /* Reports a record. Returns false if the callback has stopped the watcher. */
 static bool follow_tell(RegistryFollow *follow, const StoreKv *kv, bool is_deleted) {
         _cleanup_(freep) char *strings = NULL;
         bool is_alive = true, *outer = follow->is_alive;
         Record record;
+
+        if (!follow_wants(follow, &kv->key))
+                return true;
 
         /* When out of memory, list again so that the record is not missed. */
         switch (record_decode(follow->registry, kv, is_deleted, false, &record, &strings)) {

@@ -17,6 +17,9 @@ typedef struct RegistryFollowFns {
         /* A list begins, the first or a later one. Records not reported before on_synced() no
          * longer exist. May be NULL. */
         void (*on_reset)(RegistryFollow *follow);
+        /* Shall the record with this last part of its key (for most, the unit's name) be decoded and
+         * reported? NULL = all shall. */
+        bool (*wants)(RegistryFollow *follow, const char *name);
         /* A record exists, has changed or was deleted. */
         void (*on_record)(RegistryFollow *follow, const Record *record);
         /* The list is complete as of `revision`. All later changes are reported in order. */

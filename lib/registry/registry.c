@@ -263,32 +263,28 @@ static void on_range(StoreRequest *request, int status, const StoreReply *reply)
         registry_read_end(read, 0, &page);
 }
 
+/* Appends the first text that sorts after `text`. */
+static int append_next(Buf *key, const char *text) {
+        return buf_append(key, text, strlen(text) + 1);
+}
+
 static int registry_range_encode(const Registry *registry, const RegistryRange *range, Buf *key,
                                  Buf *end) {
-        static const char next = '\0';
-        Buf prefix = buf_make(REGISTRY_KEY_MAX_BYTES);
+        const char *prefix = range->prefix ? range->prefix : "";
         int r;
 
         r = record_key_encode(registry, &range->key, key);
         if (r < 0 || record_key_is_complete(&range->key))
                 return r;
 
-        r = buf_append(&prefix, key->data, key->n_bytes);
-        if (r == 0 && range->until) {
-                r = buf_printf(end, "%s%s", prefix.data, range->until);
-                if (r == 0)
-                        r = buf_append(end, &next, 1);
-        } else if (r == 0)
-                r = record_key_end(&prefix, end);
-
-        if (r == 0 && range->after) {
-                r = buf_append_string(key, range->after);
-                if (r == 0)
-                        r = buf_append(key, &next, 1);
-        }
-
-        buf_done(&prefix);
-        return r;
+        r = buf_append(end, key->data, key->n_bytes);
+        if (r == 0)
+                r = range->until ? append_next(end, range->until) : buf_append_string(end, prefix);
+        if (r < 0)
+                return r;
+        if (!range->until)
+                end->data[end->n_bytes - 1]++;
+        return range->after ? append_next(key, range->after) : buf_append_string(key, prefix);
 }
 
 int registry_read(Registry *registry, RegistryRead *read, const RegistryRange *range,

@@ -177,9 +177,11 @@ typedef struct RegistryRange {
                               machine or hash); NULL = at the first */
         const char *until; /* with an incomplete key: end with this last part, inclusive;
                               NULL = at the last */
-        int64_t revision;  /* 0 = now */
-        int64_t limit;     /* 0 = all */
-        bool keys_only;    /* do not fetch or decode the values */
+        const char *
+                prefix; /* with an incomplete key: only records whose remaining parts begin with this ASCII text; or NULL. `after` and `until` must begin with it, too */
+        int64_t revision; /* 0 = now */
+        int64_t limit;    /* 0 = all */
+        bool keys_only;   /* do not fetch or decode the values */
 } RegistryRange;
 
 /* The result of a read. */

@@ -6,7 +6,7 @@ foreach name : ['checkup', 'evictions', 'lists', 'oom', 'restart', 'rollout', 'u
     suite: 'unit', env: ['CK_FORK=no'], timeout: 300)
 endforeach
 
-foreach name : ['wait', 'wait-globals', 'wait-life', 'wait-time']
+foreach name : ['list-parts', 'wait', 'wait-globals', 'wait-life', 'wait-time']
   test('api ' + name,
     executable('test-api-' + name, 'test-' + name + '.c', 'waiting.c', 'fixture.c', dependencies: unit_test,
       link_with: [api, http, virtual_env, fakes, registry, store, model, unit, loop, base]),

@@ -57,9 +57,9 @@ static void put_leader(Fixture *f) {
         registry_write_put_leader(&f->write, &(LeaderRecord){ .machine = machine, .epoch = 7 }, 0);
 }
 
-typedef enum Comparison { ABSENT, PRESENT, CREATED_AT, MODIFIED_AT } Comparison;
+typedef enum Condition { ABSENT, PRESENT, CREATED_AT, MODIFIED_AT } Condition;
 
-static void compare(Fixture *f, Comparison comparison, RecordKey key, int64_t revision) {
+static void compare(Fixture *f, Condition comparison, RecordKey key, int64_t revision) {
         switch (comparison) {
         case ABSENT:
                 registry_write_if_absent(&f->write, key);
@@ -80,7 +80,7 @@ static void compare(Fixture *f, Comparison comparison, RecordKey key, int64_t re
  * and one that does not exist. */
 START_TEST(test_comparisons) {
         static const struct {
-                Comparison comparison;
+                Condition comparison;
                 const char *unit;
                 int64_t revision;
                 bool holds;

@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "api/list.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#include "lib/unit/unit-name.h"
+
+char *list_parameter(const HttpExchange *exchange, const char *name) {
+        _cleanup_(freep) char *value = http_exchange_parameter(exchange, name, 0);
+
+        return value && *value ? TAKE(value) : NULL;
+}
+
+bool list_parameter_is(const HttpExchange *exchange, const char *name, const char *value) {
+        _cleanup_(freep) char *found = http_exchange_parameter(exchange, name, 0);
+
+        return streq_optional(found, value);
+}
+
+static bool can_begin_a_name(const char *prefix) {
+        for (size_t i = 0; prefix && prefix[i]; i++)
+                if (i == UNIT_NAME_MAX_BYTES || prefix[i] == '/' ||
+                    !isgraph((unsigned char)prefix[i]))
+                        return false;
+        return true;
+}
+
+void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable) {
+        PageToken token;
+        ListCall *list;
+
+        if (!api_page_token(api, exchange, &token))
+                return NULL;
+        list = api_call_new(size, api, exchange, vtable);
+        if (!list) {
+                page_token_done(&token);
+                return NULL;
+        }
+
+        list->token = token;
+        list->unit_prefix = list_parameter(exchange, "unitPrefix");
+        list->machine_prefix = list_parameter(exchange, "machinePrefix");
+        list->is_large = list_parameter_is(exchange, "pages", "large");
+        if (can_begin_a_name(list->unit_prefix) && can_begin_a_name(list->machine_prefix))
+                return list;
+        list_reply(list, (Page){ 0 }, NULL);
+        return NULL;
+}
+
+void list_call_done(ListCall *list) {
+        page_token_done(&list->token);
+        free(list->unit_prefix);
+        free(list->machine_prefix);
+}
+
+RegistryRange list_stretch(const ListCall *list, RecordKind kind, const char *last) {
+        return (RegistryRange){
+                .key = { .kind = kind },
+                .prefix = list->kind == RECORD_UNIT ? list->unit_prefix : list->machine_prefix,
+                .after = list->token.after,
+                .until = last,
+                .revision = list->token.revision,
+        };
+}
+
+static void on_page(ApiCall *call, const RegistryPage *page) {
+        ListCall *list = container_of(call, ListCall, call);
+
+        list->token.revision = page->revision;
+        if (page->n_records == 0)
+                list_reply(list, (Page){ 0 }, NULL);
+        else
+                list->then(call, page);
+}
+
+static void read_page(ListCall *list) {
+        RegistryRange range = list_stretch(list, list->kind, NULL);
+
+        range.limit = list->is_large ? LIST_LARGE_RECORDS : list->call.token_limit;
+        api_call_read(&list->call, &range, on_page);
+}
+
+static void on_skipped(ApiCall *call, const RegistryPage *page) {
+        ListCall *list = container_of(call, ListCall, call);
+
+        if (!page->more || page->n_records == 0) {
+                list_reply(list, (Page){ 0 }, NULL);
+                return;
+        }
+        list->token.revision = page->revision;
+        list->token.after = list_place(&page->records[page->n_records - 1].key);
+        if (list->token.after)
+                read_page(list);
+        else
+                api_call_fail(call, -ENOMEM);
+}
+
+/* A token of fleet 1.0 counts pages: its page begins after the last key of those before. */
+static void read_skipped(ListCall *list) {
+        RegistryRange range = list_stretch(list, list->kind, NULL);
+
+        range.limit = (int64_t)(list->token.page - 1) * list->call.token_limit;
+        range.keys_only = true;
+        api_call_read(&list->call, &range, on_skipped);
+}
+
+void list_read(ListCall *list, RecordKind kind, ApiReadStep then) {
+        list->kind = kind;
+        list->then = then;
+        if (list->token.page > 1)
+                read_skipped(list);
+        else
+                read_page(list);
+}
+
+size_t list_cut(const ListCall *list, const RegistryPage *page) {
+        size_t n = 0;
+
+        for (size_t n_bytes = 0;
+             n < page->n_records && (!list->is_large || n_bytes < LIST_LARGE_BYTES); n++) {
+                const Record *record = &page->records[n];
+
+                n_bytes += LIST_ENTRY_BYTES + record->n_text_bytes +
+                           (record->key.unit ? strlen(record->key.unit) : 0);
+        }
+        return n;
+}
+
+char *list_place(const RecordKey *key) {
+        _cleanup_(buf_done) Buf place = buf_make(2 * UNIT_NAME_MAX_BYTES + 1);
+
+        if (!key->machine || !key->unit)
+                return strdup(key->machine ? key->machine : key->unit);
+        return buf_printf(&place, "%s/%s", key->machine, key->unit) < 0 ? NULL
+                                                                        : buf_take_string(&place);
+}
+
+void list_reply(ListCall *list, Page page, const char *last) {
+        _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
+        _cleanup_(freep) char *token = NULL;
+        int r;
+
+        if (last)
+                token = page_token_encode(list->call.token_limit, list->token.revision, last);
+        page.next_page_token = token;
+        r = last && !token ? -ENOMEM : page_encode(&page, &body);
+        if (r == 0)
+                api_call_reply(&list->call, 200, &body);
+        else
+                api_call_fail(&list->call, r);
+}
+
+UnitState list_state_of(const Record *record) {
+        return (UnitState){
+                .name = record->key.unit,
+                .machine_id = record->key.machine,
+                .hash = record->state.hash,
+                .load = record->state.load,
+                .active = record->state.active,
+                .sub = record->state.sub,
+                .why = state_record_reason(&record->state),
+        };
+}

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What the routes of lists share: the parameters that say which part of a list is wanted
+ * (docs/api.md), and the answer. */
+
+#include "api/api-private.h"
+#include "lib/model/entity.h"
+
+enum {
+        /* A large page ends with the entry that takes it beyond about so many bytes... */
+        LIST_LARGE_BYTES = 1024 * 1024,
+        LIST_LARGE_RECORDS = 4000, /* ...or with so many records read */
+        LIST_ENTRY_BYTES = 64,     /* what an entry takes beside its texts, roughly */
+};
+
+/* The start of every list's call. Strings are owned. */
+typedef struct ListCall {
+        ApiCall call;
+        PageToken token;
+        char *unit_prefix;    /* unitPrefix=, or NULL */
+        char *machine_prefix; /* machinePrefix=, or NULL */
+        bool is_large;        /* pages=large */
+        RecordKind kind;      /* of list_read() */
+        ApiReadStep then;     /* likewise */
+} ListCall;
+
+/* As api_call_new(), for an object that begins with a ListCall. Also answers and returns NULL if the
+ * token is invalid, or if nothing can have the prefixes. */
+void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable);
+
+/* Free the members. */
+void list_call_done(ListCall *list);
+
+/* The value of a parameter, which the caller frees. NULL if it is missing, or empty: fleet 1.0 ignored
+ * empty filters. */
+char *list_parameter(const HttpExchange *exchange, const char *name);
+
+/* Has the parameter this value? */
+bool list_parameter_is(const HttpExchange *exchange, const char *name, const char *value);
+
+/* A step: read the records of the page that the token names, then run `then`; or answer, if there are none. Records of units are
+ * those with the unit prefix, all others those with the machine prefix. */
+void list_read(ListCall *list, RecordKind kind, ApiReadStep then);
+
+/* The records of another kind that go with those of the page, up to the place `last`. */
+RegistryRange list_stretch(const ListCall *list, RecordKind kind, const char *last);
+
+/* How many of the records that were read belong to the page. */
+size_t list_cut(const ListCall *list, const RegistryPage *page);
+
+/* A key as a token has it: "UNIT", "MACHINE" or "MACHINE/UNIT". The caller frees it; NULL = out of
+ * memory. */
+char *list_place(const RecordKey *key);
+
+/* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
+ * place, at the revision in `list->token`. */
+void list_reply(ListCall *list, Page page, const char *last);
+
+/* A state record as the API shows it. Borrows from the record. */
+UnitState list_state_of(const Record *record);
+
+/* GET state?order=machine (state-scan.c) */
+void list_states_by_machine(Api *api, HttpExchange *exchange);

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET state?order=machine: the states in the order in which they are stored, so that a page takes a
+ * single read. Unlike the list by unit, it also has copies on machines that a unit is no longer placed
+ * on. */
+
+#include <errno.h>
+
+#include "api/list.h"
+
+static void scan_free(ApiCall *call) {
+        list_call_done(container_of(call, ListCall, call));
+        free(call);
+}
+
+static const ApiCallVtable scan_vtable = { .free = scan_free };
+
+static void on_states(ApiCall *call, const RegistryPage *page) {
+        ListCall *list = container_of(call, ListCall, call);
+        size_t n_records = list_cut(list, page), n_states = 0;
+        bool more = page->more || n_records < page->n_records;
+        _cleanup_(freep) UnitState *states = calloc(n_records + 1, sizeof(*states));
+        _cleanup_(freep) char *last = more ? list_place(&page->records[n_records - 1].key) : NULL;
+
+        if (!states || (more && !last)) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        for (size_t i = 0; i < n_records; i++)
+                if (!page->records[i].is_bad &&
+                    begins_with(page->records[i].key.unit, list->unit_prefix))
+                        states[n_states++] = list_state_of(&page->records[i]);
+        list_reply(list, (Page){ .states = states, .n_states = n_states }, last);
+}
+
+void list_states_by_machine(Api *api, HttpExchange *exchange) {
+        _cleanup_(freep) char *unit = list_parameter(exchange, "unitName");
+        _cleanup_(freep) char *machine = list_parameter(exchange, "machineID");
+        ListCall *list = list_call_new(sizeof(*list), api, exchange, &scan_vtable);
+
+        if (!list)
+                return;
+
+        list->is_large = true;
+        if (unit || machine)
+                api_call_error(&list->call, 400,
+                               "order=machine takes unitPrefix and machinePrefix, not unitName or "
+                               "machineID");
+        else
+                list_read(list, RECORD_STATE, on_states);
+}
