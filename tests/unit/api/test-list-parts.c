@@ -113,13 +113,27 @@ START_TEST(test_lists_by_machine_and_leftovers) {
 }
 END_TEST
 
+static void give_all(Fixture *f, const char *file) {
+        static const char *const units[] = { "v", "w@1", "w@2", "x" };
+        char hash[UNIT_HASH_BYTES], key[128], record[128];
+
+        unit_text_hash(file, strlen(file), hash);
+        (void)snprintf(key, sizeof(key), "/fleet/file/%s", hash);
+        put(f, key, file);
+        (void)snprintf(record, sizeof(record), "{\"desired\":\"launched\",\"file\":\"%s\"}", hash);
+        for (size_t i = 0; i < ELEMENTSOF(units); i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/unit/%s.path", units[i]);
+                put(f, key, record);
+        }
+}
+
 START_TEST(test_large_pages_end_by_bytes) {
         _cleanup_(freep) char *file = NULL, *state = NULL;
         Fixture *f = start_three(2);
 
         ck_assert_uint_eq(expect_list(f, "machines?pages=large", "a b1 b2 "), 1);
         ck_assert_int_gt(asprintf(&file, "[Unit]\nDescription=%0400000d\n", 0), 0);
-        put(f, "/fleet/file/" FILE_HASH, file);
+        give_all(f, file);
         ck_assert_uint_eq(expect_list(f, "units?pages=large",
                                       "b2/v.path:launched b2/w@1.path:launched a/w@2.path:launched "
                                       "b1/x.path:launched "),
