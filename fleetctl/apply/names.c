@@ -2,20 +2,9 @@
 
 #include "fleetctl/apply/names.h"
 
-#include <errno.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "lib/base/macro.h"
-#include "lib/unit/unit-name.h"
-
-int names_family(const char *name, char **ret_family) {
-        if (unit_name_is_instance(name))
-                return unit_name_template(name, ret_family);
-        *ret_family = strdup(name);
-        return *ret_family ? 0 : -ENOMEM;
-}
 
 static int compare_names(const void *a, const void *b) {
         return strverscmp(*(const char *const *)a, *(const char *const *)b);

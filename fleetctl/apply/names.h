@@ -7,10 +7,6 @@
 
 #include "lib/base/buf.h"
 
-/* The name of the service that a unit is an instance or the template of, or else its own name. The
- * caller frees it. Returns 0 or -ENOMEM. */
-int names_family(const char *name, char **ret_family);
-
 /* Append the names, which are sorted for it as people count (2 before 10): up to two of them, the
  * first and the last of a gapless range, or two and how many more there are. Errors as
  * buf_append(). */

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/apply/names.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
@@ -15,12 +14,9 @@ void order_done(Order *order) {
                 strlist_done(&order->steps[i].after);
                 strlist_done(&order->steps[i].needs);
         }
-        for (size_t i = 0; i < order->n_services; i++)
-                free(order->services[i].name);
         hash_map_done(&order->by_name);
-        hash_map_done(&order->by_service);
+        turns_done(&order->turns);
         free(order->steps);
-        free(order->services);
         *order = (Order){ 0 };
 }
 
@@ -32,24 +28,10 @@ static bool is_at_stake(const Change *change) {
                (change->cost != UNIT_CHANGE_NOTHING || change->may_move);
 }
 
-static int find_service(Order *order, const Change *change, Service **ret_service) {
-        _cleanup_(freep) char *name = NULL;
-        HashNode *node;
-        Service *service;
-        int r;
-
-        r = names_family(change->name, &name);
-        if (r < 0)
-                return r;
-        node = hash_map_get(&order->by_service, name);
-        if (node) {
-                *ret_service = container_of(node, Service, node);
-                return 0;
-        }
-        service = &order->services[order->n_services++];
-        service->name = TAKE(name);
-        *ret_service = service;
-        return hash_map_put(&order->by_service, &service->node, service->name);
+static Rank rank_of(const Change *change) {
+        if (unit_name_is_template(change->name))
+                return RANK_TEMPLATE;
+        return is_at_stake(change) ? RANK_AT_STAKE : RANK_FIRST;
 }
 
 static int add_step(Order *order, const Change *change) {
@@ -58,18 +40,14 @@ static int add_step(Order *order, const Change *change) {
         UnitNeeds needs = { 0 };
         int r;
 
-        r = find_service(order, change, &service);
+        r = turns_find_service(&order->turns, change->name, &service);
         if (r < 0 || (change->kind == CHANGE_NONE && !service->is_replaced))
                 return r;
 
-        *step = (Step){ .change = change,
-                        .service = service,
-                        .goes_first = !is_at_stake(change) &&
-                                      !unit_name_is_template(change->name) };
+        *step = (Step){ .change = change, .service = service, .rank = rank_of(change) };
         memcpy(step->former, change->replaces, sizeof(step->former));
         order->n_steps++;
-        service->n_first += step->goes_first;
-        service->n_open += !unit_name_is_template(change->name);
+        service->n_open[step->rank]++;
 
         r = hash_map_put(&order->by_name, &step->node, change->name);
         if (r == 0)
@@ -84,20 +62,17 @@ static int add_step(Order *order, const Change *change) {
 
 int order_make(const Changes *changes, size_t n_parallel, Order *ret_order) {
         Service *service;
-        int r = 0;
+        int r;
 
-        assert(n_parallel > 0);
-
-        ret_order->n_parallel = n_parallel;
         ret_order->steps = calloc(changes->n_items + 1, sizeof(*ret_order->steps));
-        ret_order->services = calloc(changes->n_items + 1, sizeof(*ret_order->services));
-        if (!ret_order->steps || !ret_order->services)
+        if (!ret_order->steps)
                 return -ENOMEM;
 
+        r = turns_make(changes->n_items, n_parallel, &ret_order->turns);
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 if (!is_at_stake(&changes->items[i]))
                         continue;
-                r = find_service(ret_order, &changes->items[i], &service);
+                r = turns_find_service(&ret_order->turns, changes->items[i].name, &service);
                 if (r == 0)
                         service->is_replaced = true;
         }
@@ -143,17 +118,12 @@ static bool any_open(const Order *order, const Step *step, const StrList *names)
 }
 
 static bool is_due(const Order *order, const Step *step) {
-        const Service *service = step->service;
-
         /* New units are created together, so that they may name each other in any order. */
         if (step->change->kind == CHANGE_CREATE)
                 return true;
         if (any_open(order, step, &step->needs) || any_open(order, step, &step->after))
                 return false;
-        if (unit_name_is_template(step->change->name))
-                return service->n_open == 0;
-        return step->goes_first ||
-               (service->n_first == 0 && service->n_under_way < order->n_parallel);
+        return turns_is_due(&order->turns, step->service, step->rank);
 }
 
 void order_move(Order *order, size_t i_step, StepState state) {
@@ -169,10 +139,8 @@ void order_move(Order *order, size_t i_step, StepState state) {
         service->n_under_way += (size_t)is_under_way - (size_t)was_under_way;
         if (state == STEP_REVERTING || state == STEP_FAILED)
                 service->has_failed = true;
-        if (!has_ended(step))
-                return;
-        service->n_first -= step->goes_first;
-        service->n_open -= !unit_name_is_template(step->change->name);
+        if (has_ended(step))
+                service->n_open[step->rank]--;
 }
 
 /* Leaves what has become hopeless. One may make the next hopeless, in any order of names. */

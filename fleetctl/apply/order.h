@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Decides which unit of a rollout has its turn when. Pure.
+/* Tracks how far apply is with each unit, and finds those that may begin. Pure.
  *
  *     waiting -> under way -> done
  *        |           |
@@ -9,16 +9,15 @@
  *      left          |           |
  *                    +-----------+------> failed
  *
- * Services proceed side by side. Of the instances of one template so many are under way as are asked
- * for; those that do not run anyway, or have the new content already, go first: they show whether it
- * is any good, and their failure costs nothing. Once one has failed, those that wait are left as they
- * are, and so is what needs the failed one. A template's own content comes after its instances.
- * Running global units, which are replaced machine by machine, have their turns alone. */
+ * Within a service, units/turns.h decides. Beyond that, a unit waits for those that it needs or comes
+ * after. Once an instance has failed, those that wait are left as they are, and so is what needs the
+ * failed one. Running global units, which are replaced machine by machine, have their turns alone. */
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "fleetctl/apply/changes.h"
+#include "fleetctl/units/turns.h"
 #include "lib/base/hash-map.h"
 
 /* How far a unit is. */
@@ -32,17 +31,6 @@ typedef enum StepState {
         STEP_LEFT,     /* it was not touched, because of another one */
 } StepState;
 
-/* The steps of one service. */
-typedef struct Service {
-        HashNode node; /* by `name` */
-        char *name;    /* owned; the template's or the unit's */
-        size_t n_under_way;
-        size_t n_first; /* steps that go first and have not ended */
-        size_t n_open;  /* instances that have not ended */
-        bool has_failed;
-        bool is_replaced; /* do running instances get other content? */
-} Service;
-
 /* One unit. */
 typedef struct Step {
         HashNode node;        /* by name */
@@ -51,7 +39,7 @@ typedef struct Step {
         StrList after; /* units whose end it awaits */
         StrList needs; /* units that must be well */
         StepState state;
-        bool goes_first;
+        Rank rank;
         char former[UNIT_HASH_BYTES]; /* hash of the content before, or "none" */
 } Step;
 
@@ -59,11 +47,8 @@ typedef struct Step {
 typedef struct Order {
         Step *steps; /* owned array */
         size_t n_steps;
-        Service *services; /* owned array */
-        size_t n_services;
-        HashMap by_name;    /* steps */
-        HashMap by_service; /* services */
-        size_t n_parallel;  /* instances of one template that are under way together */
+        HashMap by_name; /* steps */
+        Turns turns;
         size_t n_under_way; /* steps that are under way or reverting */
 } Order;
 

@@ -8,18 +8,18 @@
 /* Finds what this command has changed of the services of which another instance is due. */
 static int find_done(const Order *order, const size_t *due, size_t n_due, StrList *ret_names,
                      size_t *ret_steps) {
-        _cleanup_(freep) bool *is_due = calloc(order->n_services + 1, sizeof(bool));
+        _cleanup_(freep) bool *is_due = calloc(order->turns.n_services + 1, sizeof(bool));
         int r = 0;
 
         if (!is_due)
                 return -ENOMEM;
         for (size_t i = 0; i < n_due; i++)
-                is_due[order->steps[due[i]].service - order->services] = true;
+                is_due[order->steps[due[i]].service - order->turns.services] = true;
         for (size_t i = 0; r == 0 && i < order->n_steps; i++) {
                 const Step *step = &order->steps[i];
 
                 if (step->state != STEP_DONE || !change_brings_content(step->change) ||
-                    !is_due[step->service - order->services])
+                    !is_due[step->service - order->turns.services])
                         continue;
                 ret_steps[ret_names->n_items] = i;
                 r = strlist_add(ret_names, step->change->name);

@@ -10,6 +10,7 @@
 
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/apply/names.h"
+#include "fleetctl/units/turns.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"
 
@@ -84,7 +85,7 @@ static int rows_add(Rows *rows, const Change *change) {
         Row *row;
         int r;
 
-        r = names_family(change->name, &family);
+        r = turns_service_name(change->name, &family);
         if (r == 0 && change->kind == CHANGE_CONTENT && change->current->options)
                 r = difference_find(change->current->options, change->wanted->file, &difference);
         if (r < 0)

@@ -15,7 +15,6 @@
 #include "fleetctl/units/offer.h"
 #include "fleetctl/units/replace-global.h"
 #include "fleetctl/units/rollout.h"
-#include "fleetctl/units/turns.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/log.h"
 #include "lib/model/job-state.h"
@@ -183,7 +182,7 @@ static int gather_tasks(Work *work, bool takes_instances) {
         /* Nobody waits for one turn before the next: they would be all the same. */
         if (options->no_block)
                 return 0;
-        return turns_assign(work->tasks, work->n_tasks, n_parallel(options));
+        return rollout_arrange(work->tasks, work->n_tasks, n_parallel(options));
 }
 
 /* What ran is at stake, so its successor has to show more than that it starts. */

@@ -14,9 +14,11 @@
 
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/plan.h"
+#include "fleetctl/units/turns.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/unit-name.h"
 
 enum {
         LEFT_SHOWN_MAX = 16, /* longest list of units that were left alone */
@@ -28,6 +30,73 @@ typedef struct Rollout {
         const Cli *cli;        /* borrowed */
         const RolloutHow *how; /* borrowed */
 } Rollout;
+
+/* --- turns --- */
+
+/* A task on its way to a turn. */
+typedef struct Ticket {
+        RolloutTask task; /* its turn is SIZE_MAX until it has one */
+        Service *service; /* NULL if the unit is no instance, and so waits for none */
+        Rank rank;
+} Ticket;
+
+static int ticket_make(Turns *turns, const RolloutTask *task, Ticket *ret_ticket) {
+        Ticket ticket = { .task = *task, .rank = task->is_replaced ? RANK_AT_STAKE : RANK_FIRST };
+        int r = 0;
+
+        ticket.task.turn = SIZE_MAX;
+        if (unit_name_is_instance(task->name))
+                r = turns_find_service(turns, task->name, &ticket.service);
+        if (ticket.service)
+                ticket.service->n_open[ticket.rank]++;
+        *ret_ticket = ticket;
+        return r;
+}
+
+/* Gives this turn to all tasks that are due, and copies them to `ret_tasks`. Returns their number. */
+static size_t begin_turn(const Turns *turns, size_t turn, Ticket *tickets, size_t n_tickets,
+                         RolloutTask *ret_tasks) {
+        size_t n = 0;
+
+        for (Ticket *ticket = tickets; ticket < tickets + n_tickets; ticket++) {
+                if (ticket->task.turn < turn ||
+                    (ticket->service && !turns_is_due(turns, ticket->service, ticket->rank)))
+                        continue;
+                if (ticket->service)
+                        ticket->service->n_under_way++;
+                ticket->task.turn = turn;
+                ret_tasks[n++] = ticket->task;
+        }
+        return n;
+}
+
+static void end_turn(size_t turn, const Ticket *tickets, size_t n_tickets) {
+        for (const Ticket *ticket = tickets; ticket < tickets + n_tickets; ticket++) {
+                if (ticket->task.turn != turn || !ticket->service)
+                        continue;
+                ticket->service->n_under_way--;
+                ticket->service->n_open[ticket->rank]--;
+        }
+}
+
+/* A rollout stops at the first turn that fails, so all turns can be worked out in advance. */
+int rollout_arrange(RolloutTask *tasks, size_t n_tasks, size_t n_parallel) {
+        _cleanup_(freep) Ticket *tickets = calloc(n_tasks + 1, sizeof(*tickets));
+        _cleanup_(turns_done) Turns turns = { 0 };
+        int r;
+
+        if (!tickets)
+                return -ENOMEM;
+
+        r = turns_make(n_tasks, n_parallel, &turns);
+        for (size_t i = 0; r == 0 && i < n_tasks; i++)
+                r = ticket_make(&turns, &tasks[i], &tickets[i]);
+        for (size_t turn = 0, n = 0; r == 0 && n < n_tasks; turn++) {
+                n += begin_turn(&turns, turn, tickets, n_tasks, tasks + n);
+                end_turn(turn, tickets, n_tasks);
+        }
+        return r;
+}
 
 /* --- requests --- */
 

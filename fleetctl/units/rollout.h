@@ -44,6 +44,10 @@ typedef struct RolloutHow {
 /* Check --parallel. Returns 0, or -EINVAL with a message. */
 int rollout_check(const Cli *cli, Diag *diag);
 
+/* Set the turn of each task, and sort the tasks by it; within a turn they keep their order. Instances
+ * take turns as turns.h says; everything else is in the first turn. Returns 0 or -ENOMEM. */
+int rollout_arrange(RolloutTask *tasks, size_t n_tasks, size_t n_parallel);
+
 /* Carry out the tasks, ordered by turn, with --no-block and --block-attempts of the command line.
  * `ret_n_asked` is the number of tasks whose request was accepted. Returns the exit code. */
 int rollout(const Cli *cli, const RolloutHow *how, const RolloutTask *tasks, size_t n_tasks,
