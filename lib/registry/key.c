@@ -3,8 +3,8 @@
 /* Keys and values of records.
  *
  * A key consists of the prefix, a word for the kind, and up to two parts without slashes. A table
- * lists the parts of each kind and the decoder for its value. The store may contain data written by
- * anything: an unknown key or an invalid value is reported once and then ignored, and never
+ * lists the parts of each kind and how to decode and free its value. Anything may have written to
+ * the store: an unknown key or an invalid value is reported once and then ignored, and never
  * prevents other records from being read.
  */
 
@@ -29,36 +29,72 @@ static int decode_unit(const StoreKv *kv, Record *record, Diag *diag) {
         return unit_record_decode(kv->value.data, kv->value.n_bytes, &record->unit, diag);
 }
 
+static void free_unit(Record *record) {
+        unit_record_done(&record->unit);
+}
+
 static int decode_machine(const StoreKv *kv, Record *record, Diag *diag) {
         return machine_record_decode(kv->value.data, kv->value.n_bytes, &record->machine, diag);
+}
+
+static void free_machine(Record *record) {
+        machine_record_done(&record->machine);
 }
 
 static int decode_metadata(const StoreKv *kv, Record *record, Diag *diag) {
         return metadata_record_decode(kv->value.data, kv->value.n_bytes, &record->metadata, diag);
 }
 
+static void free_metadata(Record *record) {
+        metadata_done(&record->metadata);
+}
+
 static int decode_schedule(const StoreKv *kv, Record *record, Diag *diag) {
         return schedule_record_decode(kv->value.data, kv->value.n_bytes, &record->schedule, diag);
+}
+
+static void free_schedule(Record *record) {
+        schedule_record_done(&record->schedule);
 }
 
 static int decode_placement(const StoreKv *kv, Record *record, Diag *diag) {
         return placement_record_decode(kv->value.data, kv->value.n_bytes, &record->placement, diag);
 }
 
+static void free_placement(Record *record) {
+        placement_record_done(&record->placement);
+}
+
 static int decode_state(const StoreKv *kv, Record *record, Diag *diag) {
         return state_record_decode(kv->value.data, kv->value.n_bytes, &record->state, diag);
+}
+
+static void free_state(Record *record) {
+        state_record_done(&record->state);
 }
 
 static int decode_hold(const StoreKv *kv, Record *record, Diag *diag) {
         return hold_record_decode(kv->value.data, kv->value.n_bytes, &record->hold, diag);
 }
 
+static void free_hold(Record *record) {
+        hold_record_done(&record->hold);
+}
+
 static int decode_job(const StoreKv *kv, Record *record, Diag *diag) {
         return job_record_decode(kv->value.data, kv->value.n_bytes, &record->job, diag);
 }
 
+static void free_job(Record *record) {
+        job_record_done(&record->job);
+}
+
 static int decode_leader(const StoreKv *kv, Record *record, Diag *diag) {
         return leader_record_decode(kv->value.data, kv->value.n_bytes, &record->leader, diag);
+}
+
+static void free_leader(Record *record) {
+        leader_record_done(&record->leader);
 }
 
 /* Only its existence and revision matter. */
@@ -73,12 +109,24 @@ static int decode_checkup(const StoreKv *kv, Record *record, Diag *diag) {
         return checkup_record_decode(kv->value.data, kv->value.n_bytes, &record->checkup, diag);
 }
 
+static void free_checkup(Record *record) {
+        checkup_record_done(&record->checkup);
+}
+
 static int decode_report(const StoreKv *kv, Record *record, Diag *diag) {
         return report_record_decode(kv->value.data, kv->value.n_bytes, &record->report, diag);
 }
 
+static void free_report(Record *record) {
+        report_record_done(&record->report);
+}
+
 static int decode_brake(const StoreKv *kv, Record *record, Diag *diag) {
         return brake_record_decode(kv->value.data, kv->value.n_bytes, &record->brake, diag);
+}
+
+static void free_brake(Record *record) {
+        brake_record_done(&record->brake);
 }
 
 static int decode_evict(const StoreKv *kv, Record *record, Diag *diag) {
@@ -89,6 +137,10 @@ static int decode_closed(const StoreKv *kv, Record *record, Diag *diag) {
         return closed_record_decode(kv->value.data, kv->value.n_bytes, &record->closed, diag);
 }
 
+static void free_closed(Record *record) {
+        closed_record_done(&record->closed);
+}
+
 static int decode_origin(const StoreKv *kv, Record *record, Diag *diag) {
         return origin_record_decode(kv->value.data, kv->value.n_bytes, &record->origin, diag);
 }
@@ -97,34 +149,39 @@ static int decode_versions(const StoreKv *kv, Record *record, Diag *diag) {
         return versions_record_decode(kv->value.data, kv->value.n_bytes, &record->versions, diag);
 }
 
+static void free_versions(Record *record) {
+        versions_record_done(&record->versions);
+}
+
 typedef struct RecordFormat {
         const char *word; /* first component of the key */
         bool has_machine;
         bool has_unit;
         int (*decode)(const StoreKv *kv, Record *record, Diag *diag);
+        void (*done)(Record *record); /* NULL if the value owns nothing */
 } RecordFormat;
 
 static const RecordFormat formats[_RECORD_KIND_MAX] = {
-        [RECORD_CHECKUP] = { "checkup/ask", false, false, decode_checkup },
-        [RECORD_CLOSED] = { "closed", false, false, decode_closed },
-        [RECORD_BRAKE] = { "engine/brake", false, false, decode_brake },
-        [RECORD_EVICT] = { "evict/", true, false, decode_evict },
-        [RECORD_LEADER] = { "engine/leader", false, false, decode_leader },
-        [RECORD_FILE] = { "file/", false, true, decode_file },
-        [RECORD_HELD] = { "held/", true, true, decode_hold },
-        [RECORD_HOLD] = { "hold/", false, true, decode_hold },
-        [RECORD_JOB] = { "job/", false, true, decode_job },
-        [RECORD_KEPT] = { "kept/", false, true, decode_file },
-        [RECORD_MACHINE] = { "machine/", true, false, decode_machine },
-        [RECORD_METADATA] = { "metadata/", true, false, decode_metadata },
-        [RECORD_ORIGIN] = { "origin", false, false, decode_origin },
-        [RECORD_PLACEMENT] = { "placement/", false, true, decode_placement },
-        [RECORD_REMOVED] = { "removed/", false, true, decode_removed },
-        [RECORD_REPORT] = { "report/", true, true, decode_report },
-        [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule },
-        [RECORD_STATE] = { "state/", true, true, decode_state },
-        [RECORD_UNIT] = { "unit/", false, true, decode_unit },
-        [RECORD_VERSIONS] = { "versions/", false, true, decode_versions },
+        [RECORD_CHECKUP] = { "checkup/ask", false, false, decode_checkup, free_checkup },
+        [RECORD_CLOSED] = { "closed", false, false, decode_closed, free_closed },
+        [RECORD_BRAKE] = { "engine/brake", false, false, decode_brake, free_brake },
+        [RECORD_EVICT] = { "evict/", true, false, decode_evict, NULL },
+        [RECORD_LEADER] = { "engine/leader", false, false, decode_leader, free_leader },
+        [RECORD_FILE] = { "file/", false, true, decode_file, NULL },
+        [RECORD_HELD] = { "held/", true, true, decode_hold, free_hold },
+        [RECORD_HOLD] = { "hold/", false, true, decode_hold, free_hold },
+        [RECORD_JOB] = { "job/", false, true, decode_job, free_job },
+        [RECORD_KEPT] = { "kept/", false, true, decode_file, NULL },
+        [RECORD_MACHINE] = { "machine/", true, false, decode_machine, free_machine },
+        [RECORD_METADATA] = { "metadata/", true, false, decode_metadata, free_metadata },
+        [RECORD_ORIGIN] = { "origin", false, false, decode_origin, NULL },
+        [RECORD_PLACEMENT] = { "placement/", false, true, decode_placement, free_placement },
+        [RECORD_REMOVED] = { "removed/", false, true, decode_removed, NULL },
+        [RECORD_REPORT] = { "report/", true, true, decode_report, free_report },
+        [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule, free_schedule },
+        [RECORD_STATE] = { "state/", true, true, decode_state, free_state },
+        [RECORD_UNIT] = { "unit/", false, true, decode_unit, free_unit },
+        [RECORD_VERSIONS] = { "versions/", false, true, decode_versions, free_versions },
 };
 
 bool record_key_is_complete(const RecordKey *key) {
@@ -339,54 +396,6 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
 }
 
 void record_done(Record *record) {
-        if (record->is_bad)
-                return;
-
-        switch (record->key.kind) {
-        case RECORD_MACHINE:
-                machine_record_done(&record->machine);
-                break;
-        case RECORD_METADATA:
-                metadata_done(&record->metadata);
-                break;
-        case RECORD_PLACEMENT:
-                placement_record_done(&record->placement);
-                break;
-        case RECORD_SCHEDULE:
-                schedule_record_done(&record->schedule);
-                break;
-        case RECORD_STATE:
-                state_record_done(&record->state);
-                break;
-        case RECORD_UNIT:
-                unit_record_done(&record->unit);
-                break;
-        case RECORD_LEADER:
-                leader_record_done(&record->leader);
-                break;
-        case RECORD_CHECKUP:
-                checkup_record_done(&record->checkup);
-                break;
-        case RECORD_REPORT:
-                report_record_done(&record->report);
-                break;
-        case RECORD_HELD:
-        case RECORD_HOLD:
-                hold_record_done(&record->hold);
-                break;
-        case RECORD_JOB:
-                job_record_done(&record->job);
-                break;
-        case RECORD_CLOSED:
-                closed_record_done(&record->closed);
-                break;
-        case RECORD_BRAKE:
-                brake_record_done(&record->brake);
-                break;
-        case RECORD_VERSIONS:
-                versions_record_done(&record->versions);
-                break;
-        default:
-                break;
-        }
+        if (!record->is_bad && formats[record->key.kind].done)
+                formats[record->key.kind].done(record);
 }
