@@ -11,6 +11,7 @@
 #include <errno.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/sorted.h"
 #include "lib/unit/requirements.h"
 
 void drop_ins_done(DropIns *drop_ins) {
@@ -56,19 +57,14 @@ void drop_ins_sort(DropIns *drop_ins) {
                 qsort(drop_ins->items, drop_ins->n_items, sizeof(*drop_ins->items), compare);
 }
 
+static bool is_before(const void *item, const void *owner) {
+        return strcmp(((const DropIn *)item)->owner, owner) < 0;
+}
+
 /* The first drop-in of the owner or, without one, of the next. */
 static size_t find_first(const DropIns *drop_ins, const char *owner) {
-        size_t low = 0, high = drop_ins->n_items;
-
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (strcmp(drop_ins->items[middle].owner, owner) < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+        return sorted_position(owner, drop_ins->items, drop_ins->n_items, sizeof(DropIn),
+                               is_before);
 }
 
 static bool is_of(const DropIns *drop_ins, size_t i, const char *owner) {

@@ -2,6 +2,7 @@
 
 #include "lib/builtin/lease.h"
 
+#include "lib/base/sorted.h"
 #include "lib/store/backend.h"
 
 #include <errno.h>
@@ -10,19 +11,13 @@ enum { LOOK_INTERVAL_US = 500 * US_PER_MS /* as in etcd */ };
 
 /* ---- the list */
 
+static bool is_before(const void *item, const void *id) {
+        return (*(StoreLease *const *)item)->id < *(const int64_t *)id;
+}
+
 /* The index of the lease with this ID, or where to insert it. */
 static size_t store_leases_position(const StoreLeases *leases, int64_t id) {
-        size_t low = 0, high = leases->n_leases;
-
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (leases->all[middle]->id < id)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+        return sorted_position(&id, leases->all, leases->n_leases, sizeof(StoreLease *), is_before);
 }
 
 StoreLease *store_leases_find(const StoreLeases *leases, int64_t id) {

@@ -4,6 +4,8 @@
 
 #include <errno.h>
 
+#include "lib/base/sorted.h"
+
 /* ---- keys and ranges */
 
 int store_bytes_compare(StoreBytes a, StoreBytes b) {
@@ -61,17 +63,13 @@ size_t store_keys_unite(StoreBytes *keys, size_t n_keys) {
         return n;
 }
 
+static bool is_before(const void *item, const void *key) {
+        return store_bytes_compare(*(const StoreBytes *)item, *(const StoreBytes *)key) < 0;
+}
+
 bool store_keys_touch(const StoreBytes *keys, size_t n_keys, StoreBytes start, StoreBytes end) {
-        size_t low = 0, high = n_keys;
+        size_t low = sorted_position(&start, keys, n_keys, sizeof(*keys), is_before);
 
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (store_bytes_compare(keys[middle], start) < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
         return low < n_keys && store_bytes_is_in_range(keys[low], start, end);
 }
 

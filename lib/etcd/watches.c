@@ -27,6 +27,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/base/sorted.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 
@@ -98,19 +99,14 @@ static void watch_drop_fragments(EtcdWatch *w) {
 
 /* The registry: an array ordered by identifier. */
 
+static bool is_before(const void *item, const void *id) {
+        return (*(EtcdWatch *const *)item)->id < *(const int64_t *)id;
+}
+
 /* The index of the first watch whose identifier is at least `id`. */
 static size_t watches_index(const EtcdWatches *watches, int64_t id) {
-        size_t low = 0, high = watches->n_items;
-
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (watches->items[middle]->id < id)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+        return sorted_position(&id, watches->items, watches->n_items, sizeof(EtcdWatch *),
+                               is_before);
 }
 
 static EtcdWatch *watches_find(const EtcdWatches *watches, int64_t id) {

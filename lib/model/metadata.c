@@ -16,6 +16,8 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "lib/base/sorted.h"
+
 static void metadata_entry_done(MetadataEntry *entry) {
         free_text(entry->key);
         free_text(entry->value);
@@ -28,30 +30,20 @@ void metadata_done(Metadata *metadata) {
         *metadata = (Metadata){ 0 };
 }
 
+static bool is_before(const void *item, const void *key) {
+        return strcmp(((const MetadataEntry *)item)->key, key) < 0;
+}
+
 /* Returns the position of `key`, or where to insert it. */
 static size_t metadata_position(const Metadata *metadata, const char *key, bool *ret_is_there) {
-        size_t low = 0, high = metadata->n_entries;
+        size_t n = metadata->n_entries, i = n;
 
-        /* Fast path for keys that are added in order. */
-        if (high > 0 && strcmp(metadata->entries[high - 1].key, key) < 0)
-                low = high;
+        /* Keys that are added in order need no search. */
+        if (n > 0 && !is_before(&metadata->entries[n - 1], key))
+                i = sorted_position(key, metadata->entries, n, sizeof(MetadataEntry), is_before);
 
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-                int c = strcmp(metadata->entries[middle].key, key);
-
-                if (c == 0) {
-                        *ret_is_there = true;
-                        return middle;
-                }
-                if (c < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-
-        *ret_is_there = false;
-        return low;
+        *ret_is_there = i < n && streq(metadata->entries[i].key, key);
+        return i;
 }
 
 static int metadata_insert(Metadata *metadata, size_t at, MetadataEntry entry) {

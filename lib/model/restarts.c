@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/sorted.h"
 
 void restarts_done(Restarts *restarts) {
         for (size_t i = 0; i < restarts->n_entries; i++)
@@ -19,19 +20,14 @@ void restarts_done(Restarts *restarts) {
         *restarts = (Restarts){ 0 };
 }
 
+static bool is_before(const void *item, const void *machine) {
+        return strcmp(((const Restart *)item)->machine, machine) < 0;
+}
+
 /* Returns the position of the machine, or where to insert it. */
 static size_t find_place(const Restarts *restarts, const char *machine) {
-        size_t low = 0, high = restarts->n_entries;
-
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (strcmp(restarts->entries[middle].machine, machine) < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+        return sorted_position(machine, restarts->entries, restarts->n_entries, sizeof(Restart),
+                               is_before);
 }
 
 static bool is_at(const Restarts *restarts, size_t i, const char *machine) {
