@@ -77,9 +77,13 @@ static const char *advice_on(const char *message) {
                        : "";
 }
 
+static const char *reply_text(const HttpRequest *request) {
+        return request->reply.data ? request->reply.data : "";
+}
+
 int api_reply_check(const HttpRequest *request, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
-        const char *body = request->reply.data ? request->reply.data : "";
+        const char *body = reply_text(request);
         int code, error;
 
         if (request->status >= 200 && request->status < 300)
@@ -153,8 +157,7 @@ static int unit_from_reply(const HttpRequest *request, Unit *ret_unit, Diag *dia
         if (r < 0)
                 return r;
 
-        r = unit_decode(request->reply.data ? request->reply.data : "", request->reply.n_bytes,
-                        ret_unit, diag);
+        r = unit_decode(reply_text(request), request->reply.n_bytes, ret_unit, diag);
         return r < 0 ? reply_not_understood(request, r, diag) : 0;
 }
 
@@ -366,8 +369,7 @@ static int fetch_page(ApiClient *api, const ListQuery *query, Page *all, Diag *d
         if (r == 0)
                 r = api_reply_check(&request, diag);
         if (r == 0) {
-                r = page_decode(request.reply.data ? request.reply.data : "", request.reply.n_bytes,
-                                &page, diag);
+                r = page_decode(reply_text(&request), request.reply.n_bytes, &page, diag);
                 if (r < 0)
                         r = reply_not_understood(&request, r, diag);
         }
@@ -410,8 +412,7 @@ static int versions_not_found(const HttpRequest *request, const char *unit, Diag
         _cleanup_(freep) const char *message = NULL;
         int code;
 
-        if (error_decode(request->reply.data ? request->reply.data : "", request->reply.n_bytes,
-                         &code, &message) == 0 &&
+        if (error_decode(reply_text(request), request->reply.n_bytes, &code, &message) == 0 &&
             message && *message)
                 return diag_set(diag, -ENOENT, "there is no unit %s", unit);
         return diag_set(diag, -EOPNOTSUPP,
@@ -435,8 +436,8 @@ static int api_get_versions(Client *client, const char *unit, UnitVersions *ret_
         else if (r == 0)
                 r = api_reply_check(&request, diag);
         if (r == 0) {
-                r = unit_versions_decode(request.reply.data ? request.reply.data : "",
-                                         request.reply.n_bytes, ret_versions, diag);
+                r = unit_versions_decode(reply_text(&request), request.reply.n_bytes, ret_versions,
+                                         diag);
                 if (r < 0)
                         r = reply_not_understood(&request, r, diag);
         }
@@ -451,8 +452,8 @@ static int api_retained(Client *client, BrakeRecord *ret_retained, Diag *diag) {
         if (r == 0 && request.status != HTTP_STATUS_NOT_FOUND)
                 r = api_reply_check(&request, diag);
         if (r == 0 && request.status != HTTP_STATUS_NOT_FOUND) {
-                r = brake_record_decode(request.reply.data ? request.reply.data : "",
-                                        request.reply.n_bytes, ret_retained, diag);
+                r = brake_record_decode(reply_text(&request), request.reply.n_bytes, ret_retained,
+                                        diag);
                 if (r < 0)
                         r = reply_not_understood(&request, r, diag);
         }
@@ -483,8 +484,8 @@ static int api_checkup(Client *client, CheckupOutcome *ret_outcome, Diag *diag) 
         if (r == 0)
                 r = api_reply_check(&request, diag);
         if (r == 0) {
-                r = checkup_outcome_decode(request.reply.data ? request.reply.data : "",
-                                           request.reply.n_bytes, ret_outcome, diag);
+                r = checkup_outcome_decode(reply_text(&request), request.reply.n_bytes, ret_outcome,
+                                           diag);
                 if (r < 0)
                         r = reply_not_understood(&request, r, diag);
         }
