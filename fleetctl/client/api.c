@@ -119,7 +119,7 @@ static int reply_not_understood(const HttpRequest *request, int error, Diag *dia
 
 static void requests_free(HttpRequest *requests, size_t n_requests) {
         for (size_t i = 0; requests && i < n_requests; i++) {
-                free((char *)requests[i].path);
+                free_text(requests[i].path);
                 buf_done(&requests[i].reply);
         }
         free(requests);
@@ -184,7 +184,7 @@ static int requests_add_replaces(HttpRequest *requests, const StrList *replaces)
 
                 if (asprintf(&path, "%s?replaces=%s", requests[i].path, replaces->items[i]) < 0)
                         return -ENOMEM;
-                free((char *)requests[i].path);
+                free_text(requests[i].path);
                 requests[i].path = path;
         }
         return 0;

@@ -62,8 +62,8 @@ static int check_file(const char *name, const char *path, const UnitFile *file, 
 }
 
 /* Reports what systemd-analyze finds. Its output already names the file. */
-static void ask_systemd(const char *path, Verdict *verdict) {
-        const StrList paths = { .items = (char *[]){ (char *)path }, .n_items = 1 };
+static void ask_systemd(char *path, Verdict *verdict) {
+        const StrList paths = { .items = &path, .n_items = 1 };
         _cleanup_(buf_done) Buf text = buf_make(OUTPUT_MAX_BYTES);
         Diag diag = { 0 };
         int r;

@@ -84,12 +84,14 @@ static bool has_all(const UnitFile *file, const DropIns *drop_ins) {
 
 int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
                    Diag *diag) {
-        const StrList owner = { .items = (char *[]){ (char *)name }, .n_items = 1 };
+        _cleanup_(strlist_done) StrList owner = { 0 };
         _cleanup_(drop_ins_done) DropIns drop_ins = { 0 };
         _cleanup_(unit_file_freep) UnitFile *own = NULL;
         int r;
 
-        r = read_drop_ins(path, &owner, &drop_ins, diag);
+        r = strlist_add(&owner, name);
+        if (r == 0)
+                r = read_drop_ins(path, &owner, &drop_ins, diag);
         if (r == 0 && !has_all(file, &drop_ins)) {
                 r = unit_file_copy(file, &own);
                 if (r == 0)

@@ -53,12 +53,14 @@ static void sort_units(Folder *folder) {
                 qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
 }
 
-static FolderUnit *find_unit(const Folder *folder, const char *name) {
-        const FolderUnit key = { .name = (char *)name };
+static int compare_name(const void *name, const void *unit) {
+        return strcmp(name, ((const FolderUnit *)unit)->name);
+}
 
+static FolderUnit *find_unit(const Folder *folder, const char *name) {
         if (folder->n_units == 0)
                 return NULL;
-        return bsearch(&key, folder->units, folder->n_units, sizeof(key), compare_units);
+        return bsearch(name, folder->units, folder->n_units, sizeof(FolderUnit), compare_name);
 }
 
 const FolderUnit *folder_find(const Folder *folder, const char *name) {

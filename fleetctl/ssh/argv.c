@@ -22,7 +22,7 @@ enum {
 };
 
 void ssh_host_done(SshHost *host) {
-        free(host->name);
+        free_text(host->name);
         *host = (SshHost){ 0 };
 }
 

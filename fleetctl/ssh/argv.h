@@ -13,10 +13,10 @@
 
 enum { SSH_TEXT_MAX_BYTES = 128 * 1024 }; /* per argument: the kernel's limit, execve(2) */
 
-/* A host to connect to. Strings are owned; a zeroed one is empty. */
+/* A host to connect to. A parsed one owns its name; a zeroed one is empty. */
 typedef struct SshHost {
-        char *name;    /* name or address, checked by ssh_host_check() */
-        uint32_t port; /* 0 = as configured for ssh, 22 by default */
+        const char *name; /* name or address, checked by ssh_host_check() */
+        uint32_t port;    /* 0 = as configured for ssh, 22 by default */
 } SshHost;
 
 /* Free the members and zero them. */

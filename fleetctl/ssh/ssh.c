@@ -374,7 +374,7 @@ static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag
 }
 
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
-        const SshHost host = { .name = (char *)job->address, .port = job->port };
+        const SshHost host = { .name = job->address, .port = job->port };
         const SshHost *hosts[] = { &host, &ssh->tunnel };
         SshCall call = ssh_call(ssh, SSH_SESSION, &host);
         int r;

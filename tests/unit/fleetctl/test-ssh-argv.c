@@ -145,8 +145,8 @@ static char *argv_text(const SshCall *call) {
         return buf_take_string(&text);
 }
 
-static const SshHost machine = { .name = (char *)"10.0.0.1" };
-static const SshHost bastion = { .name = (char *)"bastion", .port = 2222 };
+static const SshHost machine = { .name = "10.0.0.1" };
+static const SshHost bastion = { .name = "bastion", .port = 2222 };
 
 static SshCall session(void) {
         return (SshCall){
