@@ -92,12 +92,29 @@ static int stage_append(SystemdStage *stage, const SystemdStageKind *kind, sd_bu
         return r;
 }
 
+/* Passes a reply on to the operations that waited for it. If a shared call was refused, each is
+ * repeated alone, to find the one at fault. */
+static void stage_answer(List *done, SystemdStageId id, bool is_shared, const sd_bus_error *error) {
+        ListNode *node;
+
+        while ((node = list_pop(done))) {
+                SystemdOp *op = container_of(node, SystemdOp, node);
+
+                if (error && is_shared && !systemd_error_is_timeout(error)) {
+                        op->is_alone = true;
+                        systemd_stage_add(op, id);
+                } else {
+                        op->is_alone = false;
+                        systemd_load_on_stage(op, id, error);
+                }
+        }
+}
+
 static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         SystemdStage *stage = userdata;
         SystemdStageId id = stage_id(stage);
         const sd_bus_error *error = sd_bus_message_get_error(reply);
         List done = { 0 };
-        ListNode *node;
         bool is_shared = kinds[id].has_units && stage->n_sent > 1;
 
         (void)ret_error;
@@ -112,18 +129,7 @@ static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_err
                         systemd_units_reloaded(stage->host, stage->covers);
         }
 
-        while ((node = list_pop(&done))) {
-                SystemdOp *op = container_of(node, SystemdOp, node);
-
-                if (error && is_shared && !systemd_error_is_timeout(error)) {
-                        op->is_alone = true;
-                        systemd_stage_add(op, id);
-                } else {
-                        op->is_alone = false;
-                        systemd_load_on_stage(op, id, error);
-                }
-        }
-
+        stage_answer(&done, id, is_shared, error);
         if (!list_is_empty(&stage->pending))
                 loop_defer(stage->host->base.loop, &stage->host->flush);
         return 0;
