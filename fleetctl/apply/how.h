@@ -22,29 +22,23 @@ typedef struct How {
 
 /* The rows of --parallel, --healthy-for, --no-revert and --by. */
 #define HOW_FLAGS                                                                                  \
-        { "parallel",                                                                              \
-          "N",                                                                                     \
-          "1",                                                                                     \
-          "Replace N running instances of a template at a time",                                   \
-          offsetof(Options, parallel),                                                             \
-          FLAG_COUNT,                                                                              \
-          0,                                                                                       \
-          false },                                                                                 \
+        { .name = "parallel",                                                                      \
+          .metavar = "N",                                                                          \
+          .fallback = "1",                                                                         \
+          .help = "Replace N running instances of a template at a time",                           \
+          .offset = offsetof(Options, parallel),                                                   \
+          .kind = FLAG_COUNT },                                                                    \
                 HEALTHY_FOR_FLAG(NULL,                                                             \
                                  "A unit that fails within SECONDS after its start has failed to " \
                                  "start; 2 if running units are replaced, otherwise 0"),           \
-                { "no-revert",                                                                     \
-                  NULL,                                                                            \
-                  NULL,                                                                            \
-                  "Leave a unit that fails as it is, for a person to look at",                     \
-                  offsetof(Options, no_revert),                                                    \
-                  FLAG_BOOL,                                                                       \
-                  0,                                                                               \
-                  false },                                                                         \
+                { .name = "no-revert",                                                             \
+                  .help = "Leave a unit that fails as it is, for a person to look at",             \
+                  .offset = offsetof(Options, no_revert),                                          \
+                  .kind = FLAG_BOOL },                                                             \
         {                                                                                          \
-                "by", "WHO", NULL,                                                                 \
-                        "Who brings the change, for 'fleetctl history'; by default USER@HOST",     \
-                        offsetof(Options, by), FLAG_STRING, 0, false                               \
+                .name = "by", .metavar = "WHO",                                                    \
+                .help = "Who brings the change, for 'fleetctl history'; by default USER@HOST",     \
+                .offset = offsetof(Options, by), .kind = FLAG_STRING                               \
         }
 
 /* Read the flags for these changes. */

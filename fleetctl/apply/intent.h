@@ -21,22 +21,23 @@ typedef struct Intent {
 /* The rows of --set, --take-from and --prune. */
 #define SET_FLAG                                                                               \
         {                                                                                      \
-                "set", "NAME", NULL,                                                           \
-                        "The set that the folder's units belong to; by default what its file " \
+                .name = "set", .metavar = "NAME",                                              \
+                .help = "The set that the folder's units belong to; by default what its file " \
                         "fleet.set says",                                                      \
-                        offsetof(Options, set), FLAG_STRING, 0, false                          \
+                .offset = offsetof(Options, set), .kind = FLAG_STRING                          \
         }
-#define TAKE_FROM_FLAG                                                                     \
-        {                                                                                  \
-                "take-from", "SET", NULL, "Take over units that belong to this other set", \
-                        offsetof(Options, take_from), FLAG_STRING, 0, false                \
+#define TAKE_FROM_FLAG                                                      \
+        {                                                                   \
+                .name = "take-from", .metavar = "SET",                      \
+                .help = "Take over units that belong to this other set",    \
+                .offset = offsetof(Options, take_from), .kind = FLAG_STRING \
         }
 #define PRUNE_FLAG                                                                     \
         {                                                                              \
-                "prune", NULL, NULL,                                                   \
-                        "Destroy the units of the set that the folder does not have; " \
+                .name = "prune",                                                       \
+                .help = "Destroy the units of the set that the folder does not have; " \
                         "--prune=all even if that is more than half of them",          \
-                        offsetof(Options, prune), FLAG_OPTIONAL, 0, false              \
+                .offset = offsetof(Options, prune), .kind = FLAG_OPTIONAL              \
         }
 
 /* Free everything and zero the struct. */

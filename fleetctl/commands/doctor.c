@@ -92,10 +92,14 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { "output", "FORMAT", "table",
-          "Output format: table for a line per check with its findings, or "
-          "json for the reply of the API",
-          offsetof(Options, format), FLAG_STRING, 'o', false },
+        { .name = "output",
+          .metavar = "FORMAT",
+          .fallback = "table",
+          .help = "Output format: table for a line per check with its findings, or "
+                  "json for the reply of the API",
+          .offset = offsetof(Options, format),
+          .kind = FLAG_STRING,
+          .letter = 'o' },
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

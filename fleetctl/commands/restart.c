@@ -19,12 +19,18 @@
 static const Flag restart_rows[] = {
         NO_BLOCK_FLAG("Return at once, without waiting; the units restart in no particular order"),
         BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds for each unit; 0 waits forever"),
-        { "machine", "LIST", NULL,
-          "Only units on machines whose IDs begin with one of these; of a "
-          "global unit, only the copies there",
-          offsetof(Options, machine), FLAG_STRING, 0, false },
-        { "parallel", "N", "1", "Restart N units at a time; a global unit, on N machines at a time",
-          offsetof(Options, parallel), FLAG_COUNT, 0, false },
+        { .name = "machine",
+          .metavar = "LIST",
+          .help = "Only units on machines whose IDs begin with one of these; of a "
+                  "global unit, only the copies there",
+          .offset = offsetof(Options, machine),
+          .kind = FLAG_STRING },
+        { .name = "parallel",
+          .metavar = "N",
+          .fallback = "1",
+          .help = "Restart N units at a time; a global unit, on N machines at a time",
+          .offset = offsetof(Options, parallel),
+          .kind = FLAG_COUNT },
         HEALTHY_FOR_FLAG("2",
                          "A unit that fails within SECONDS after its start has failed to restart"),
 };

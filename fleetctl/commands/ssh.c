@@ -147,12 +147,21 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { "machine", "ID", NULL, "Connect to the machine whose ID begins with this",
-          offsetof(Options, machine), FLAG_STRING, 0, false },
-        { "unit", "NAME", NULL, "Connect to the machine that this unit is on",
-          offsetof(Options, unit), FLAG_STRING, 0, false },
-        { "forward-agent", NULL, NULL, "Let the machine use your SSH agent",
-          offsetof(Options, forward_agent), FLAG_BOOL, 'A', false },
+        { .name = "machine",
+          .metavar = "ID",
+          .help = "Connect to the machine whose ID begins with this",
+          .offset = offsetof(Options, machine),
+          .kind = FLAG_STRING },
+        { .name = "unit",
+          .metavar = "NAME",
+          .help = "Connect to the machine that this unit is on",
+          .offset = offsetof(Options, unit),
+          .kind = FLAG_STRING },
+        { .name = "forward-agent",
+          .help = "Let the machine use your SSH agent",
+          .offset = offsetof(Options, forward_agent),
+          .kind = FLAG_BOOL,
+          .letter = 'A' },
         SSH_PORT_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

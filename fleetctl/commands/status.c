@@ -35,13 +35,20 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { "machine", "ID", NULL, "For global units, only the machine whose ID begins with this",
-          offsetof(Options, machine), FLAG_STRING, 0, false },
+        { .name = "machine",
+          .metavar = "ID",
+          .help = "For global units, only the machine whose ID begins with this",
+          .offset = offsetof(Options, machine),
+          .kind = FLAG_STRING },
         SSH_PORT_FLAG,
-        { "output", "FORMAT", "table",
-          "Output format: table for systemctl's own, or json for what the "
-          "cluster knows, without asking systemctl",
-          offsetof(Options, format), FLAG_STRING, 'o', false },
+        { .name = "output",
+          .metavar = "FORMAT",
+          .fallback = "table",
+          .help = "Output format: table for systemctl's own, or json for what the "
+                  "cluster knows, without asking systemctl",
+          .offset = offsetof(Options, format),
+          .kind = FLAG_STRING,
+          .letter = 'o' },
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

@@ -11,9 +11,9 @@
 /* The row of the flag, for commands that support both formats. */
 #define OUTPUT_FLAG                                                                            \
         {                                                                                      \
-                "output", "FORMAT", "table",                                                   \
-                        "Output format: table, or json for a JSON array of the API's objects", \
-                        offsetof(Options, format), FLAG_STRING, 'o', false                     \
+                .name = "output", .metavar = "FORMAT", .fallback = "table",                    \
+                .help = "Output format: table, or json for a JSON array of the API's objects", \
+                .offset = offsetof(Options, format), .kind = FLAG_STRING, .letter = 'o'        \
         }
 
 /* Did the user ask for JSON? Returns 0, or -EINVAL with a message for an unknown format. */

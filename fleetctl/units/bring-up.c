@@ -21,10 +21,13 @@
 
 enum { REPLACED_HEALTHY_S = 2 }; /* the default of --healthy-for if running units are replaced */
 
-#define REPLACE_FLAG(help) \
-        { "replace", NULL, NULL, (help), offsetof(Options, replace), FLAG_BOOL, 0, false }
+#define REPLACE_FLAG(help_text)                                                               \
+        {                                                                                     \
+                .name = "replace", .help = (help_text), .offset = offsetof(Options, replace), \
+                .kind = FLAG_BOOL                                                             \
+        }
 #define SIGN_FLAG \
-        { "sign", NULL, NULL, NULL, offsetof(Options, sign), FLAG_BOOL, 0, false }
+        { .name = "sign", .offset = offsetof(Options, sign), .kind = FLAG_BOOL }
 
 static const char block_help[] = "Wait at most N times 2 seconds; 0 waits forever, even if no "
                                  "machine fits yet";
@@ -47,10 +50,13 @@ static const Flag start_rows[] = {
         NO_BLOCK_FLAG(NO_BLOCK_HELP),
         BLOCK_ATTEMPTS_FLAG(block_help),
         REPLACE_FLAG(replace_help),
-        { "parallel", "N", "1",
-          "With --replace, replace N running instances of a template at a time, "
-          "and global units on N machines at a time",
-          offsetof(Options, parallel), FLAG_COUNT, 0, false },
+        { .name = "parallel",
+          .metavar = "N",
+          .fallback = "1",
+          .help = "With --replace, replace N running instances of a template at a time, "
+                  "and global units on N machines at a time",
+          .offset = offsetof(Options, parallel),
+          .kind = FLAG_COUNT },
         HEALTHY_FOR_FLAG(NULL, "A unit that fails within SECONDS after its start has failed to "
                                "start; 2 if running units are replaced, otherwise 0"),
         SIGN_FLAG,

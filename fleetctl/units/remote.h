@@ -12,9 +12,9 @@ enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (compatibility.md 2.
 /* The row of --ssh-port, for commands that connect to machines. */
 #define SSH_PORT_FLAG                                                                        \
         {                                                                                    \
-                "ssh-port", "PORT", NULL,                                                    \
-                        "SSH port of the machines; by default ssh's own choice, usually 22", \
-                        offsetof(Options, ssh_port), FLAG_PORT, 0, false                     \
+                .name = "ssh-port", .metavar = "PORT",                                       \
+                .help = "SSH port of the machines; by default ssh's own choice, usually 22", \
+                .offset = offsetof(Options, ssh_port), .kind = FLAG_PORT                     \
         }
 
 /* A command that runs where units are. */

@@ -35,10 +35,10 @@ typedef struct RolloutHow {
 } RolloutHow;
 
 /* The row of --healthy-for, for commands that start units. */
-#define HEALTHY_FOR_FLAG(fallback, help)                                                      \
-        {                                                                                     \
-                "healthy-for", "SECONDS", (fallback), (help), offsetof(Options, healthy_for), \
-                        FLAG_COUNT, 0, false                                                  \
+#define HEALTHY_FOR_FLAG(fallback_text, help_text)                                                \
+        {                                                                                         \
+                .name = "healthy-for", .metavar = "SECONDS", .fallback = (fallback_text),         \
+                .help = (help_text), .offset = offsetof(Options, healthy_for), .kind = FLAG_COUNT \
         }
 
 /* Check --parallel. Returns 0, or -EINVAL with a message. */

@@ -53,12 +53,15 @@ typedef struct WaitSpec {
 } WaitSpec;
 
 /* The rows of --no-block and --block-attempts with their help texts, for commands that wait. */
-#define NO_BLOCK_FLAG(help) \
-        { "no-block", NULL, NULL, (help), offsetof(Options, no_block), FLAG_BOOL, 0, false }
-#define BLOCK_ATTEMPTS_FLAG(help)                                                       \
-        {                                                                               \
-                "block-attempts", "N", NULL, (help), offsetof(Options, block_attempts), \
-                        FLAG_COUNT, 0, false                                            \
+#define NO_BLOCK_FLAG(help_text)                                                                \
+        {                                                                                       \
+                .name = "no-block", .help = (help_text), .offset = offsetof(Options, no_block), \
+                .kind = FLAG_BOOL                                                               \
+        }
+#define BLOCK_ATTEMPTS_FLAG(help_text)                                          \
+        {                                                                       \
+                .name = "block-attempts", .metavar = "N", .help = (help_text),  \
+                .offset = offsetof(Options, block_attempts), .kind = FLAG_COUNT \
         }
 #define NO_BLOCK_HELP "Return at once, without waiting for the outcome"
 

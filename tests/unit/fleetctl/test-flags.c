@@ -10,12 +10,27 @@
 #include "tests/unit/fault.h"
 
 static const Flag rows[] = {
-        { "full", NULL, NULL, "x", offsetof(Options, full), FLAG_BOOL, 'l', false },
-        { "fields", "LIST", "a,b", "x", offsetof(Options, fields), FLAG_STRING, 0, false },
-        { "block-attempts", "N", NULL, "x", offsetof(Options, block_attempts), FLAG_COUNT, 0,
-          false },
-        { "no-legend", NULL, NULL, "x", offsetof(Options, no_legend), FLAG_BOOL, 0, false },
-        { "sign", NULL, NULL, NULL, offsetof(Options, sign), FLAG_BOOL, 0, false },
+        { .name = "full",
+          .help = "x",
+          .offset = offsetof(Options, full),
+          .kind = FLAG_BOOL,
+          .letter = 'l' },
+        { .name = "fields",
+          .metavar = "LIST",
+          .fallback = "a,b",
+          .help = "x",
+          .offset = offsetof(Options, fields),
+          .kind = FLAG_STRING },
+        { .name = "block-attempts",
+          .metavar = "N",
+          .help = "x",
+          .offset = offsetof(Options, block_attempts),
+          .kind = FLAG_COUNT },
+        { .name = "no-legend",
+          .help = "x",
+          .offset = offsetof(Options, no_legend),
+          .kind = FLAG_BOOL },
+        { .name = "sign", .offset = offsetof(Options, sign), .kind = FLAG_BOOL },
 };
 static const FlagTable table = { rows, ELEMENTSOF(rows) };
 
