@@ -23,19 +23,19 @@ def _defined_tests(root):
         inside = path.relative_to(root)
         if path.suffix in (".c", ".py") and not any(SKIPPED_FOLDERS.match(part) for part in inside.parts):
             for a, b in DEFINITION.findall(path.read_text(encoding="utf-8")):
-                found.setdefault(a or b, set()).add(str(inside.with_suffix("")))
+                found.setdefault(a or b, []).append(str(inside.with_suffix("")))
     return found
 
 
 def _fault(tests, file, name):
     """Return what is wrong with this name of a test, or None."""
-    files = tests.get(name, set())
+    files = tests.get(name, [])
     if file:
-        files = {path for path in files if path.endswith("/" + file)}
+        files = [path for path in files if path.endswith("/" + file)]
     if len(files) == 1:
         return None
     written = f"{file}.{name}" if file else name
-    return f"{written} is in several files: {' '.join(sorted(files))}" if files else f"there is no test {written}"
+    return f"{written} names several tests: {' '.join(sorted(files))}" if files else f"there is no test {written}"
 
 
 def _cells(line):

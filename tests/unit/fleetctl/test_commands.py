@@ -112,7 +112,7 @@ class Submit(CommandTest):
         self.check("submit p", code=1,
                    err="Error creating units: failed getting Unit(p.service) from file: it is no regular file\n")
 
-    def test_instances(self):
+    def test_submit_instances(self):
         """Instances are created from the template beside them, under their own names."""
         self.file("web@.service", PLAIN)
         self.check("submit web@1 web@2.service", out="Unit web@1.service inactive\nUnit web@2.service inactive\n")
@@ -351,7 +351,7 @@ class Start(CommandTest):
         self.check("start a", out="Unit a.service launched on %s\n" % M1)
         self.assertEqual(self.sent("POST", "/fleet/v1/units"), [{"units": [{"desiredState": "launched", "name": "a.service"}]}])
 
-    def test_global(self):
+    def test_start_global(self):
         """It is waited for on every machine that shall have it."""
         self.file("g.service", GLOBAL)
         self.check("start g", out="Unit g.service inactive\nTriggered global unit g.service start\n" + "".join(
@@ -384,7 +384,7 @@ class Start(CommandTest):
         self.cluster.add("g.service", GLOBAL)
         self.check("start g", out="Triggered global unit g.service start\n")
 
-    def test_no_block(self):
+    def test_start_no_block(self):
         self.cluster.add("a.service", PLAIN)
         self.check("start --no-block a", out="Triggered unit a.service start\n")
         self.assertEqual(self.sent("POST", "/fleet/v1/wait"), [])
@@ -402,7 +402,7 @@ class Start(CommandTest):
                    err="Unit a.service failed on %s: %s\nError waiting for unit states, exit status: 1 of 2 units did not "
                        "reach state launched\n" % (M1, stub_api.WHY_FAILED))
 
-    def test_destroyed_meanwhile(self):
+    def test_start_destroyed_meanwhile(self):
         """If a unit is destroyed while fleetctl waits for it to run, the command fails."""
         self.cluster.add("a.service", outcome("destroyed"))
         self.check("start a", code=1, err="Unit a.service was destroyed meanwhile\nError waiting for unit states, exit status: unit "
@@ -478,7 +478,7 @@ class Start(CommandTest):
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "launched")
         self.assertEqual(self.cluster.units["a.service"]["options"][0]["value"], "/bin/false")
 
-    def test_thousand(self):
+    def test_start_thousand(self):
         """Many units are read over a few connections, and written in one request."""
         self.cluster.page_size = 100
         self.file("web@.service", PLAIN)
@@ -602,7 +602,7 @@ class Rollout(CommandTest):
         self.assertEqual(self.asked(), ["db web@1", "web@2", "web@3", "web@4"])
         self.assertEqual([path for method, path, _ in self.cluster.requests if method == "POST"], ["/fleet/v1/units", "/fleet/v1/wait"] * 4)
 
-    def test_parallel(self):
+    def test_rollout_parallel(self):
         self.put("")
         self.assertEqual(self.run_raw("start", "--replace", "--parallel=3", "web@{1..4}", "db").returncode, 0)
         self.assertEqual(self.asked(), ["web@1 web@2 web@3 db", "web@4"])
@@ -632,7 +632,7 @@ class Rollout(CommandTest):
         self.assertEqual(self.run_raw("start", "--replace", "web@{1..2}", "web@{5..7}").returncode, 0)
         self.assertEqual(self.asked(), ["web@5 web@6 web@7", "web@1", "web@2"])
 
-    def test_no_block(self):
+    def test_rollout_no_block(self):
         self.put("", "web@")
         self.check("start --replace --no-block web@{1..2}",
                    out="Triggered unit web@1.service start\nTriggered unit web@2.service start\n")
@@ -699,7 +699,7 @@ class ReplaceGlobal(CommandTest):
         self.assertEqual(self.asked(), ["0c", "1d", "2e", "all"])
         self.check_complete(self.NEW)
 
-    def test_parallel(self):
+    def test_replace_global_parallel(self):
         self.file("g.service", self.NEW)
         self.check_replace(M1, M2, self.M3, flags="--parallel=2")
         self.assertEqual(self.asked(), ["0c", "1d", "2e", "all"])
@@ -778,7 +778,7 @@ class Load(CommandTest):
         self.check("load a", out="Unit a.service loaded on %s\n" % M1)
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "loaded")
 
-    def test_global_and_no_block(self):
+    def test_load_global_and_no_block(self):
         self.cluster.add("g.service", PLAIN + "[X-Fleet]\nGlobal=true\n")
         self.cluster.add("a.service", PLAIN)
         self.check("load --no-block g", out="Triggered global unit g.service load\n")
@@ -786,7 +786,7 @@ class Load(CommandTest):
             "Unit g.service loaded on %s\n" % machine for machine in (M1, M2, "2e3f4a5b...")))
         self.check("load --no-block a", out="Triggered unit a.service load\n")
 
-    def test_errors(self):
+    def test_load_errors(self):
         self.file("x@.service", PLAIN)
         self.check("load x@.service", code=1,
                    err='Error loading units: googleapi: Error 400: cannot activate template "x@.service"\n')
@@ -842,7 +842,7 @@ class Stop(CommandTest):
         self.check("stop a b c", code=1, out="Unit a.service loaded on %s\nUnit c.service loaded on %s\n" % (M1, M1),
                    err="Unable to stop unit b.service in state inactive\nSuccessfully stopped units [a.service c.service].\n")
 
-    def test_errors(self):
+    def test_stop_errors(self):
         self.cluster.add("a.service", outcome("silent"), "launched")
         self.check("stop --block-attempts=1 a", code=1,
                    err="Error waiting for units: timed out waiting for unit a.service to report state loaded\nFailed to stop "
@@ -851,16 +851,16 @@ class Stop(CommandTest):
         self.cluster.add("b.service", PLAIN, "launched")
         self.check("stop b", code=1, err="Failed to stop units [b.service]. err: googleapi: Error 500: disk full\n")
 
-    def test_never_placed(self):
+    def test_stop_never_placed(self):
         """A unit that never found a machine can be stopped."""
         self.cluster.add("a.service", outcome("unplaced"), "launched")
         self.check("stop a", out="Unit a.service inactive\n", err="Successfully stopped units [a.service].\n")
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "loaded")
 
-    def test_not_found(self):
+    def test_stop_not_found(self):
         self.check("stop zz", err="Units not found in registry\n")
 
-    def test_global_and_no_block(self):
+    def test_stop_global_and_no_block(self):
         self.cluster.add("g.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
         self.cluster.add("a.service", PLAIN, "launched")
         self.check("stop --no-block g a", out="Triggered global unit g.service stop\nTriggered unit a.service stop\n")
@@ -872,12 +872,12 @@ class Unload(CommandTest):
         self.cluster.add("a.service", PLAIN, "launched")
         self.check("unload a", out="Unit a.service inactive\n", err="Successfully unloaded units [a.service].\n")
 
-    def test_destroyed_meanwhile(self):
+    def test_unload_destroyed_meanwhile(self):
         """If a unit is destroyed while fleetctl waits for its end, the command succeeds."""
         self.cluster.add("a.service", outcome("destroyed"), "launched")
         self.check("unload a", out="Unit a.service inactive\n", err="Successfully unloaded units [a.service].\n")
 
-    def test_never_placed(self):
+    def test_unload_never_placed(self):
         self.cluster.add("a.service", outcome("unplaced"), "launched")
         self.check("unload a", out="Unit a.service inactive\n", err="Successfully unloaded units [a.service].\n")
         self.assertEqual(self.cluster.units["a.service"]["desiredState"], "inactive")
@@ -887,7 +887,7 @@ class Unload(CommandTest):
         self.check("unload a", err="Successfully unloaded units [].\n")
         self.assertEqual(self.sent("POST", "/fleet/v1/units"), [])
 
-    def test_global(self):
+    def test_unload_global(self):
         self.cluster.add("g.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
         self.check("unload g", out="Triggered global unit g.service unload\nUnit g.service inactive\n",
                    err="Successfully unloaded units [g.service].\n")
@@ -982,7 +982,7 @@ class Restart(CommandTest):
         self.cluster.refuse[("POST", "/fleet/v1/units")] = (500, "disk full")
         self.check("restart a", code=1, err="Error restarting units: googleapi: Error 500: disk full\n")
 
-    def test_no_block(self):
+    def test_restart_no_block(self):
         self.add_copies()
         self.add(a=PLAIN)
         self.check("restart --no-block g a", out="Triggered global unit g.service restart\nTriggered unit a.service restart\n")
@@ -1012,7 +1012,7 @@ class Destroy(CommandTest):
                          [{"state": "gone", "timeoutMs": 0,
                            "units": [{"machineID": stub_api.MACHINES[0]["id"], "name": "a.service"}]}])
 
-    def test_no_block(self):
+    def test_destroy_no_block(self):
         self.cluster.add("a.service", PLAIN, "launched")
         self.check("destroy --no-block a", out="Destroyed a.service\n")
         self.assertEqual(self.sent("POST", "/fleet/v1/wait"), [])
@@ -1030,10 +1030,10 @@ class Destroy(CommandTest):
         self.check("destroy a b", out="Destroyed b.service\n", code=1,
                    err="Error destroying units: googleapi: Error 500: disk full\n")
 
-    def test_not_found(self):
+    def test_destroy_not_found(self):
         self.check("destroy zz", err="Units not found in registry\n")
 
-    def test_thousand(self):
+    def test_destroy_thousand(self):
         for i in range(1000):
             self.cluster.add("u%d.service" % i, PLAIN)
         done = self.run_raw("destroy", *["u%d" % i for i in range(1000)])
@@ -1050,7 +1050,7 @@ class Cat(CommandTest):
         self.check("list-unit-files --fields=hash --full --no-legend",
                    out=hashlib.sha1(done.stdout.encode()).hexdigest() + "\n")
 
-    def test_errors(self):
+    def test_cat_errors(self):
         self.check("cat nope", err="Unit nope.service not found\n", code=1)
         self.check("cat", err="One unit file must be provided\n", code=1)
         self.check("cat a b", err="One unit file must be provided\n", code=1)
@@ -1083,7 +1083,7 @@ class Verify(CommandTest):
                        "/x/a.service:2: systemd does not like it\n"
                        "b.service: line 1: unable to find end of section\nc.service: there is no such file\n")
 
-    def test_instances(self):
+    def test_verify_instances(self):
         """An instance without its own file is checked as the template beside it."""
         env = self.analyze('echo "$5: seen"\n')
         self.file("d/web@.service", PLAIN)
@@ -1274,7 +1274,7 @@ class Lists(CommandTest):
         self.check("list-units --fields=bogus", err='Invalid key in output format: "bogus"\n', code=1)
         self.check("list-units --fields=", err="Must define output format\n", code=1)
 
-    def test_errors(self):
+    def test_lists_errors(self):
         unavailable = (503, "fleet server unable to communicate with etcd")
         for kind in ("state", "units", "machines"):
             self.cluster.refuse[("GET", "/fleet/v1/" + kind)] = unavailable
