@@ -59,7 +59,7 @@ static int append_comparisons(Buf *out, size_t start, const Requirements *requir
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
-                const Comparison *wanted = &requirements->metadata[i];
+                const MetadataComparison *wanted = &requirements->metadata[i];
 
                 if (streq(wanted->key, key) &&
                     (wanted->kind == COMPARISON_EQUAL) == are_alternatives)

@@ -3,6 +3,8 @@
 
 /* Comparison functions for sorting and searching lists with qsort(3) and bsearch(3). */
 
+#include "lib/model/entity.h"
+
 /* Machines by ID. */
 int order_machines(const void *a, const void *b);
 
@@ -11,3 +13,6 @@ int order_units(const void *a, const void *b);
 
 /* States by unit name, then by machine ID. */
 int order_states(const void *a, const void *b);
+
+/* Sort the entries of a page. */
+void order_page(Page *page);

@@ -137,7 +137,7 @@ int metadata_copy(const Metadata *metadata, Metadata *ret_copy) {
 static bool is_an_alternative(const Requirements *requirements, const char *key,
                               const char *value) {
         for (size_t i = 0; value && i < requirements->n_metadata; i++) {
-                const Comparison *wanted = &requirements->metadata[i];
+                const MetadataComparison *wanted = &requirements->metadata[i];
 
                 if (wanted->kind == COMPARISON_EQUAL && streq(wanted->key, key) &&
                     comparison_holds(wanted, value))
@@ -148,7 +148,7 @@ static bool is_an_alternative(const Requirements *requirements, const char *key,
 
 const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements) {
         for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const Comparison *wanted = &requirements->metadata[i];
+                const MetadataComparison *wanted = &requirements->metadata[i];
                 const char *value = metadata_get(metadata, wanted->key);
 
                 if (comparison_holds(wanted, value))

@@ -22,9 +22,9 @@ static ComparisonKind kind_of(char before_equals) {
         return COMPARISON_EQUAL;
 }
 
-int comparison_parse(const char *text, Comparison *ret_comparison) {
+int comparison_parse(const char *text, MetadataComparison *ret_comparison) {
         const char *key_end = strchr(text, '='), *value;
-        Comparison comparison;
+        MetadataComparison comparison;
 
         if (!key_end || key_end == text)
                 return -EINVAL;
@@ -50,12 +50,12 @@ int comparison_parse(const char *text, Comparison *ret_comparison) {
         return 0;
 }
 
-void comparison_done(Comparison *comparison) {
+void comparison_done(MetadataComparison *comparison) {
         free(TAKE(comparison->key));
         free(TAKE(comparison->value));
 }
 
-const char *comparison_sign(const Comparison *comparison) {
+const char *comparison_sign(const MetadataComparison *comparison) {
         return signs[comparison->kind];
 }
 
@@ -67,7 +67,7 @@ static bool read_integer(const char *text, long long *ret_number) {
         return errno == 0 && end != text && *end == '\0';
 }
 
-bool comparison_lacks_integer(const Comparison *comparison) {
+bool comparison_lacks_integer(const MetadataComparison *comparison) {
         long long number;
 
         return (comparison->kind == COMPARISON_AT_LEAST ||
@@ -75,7 +75,7 @@ bool comparison_lacks_integer(const Comparison *comparison) {
                !read_integer(comparison->value, &number);
 }
 
-bool comparison_holds(const Comparison *comparison, const char *value) {
+bool comparison_holds(const MetadataComparison *comparison, const char *value) {
         long long has, bound;
 
         if (comparison->kind == COMPARISON_EQUAL)

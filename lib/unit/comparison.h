@@ -14,24 +14,24 @@ typedef enum ComparisonKind {
 } ComparisonKind;
 
 /* Strings are owned, and not empty. */
-typedef struct Comparison {
+typedef struct MetadataComparison {
         char *key;
         char *value;
         ComparisonKind kind;
-} Comparison;
+} MetadataComparison;
 
 /* Read a comparison. Blanks around "!=", ">=" and "<=" do not count; those around "=" belong to key
  * and value, as in fleet 1.0. Returns 0, -ENOMEM, or -EINVAL if the text is no comparison. */
-int comparison_parse(const char *text, Comparison *ret_comparison);
+int comparison_parse(const char *text, MetadataComparison *ret_comparison);
 
 /* Free the strings. */
-void comparison_done(Comparison *comparison);
+void comparison_done(MetadataComparison *comparison);
 
 /* "=", "!=", ">=" or "<=". Static. */
-const char *comparison_sign(const Comparison *comparison);
+const char *comparison_sign(const MetadataComparison *comparison);
 
 /* Does it compare integers, although its own value is none? Then it never holds. */
-bool comparison_lacks_integer(const Comparison *comparison);
+bool comparison_lacks_integer(const MetadataComparison *comparison);
 
 /* Does it hold for a machine's value? NULL = the machine does not have the key. */
-bool comparison_holds(const Comparison *comparison, const char *value);
+bool comparison_holds(const MetadataComparison *comparison, const char *value);

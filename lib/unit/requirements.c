@@ -112,7 +112,7 @@ static int read_machine_id(Reader *reader, const Key *key, const char *value) {
 static int metadata_reserve(Reader *reader) {
         Requirements *requirements = reader->requirements;
         size_t n = reader->n_metadata_allocated ? 2 * reader->n_metadata_allocated : 1;
-        Comparison *metadata;
+        MetadataComparison *metadata;
 
         if (requirements->n_metadata < reader->n_metadata_allocated)
                 return 0;
@@ -386,7 +386,7 @@ static int check_booleans(const Requirements *requirements, const UnitFile *file
 /* A specifier may become anything. */
 static int check_comparisons(const Requirements *requirements, Diag *diag) {
         for (size_t i = 0; i < requirements->n_metadata; i++) {
-                const Comparison *wanted = &requirements->metadata[i];
+                const MetadataComparison *wanted = &requirements->metadata[i];
 
                 if (comparison_lacks_integer(wanted) && !strchr(wanted->value, '%'))
                         return diag_set(diag, -EINVAL,

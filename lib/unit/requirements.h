@@ -25,10 +25,10 @@ struct Requirements {
         StrList conflicts;  /* globs of units that may not be on the same machine */
         StrList replaces;   /* globs of units that this one replaces */
         StrList spread;     /* metadata keys over which the instances of its template are spread */
-        Comparison *metadata; /* owned array: MachineMetadata; see metadata_unmet_key() */
-        size_t n_metadata;    /* how many */
-        bool global;          /* runs on every machine that fits */
-        bool exclusive;       /* never runs twice, whatever fails */
+        MetadataComparison *metadata; /* owned array: MachineMetadata; see metadata_unmet_key() */
+        size_t n_metadata;            /* how many */
+        bool global;                  /* runs on every machine that fits */
+        bool exclusive;               /* never runs twice, whatever fails */
         unsigned unclear; /* number of the first option that should be a boolean and is not, from 1
                               in the file; 0 if there is none */
 };

@@ -8,7 +8,7 @@
 START_TEST(test_texts_that_are_no_comparison) {
         static const char *const texts[] = { "",    "a",    "=b",   "a=",     "!=b", " >=1",
                                              "a>=", "a<= ", "a==b", "a!=b=c", "a>1" };
-        Comparison comparison;
+        MetadataComparison comparison;
 
         for (size_t i = 0; i < ELEMENTSOF(texts); i++)
                 ck_assert_msg(comparison_parse(texts[i], &comparison) == -EINVAL, "%s", texts[i]);
@@ -35,7 +35,7 @@ START_TEST(test_values_that_are_compared) {
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
-                Comparison comparison;
+                MetadataComparison comparison;
 
                 ck_assert_int_eq(comparison_parse(rows[i].text, &comparison), 0);
                 ck_assert_str_eq(comparison.key, "a");
