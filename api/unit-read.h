@@ -45,6 +45,7 @@ typedef struct UnitsCall {
         size_t n_placed;
 } UnitsCall;
 
+/* Frees a UnitsCall. */
 extern const ApiCallVtable units_vtable;
 
 /* Fill in an item, which has its name, from its unit's sound record. Returns 0 or -ENOMEM. */

@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "engine/fit.h"
+#include "lib/base/sorted.h"
 
 enum {
         MACHINE_ID_SHORT = 8, /* length of the short form of a MachineID (compatibility.md 6) */
@@ -271,18 +272,8 @@ static ClusterMachine *choose_among_peers(Cluster *cluster, const ClusterUnit *u
         return best;
 }
 
-static size_t find_id(const Cluster *cluster, const char *id) {
-        size_t low = 0, high = cluster->n_present;
-
-        while (low < high) {
-                size_t middle = low + (high - low) / 2;
-
-                if (strcmp(cluster->by_id[middle]->id, id) < 0)
-                        low = middle + 1;
-                else
-                        high = middle;
-        }
-        return low;
+static bool id_is_before(const void *machine, const void *id) {
+        return strcmp((*(ClusterMachine *const *)machine)->id, id) < 0;
 }
 
 void candidates_named(Candidates *candidates, const char *machine_id, size_t *ret_first,
@@ -292,7 +283,8 @@ void candidates_named(Candidates *candidates, const char *machine_id, size_t *re
         size_t first, end;
 
         cluster_sort_machines(cluster);
-        first = end = find_id(cluster, machine_id);
+        first = end = sorted_position(machine_id, cluster->by_id, cluster->n_present,
+                                      sizeof(ClusterMachine *), id_is_before);
         while (end < cluster->n_present &&
                (is_short ? strncmp(cluster->by_id[end]->id, machine_id, MACHINE_ID_SHORT) == 0
                          : streq(cluster->by_id[end]->id, machine_id)))

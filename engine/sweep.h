@@ -7,7 +7,7 @@
 #include "engine/cluster.h"
 #include "lib/registry/write.h"
 
-enum { SWEEP_GRACE_US = 60 * US_PER_S };
+enum { SWEEP_GRACE_US = 60 * US_PER_S /* far longer than a request takes */ };
 
 /* Put the files that have been unused for long enough into Cluster.unused. Walks all units once, if
  * there is an unused file. Call it while the view is complete; `now_us` is the leader's clock. */

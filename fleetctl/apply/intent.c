@@ -12,7 +12,6 @@
 
 #include "fleetctl/apply/kept.h"
 #include "fleetctl/apply/show.h"
-#include "fleetctl/client/order.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/log.h"
@@ -30,20 +29,16 @@ void intent_done(Intent *intent) {
 
 /* --- the cluster --- */
 
-int intent_read_cluster(Client *client, Cluster *ret_cluster, Diag *diag) {
+int intent_read_cluster(Client *client, const StrList *names, Cluster *ret_cluster, Diag *diag) {
         Page *units = &ret_cluster->units, *states = &ret_cluster->states;
         int r;
 
-        r = client_list(client, LIST_UNITS_AND_SETS, units, diag);
+        r = client_list(client, LIST_UNITS_AND_SETS, (ListScope){ .units = names }, units, diag);
         if (r == 0)
-                r = client_list(client, LIST_STATES, states, diag);
+                r = client_list(client, LIST_STATES, (ListScope){ .units = names }, states, diag);
         if (r < 0)
                 return r;
 
-        if (units->n_units > 0)
-                qsort(units->units, units->n_units, sizeof(Unit), order_units);
-        if (states->n_states > 0)
-                qsort(states->states, states->n_states, sizeof(UnitState), order_states);
         return units->n_units > 0 && !units->units[0].name
                        ? diag_set(diag, -EBADMSG, "fleet listed a unit without a name")
                        : 0;
@@ -186,7 +181,7 @@ int intent_read(Cli *cli, bool may_be_kept, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
-        r = intent_read_cluster(client, &ret_intent->cluster, &diag);
+        r = intent_read_cluster(client, NULL, &ret_intent->cluster, &diag);
         if (r == 0)
                 r = check_sets(client, ret_intent, &diag);
         if (r < 0) {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The client for the HTTP API (docs/api.md, section 4 of docs/compatibility.md): paths, JSON
- * bodies, paging and the messages for refused requests.
+ * bodies and the messages for refused requests.
  *
  * Reading or destroying many units takes one request per unit, sent in parallel. Changing many
- * units takes a single request, because only that is all or nothing. Waiting is in wait.c. */
+ * units takes a single request, because only that is all or nothing. Waiting is in wait.c, lists are in lists.c. */
 
 #include "fleetctl/client/api.h"
 
@@ -21,7 +21,6 @@
 #include "lib/base/buf.h"
 
 enum {
-        PATH_MAX_BYTES = 8 * 1024,        /* of one request, percent-encoded */
         BODY_MAX_BYTES = 4 * 1024 * 1024, /* of one request (docs/api.md) */
         RESUME_FACTOR = 10,               /* a daemon takes longer to restart than to reply */
 };
@@ -49,7 +48,7 @@ static int append_encoded(Buf *path, const char *text) {
         return r;
 }
 
-static int append_parameter(Buf *path, const char *name, const char *value) {
+int api_append_parameter(Buf *path, const char *name, const char *value) {
         int r = buf_append_string(path, name);
 
         return r < 0 ? r : append_encoded(path, value);
@@ -286,125 +285,28 @@ static int api_wait_units(Client *client, const WaitRequest *request, ClientWait
         return api_wait(api->http, request, api->resume_ms, waiter, diag);
 }
 
-/* --- lists --- */
-
-/* Which list to read, and which part of it. */
-typedef struct ListQuery {
-        ListKind kind;
-        const char *unit; /* only this unit's states; NULL = everything */
-} ListQuery;
-
-static int list_path(const ListQuery *query, const char *token, char **ret_path) {
-        static const char *const collections[] = {
-                [LIST_UNITS] = "units",
-                [LIST_UNITS_AND_SETS] = "units?sets=true",
-                [LIST_STATES] = "state",
-                [LIST_MACHINES] = "machines",
-        };
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
-        int r;
-
-        r = buf_printf(&path, "/fleet/v1/%s", collections[query->kind]);
-        if (r == 0 && query->unit)
-                r = append_parameter(&path, "?unitName=", query->unit);
-        if (r == 0 && token)
-                r = append_parameter(
-                        &path,
-                        strchr(path.data, '?') ? "&nextPageToken=" : "?nextPageToken=", token);
-        if (r < 0)
-                return r;
-
-        *ret_path = buf_take_string(&path);
-        return *ret_path ? 0 : -ENOMEM;
+static int api_list(Client *client, ListKind kind, const ListScope *scope, Page *ret_page,
+                    Diag *diag) {
+        return api_read_list(api_client(client)->http, kind, scope, ret_page, diag);
 }
 
-/* Moves `*n_more` items of `size` bytes each to the end of the array that `slot` points to. */
-static int array_move(void *slot, size_t *n_items, void *more, size_t *n_more, size_t size) {
-        char *grown;
-
-        if (*n_more == 0)
-                return 0;
-        grown = realloc(*(void **)slot, (*n_items + *n_more) * size);
-        if (!grown)
-                return -ENOMEM;
-
-        memcpy(grown + *n_items * size, more, *n_more * size);
-        *(void **)slot = grown;
-        *n_items += *n_more;
-        *n_more = 0;
-        return 0;
+static int api_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {
+        return api_read_states(api_client(client)->http, unit, ret_page, diag);
 }
 
-/* Moves all entries of `page` to the end of `all`, and its page token as well. */
-static int page_append(Page *all, Page *page) {
-        int r;
+int api_read_page(Http *http, const char *path, Page *ret_page, Diag *diag) {
+        HttpRequest request = { .method = "GET", .path = path };
+        int r = http_run(http, &request, 1, diag);
 
-        r = array_move(&all->units, &all->n_units, page->units, &page->n_units, sizeof(Unit));
-        if (r == 0)
-                r = array_move(&all->states, &all->n_states, page->states, &page->n_states,
-                               sizeof(UnitState));
-        if (r == 0)
-                r = array_move(&all->machines, &all->n_machines, page->machines, &page->n_machines,
-                               sizeof(Machine));
-        if (r < 0)
-                return r;
-
-        free_text(all->next_page_token);
-        all->next_page_token = TAKE(page->next_page_token);
-        return 0;
-}
-
-static int fetch_page(ApiClient *api, const ListQuery *query, Page *all, Diag *diag) {
-        _cleanup_(freep) char *path = NULL;
-        _cleanup_(page_done) Page page = { 0 };
-        HttpRequest request = { .method = "GET" };
-        int r;
-
-        r = list_path(query, all->next_page_token, &path);
-        if (r < 0)
-                return r;
-
-        request.path = path;
-        r = http_run(api->http, &request, 1, diag);
         if (r == 0)
                 r = api_reply_check(&request, diag);
         if (r == 0) {
-                r = page_decode(reply_text(&request), request.reply.n_bytes, &page, diag);
+                r = page_decode(reply_text(&request), request.reply.n_bytes, ret_page, diag);
                 if (r < 0)
                         r = reply_not_understood(&request, r, diag);
         }
         buf_done(&request.reply);
-        if (r < 0)
-                return r;
-
-        if (page.next_page_token && all->next_page_token &&
-            streq(page.next_page_token, all->next_page_token))
-                return diag_set(diag, -ELOOP, "the server repeats the page token %s",
-                                page.next_page_token);
-        return page_append(all, &page);
-}
-
-static int fetch_all(Client *client, const ListQuery *query, Page *ret_page, Diag *diag) {
-        int r;
-
-        do {
-                r = fetch_page(api_client(client), query, ret_page, diag);
-                if (r < 0)
-                        return r;
-        } while (ret_page->next_page_token);
-        return 0;
-}
-
-static int api_list(Client *client, ListKind kind, Page *ret_page, Diag *diag) {
-        const ListQuery query = { .kind = kind };
-
-        return fetch_all(client, &query, ret_page, diag);
-}
-
-static int api_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {
-        const ListQuery query = { .kind = LIST_STATES, .unit = unit };
-
-        return fetch_all(client, &query, ret_page, diag);
+        return r;
 }
 
 /* A server that does not know the route has nothing to say about the unit. */
@@ -426,7 +328,7 @@ static int api_get_versions(Client *client, const char *unit, UnitVersions *ret_
         HttpRequest request = { .method = "GET" };
         int r;
 
-        r = append_parameter(&path, "/fleet/v1/versions/", unit);
+        r = api_append_parameter(&path, "/fleet/v1/versions/", unit);
         if (r < 0)
                 return r;
         request.path = path.data;
@@ -466,7 +368,7 @@ static int api_evict(Client *client, const char *machine, Diag *diag) {
         HttpRequest request = { .method = "PUT" };
         int r;
 
-        r = append_parameter(&path, "/fleet/v1/evictions/", machine);
+        r = api_append_parameter(&path, "/fleet/v1/evictions/", machine);
         if (r < 0)
                 return r;
         request.path = path.data;

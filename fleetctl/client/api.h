@@ -6,6 +6,18 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/http.h"
 
+enum { PATH_MAX_BYTES = 8 * 1024 /* of one request, percent-encoded */ };
+
+/* Append `name` as it is, and `value` percent-encoded. Errors as buf_append(). */
+int api_append_parameter(Buf *path, const char *name, const char *value);
+
+/* Read one page of a list. */
+int api_read_page(Http *http, const char *path, Page *ret_page, Diag *diag);
+
+/* Read all pages, as client_list() and client_get_states() describe. */
+int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_page, Diag *diag);
+int api_read_states(Http *http, const char *unit, Page *ret_page, Diag *diag);
+
 /* Check a reply. Returns 0 for a success, -EAGAIN for a 503, or else -EREMOTEIO. Errors carry the
  * message of fleet 1.0 (section 2.5 of docs/compatibility.md). */
 int api_reply_check(const HttpRequest *request, Diag *diag);

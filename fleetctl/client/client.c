@@ -7,6 +7,9 @@
 
 #include <assert.h>
 
+#include "fleetctl/client/order.h"
+#include "fleetctl/client/surplus.h"
+
 Client *client_free(Client *client) {
         if (client)
                 client->vtable->free(client);
@@ -51,11 +54,17 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
                                      : client->vtable->wait_units(client, request, waiter, diag);
 }
 
-int client_list(Client *client, ListKind kind, Page *ret_page, Diag *diag) {
+int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag) {
+        int r;
+
         assert(client);
         assert(ret_page);
 
-        return client->vtable->list(client, kind, ret_page, diag);
+        r = client->vtable->list(client, kind, &scope, ret_page, diag);
+        if (r < 0)
+                return r;
+        order_page(ret_page);
+        return surplus_drop(client, ret_page);
 }
 
 int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {

@@ -29,7 +29,14 @@ typedef enum ListKind {
         LIST_UNITS_AND_SETS, /* the units, with the sets that they belong to; older servers know none */
         LIST_STATES,
         LIST_MACHINES,
+        LIST_MACHINES_AND_FACTS, /* with the metadata that they have by themselves */
 } ListKind;
+
+/* The part of a list that is needed. Borrowed; a list that is NULL or empty stands for all. */
+typedef struct ListScope {
+        const StrList *units;    /* beginnings of the units' names */
+        const StrList *machines; /* beginnings of the machines' IDs */
+} ListScope;
 
 /* Callbacks of client_wait_units(); embed it. If on_result or on_tick returns non-zero, the wait
  * ends and client_wait_units() returns that value: positive for an early end, negative for an
@@ -53,7 +60,8 @@ typedef struct ClientVtable {
                             Diag *diag);
         int (*wait_units)(Client *client, const WaitRequest *request, ClientWaiter *waiter,
                           Diag *diag);
-        int (*list)(Client *client, ListKind kind, Page *ret_page, Diag *diag);
+        int (*list)(Client *client, ListKind kind, const ListScope *scope, Page *ret_page,
+                    Diag *diag);
         int (*get_states)(Client *client, const char *unit, Page *ret_page, Diag *diag);
         int (*retained)(Client *client, BrakeRecord *ret_retained, Diag *diag);
         int (*evict)(Client *client, const char *machine, Diag *diag);
@@ -98,8 +106,9 @@ int client_get_versions(Client *client, const char *unit, UnitVersions *ret_vers
  * outcomes. */
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
 
-/* Read a whole list, page by page. The caller calls page_done(), even after an error. */
-int client_list(Client *client, ListKind kind, Page *ret_page, Diag *diag);
+/* Read a list, sorted as order.h says. It has at least the entries within the scope, and may have others.
+ * The caller calls page_done(), even after an error. */
+int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
 
 /* Read the states that machines report for one unit. The caller calls page_done(), even after an
  * error. */

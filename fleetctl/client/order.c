@@ -28,3 +28,12 @@ int order_states(const void *a, const void *b) {
 
         return order ? order : compare_text(left->machine_id, right->machine_id);
 }
+
+void order_page(Page *page) {
+        if (page->n_machines > 0)
+                qsort(page->machines, page->n_machines, sizeof(Machine), order_machines);
+        if (page->n_units > 0)
+                qsort(page->units, page->n_units, sizeof(Unit), order_units);
+        if (page->n_states > 0)
+                qsort(page->states, page->n_states, sizeof(UnitState), order_states);
+}

@@ -18,7 +18,8 @@ enum { ID_BYTES = 32 };
 typedef struct Evict {
         Client *client;       /* borrowed */
         BrakeRecord retained; /* the missing machines that keep their units */
-        Page machines, units; /* the machines in the cluster; all units */
+        Page machines,
+                units; /* the named machines that are in the cluster; the units of all that are named */
 } Evict;
 
 static void evict_done(Evict *evict) {
@@ -117,15 +118,16 @@ static int run(Cli *cli) {
         _cleanup_(evict_done) Evict evict = { 0 };
         _cleanup_(strlist_done) StrList ids = { 0 };
         Diag diag = { 0 };
+        const ListScope scope = { .machines = &cli->args };
         int r, code;
 
         if (cli_client(cli, &evict.client) < 0)
                 return EXIT_FAILED;
         r = client_retained(evict.client, &evict.retained, &diag);
         if (r == 0)
-                r = client_list(evict.client, LIST_MACHINES, &evict.machines, &diag);
+                r = client_list(evict.client, LIST_MACHINES, scope, &evict.machines, &diag);
         if (r == 0)
-                r = client_list(evict.client, LIST_UNITS, &evict.units, &diag);
+                r = client_list(evict.client, LIST_UNITS, scope, &evict.units, &diag);
         if (r < 0)
                 return cli_fail_because("Error looking for the machines", r, &diag);
 

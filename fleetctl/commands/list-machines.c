@@ -38,15 +38,23 @@ static int append_machine(Buf *cell, const void *row, const void *context) {
 }
 
 /* Metadata is already sorted by key. */
-static int append_metadata(Buf *cell, const void *row, const void *context) {
-        const Metadata *metadata = &((const Machine *)row)->metadata;
+static int append_pairs(Buf *cell, const Metadata *metadata) {
         int r = 0;
 
-        (void)context;
         for (size_t i = 0; r == 0 && i < metadata->n_entries; i++)
                 r = buf_printf(cell, "%s%s=%s", i > 0 ? "," : "", metadata->entries[i].key,
                                metadata->entries[i].value);
         return r;
+}
+
+static int append_facts(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return append_pairs(cell, &((const Machine *)row)->facts);
+}
+
+static int append_metadata(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return append_pairs(cell, &((const Machine *)row)->metadata);
 }
 
 /* "leaving", or since when the machine is missing; empty for any other machine. */
@@ -67,10 +75,8 @@ static const char *tell(const void *row, const char **ret_name) {
 }
 
 static const Column columns[] = {
-        { "ip", append_ip },
-        { "machine", append_machine },
-        { "metadata", append_metadata },
-        { "state", append_state },
+        { "facts", append_facts },       { "ip", append_ip },       { "machine", append_machine },
+        { "metadata", append_metadata }, { "state", append_state },
 };
 
 /* Adds the missing machines that keep their units. */
@@ -91,6 +97,7 @@ static int add_missing(Client *client, Page *page, Diag *diag) {
                 all[page->n_machines++] = retained.machines[i];
                 retained.machines[i] = (Machine){ 0 };
         }
+        order_page(page);
         return 0;
 }
 
@@ -142,7 +149,6 @@ static int run(Cli *cli) {
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
                 .row_bytes = sizeof(Machine),
-                .compare = order_machines,
                 .init_filter = filter_init_machines,
                 .complete = add_missing,
                 .keeps = keeps,
@@ -165,7 +171,7 @@ static const Flag rows[] = {
         { .name = "fields",
           .metavar = "LIST",
           .fallback = "machine,ip,metadata",
-          .help = "Columns, of: ip, machine, metadata, state",
+          .help = "Columns, of: facts, ip, machine, metadata, state",
           .offset = offsetof(Options, fields),
           .kind = FLAG_STRING },
         { .name = "full",

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/order.h"
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/output.h"
 #include "fleetctl/units/found.h"
@@ -157,7 +156,6 @@ static int run(Cli *cli) {
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
                 .row_bytes = sizeof(Unit),
-                .compare = order_units,
                 .machine_columns = { "target", "tmachine" },
                 .states_column = "active",
                 .init_filter = init_filter,

@@ -3,7 +3,6 @@
 /* list-units: lists the states that each machine's systemd reports, a row for each unit on each
  * machine. */
 
-#include "fleetctl/client/order.h"
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/output.h"
 
@@ -61,7 +60,6 @@ static int run(Cli *cli) {
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
                 .row_bytes = sizeof(UnitState),
-                .compare = order_states,
                 .machine_columns = { "machine" },
                 .init_filter = filter_init_units,
                 .keeps = keeps,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Lists: reads all pages, applies the filter, sorts and prints. The machines are read only if a
+/* Lists: reads the part that the filter may keep, applies the filter, and prints. The machines are read only if a
  * column shows addresses; they are then found by binary search. Everything is read before anything
  * is printed, so a list is either complete or missing. */
 
@@ -18,6 +18,7 @@
 enum {
         JSON_MAX_BYTES = 1024 * 1024 * 1024, /* units with their contents */
         REASONS_MAX = 10,                    /* reasons printed after a table */
+        FEW_MACHINES = 4,                    /* worth a request each */
 };
 
 static const char *find_address(const Page *machines, const char *machine_id) {
@@ -83,6 +84,7 @@ static void row_done(ListKind kind, void *row) {
                 unit_state_done(row);
                 break;
         case LIST_MACHINES:
+        case LIST_MACHINES_AND_FACTS:
                 machine_done(row);
                 break;
         }
@@ -96,7 +98,7 @@ static void page_set_n_rows(Page *page, ListKind kind, size_t n_rows) {
         *n = n_rows;
 }
 
-/* Drops the rows that do not match the filter, and sorts the rest. */
+/* Drops the rows that do not match the filter. */
 static void page_select(const Listing *listing, const Filter *filter, Page *page) {
         size_t n_rows, n_kept = 0;
         void *rows;
@@ -112,8 +114,6 @@ static void page_select(const Listing *listing, const Filter *filter, Page *page
                         row_done(listing->kind, row);
         }
         page_set_n_rows(page, listing->kind, n_kept);
-        if (n_kept > 0)
-                qsort(rows, n_kept, listing->row_bytes, listing->compare);
 }
 
 /* One invocation of a list command. */
@@ -124,17 +124,32 @@ typedef struct Run {
         Filter filter;
         bool is_json;
         bool is_complete; /* also show rows that the server's list lacks */
-        ListKind fetched; /* what to ask for: the listing's kind, or that with sets */
+        ListKind fetched; /* what to ask for: the listing's kind, or that with sets or facts */
 } Run;
 
 static void run_done(Run *run) {
         filter_done(&run->filter);
 }
 
+static ListScope run_scope(const Run *run) {
+        return (ListScope){ .units = &run->filter.prefixes, .machines = &run->filter.machines };
+}
+
+static ListKind kind_to_fetch(const Run *run, const Table *table) {
+        ListKind kind = run->listing->kind;
+
+        if (kind == LIST_UNITS && (run->is_json || table_has_column(table, "set")))
+                return LIST_UNITS_AND_SETS;
+        if (kind == LIST_MACHINES &&
+            (run->filter.metadata.n_entries > 0 || table_has_column(table, "facts")))
+                return LIST_MACHINES_AND_FACTS;
+        return kind;
+}
+
 static int fetch(const Run *run, Page *page, Diag *diag) {
         int r;
 
-        r = client_list(run->client, run->fetched, page, diag);
+        r = client_list(run->client, run->fetched, run_scope(run), page, diag);
         if (r == 0 && run->is_complete && run->listing->complete)
                 r = run->listing->complete(run->client, page, diag);
         if (r == 0)
@@ -195,20 +210,36 @@ static void tell_reasons(const Run *run, Page *page) {
                              run->listing->kind == LIST_MACHINES ? "machine,state" : "unit,why");
 }
 
+/* Reads the machines that the rows name, or all if these are many. */
+static int fetch_machines(const Run *run, const Page *page, Page *machines, Diag *diag) {
+        _cleanup_(strlist_done) StrList ids = { 0 };
+        int r = 0;
+
+        for (size_t i = 0;
+             r == 0 && ids.n_items <= FEW_MACHINES && i < page->n_units + page->n_states; i++) {
+                const char *id = i < page->n_units ? page->units[i].machine_id
+                                                   : page->states[i - page->n_units].machine_id;
+
+                if (id && !strlist_has(&ids, id))
+                        r = strlist_add(&ids, id);
+        }
+        if (r < 0 || ids.n_items == 0)
+                return r;
+        return client_list(run->client, LIST_MACHINES,
+                           (ListScope){ .machines = ids.n_items > FEW_MACHINES ? NULL : &ids },
+                           machines, diag);
+}
+
 /* Reads what the columns show besides the rows. */
-static int fetch_context(const Run *run, const Table *table, Page *machines, Page *states,
-                         Diag *diag) {
+static int fetch_context(const Run *run, const Table *table, const Page *page, Page *machines,
+                         Page *states, Diag *diag) {
         const char *states_column = run->listing->states_column;
         int r = 0;
 
         if (needs_machines(run->listing, table))
-                r = client_list(run->client, LIST_MACHINES, machines, diag);
+                r = fetch_machines(run, page, machines, diag);
         if (r == 0 && states_column && table_has_column(table, states_column))
-                r = client_list(run->client, LIST_STATES, states, diag);
-        if (r == 0 && machines->n_machines > 0)
-                qsort(machines->machines, machines->n_machines, sizeof(Machine), order_machines);
-        if (r == 0 && states->n_states > 0)
-                qsort(states->states, states->n_states, sizeof(UnitState), order_states);
+                r = client_list(run->client, LIST_STATES, run_scope(run), states, diag);
         return r;
 }
 
@@ -222,7 +253,7 @@ static int print_table(const Run *run, Table *table, Diag *diag) {
 
         r = fetch(run, &page, diag);
         if (r == 0)
-                r = fetch_context(run, table, &machines, &states, diag);
+                r = fetch_context(run, table, &page, &machines, &states, diag);
         if (r == 0)
                 r = fill(&context, run, &page, table);
         if (r < 0)
@@ -255,10 +286,7 @@ int listing_run(Cli *cli, const Listing *listing) {
         if (r < 0)
                 return EXIT_FAILED;
         run.is_complete = run.is_json || table_has_column(&table, "state");
-        run.fetched = listing->kind == LIST_UNITS &&
-                                      (run.is_json || table_has_column(&table, "set"))
-                              ? LIST_UNITS_AND_SETS
-                              : listing->kind;
+        run.fetched = kind_to_fetch(&run, &table);
 
         r = run.is_json ? print_json(&run, &diag) : print_table(&run, &table, &diag);
         return r < 0 ? listing->complain(r, &diag) : EXIT_OK;

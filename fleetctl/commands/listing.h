@@ -20,8 +20,7 @@ typedef struct Listing {
         ListKind kind;
         const Column *columns;
         size_t n_columns;
-        size_t row_bytes;                             /* size of one entity of this kind */
-        int (*compare)(const void *a, const void *b); /* order of the rows, for qsort(3) */
+        size_t row_bytes;               /* size of one entity of this kind */
         const char *machine_columns[2]; /* columns that show machines' addresses; NULL = unused */
         const char *states_column;      /* column that shows units' states; may be NULL */
         int (*init_filter)(Filter *filter, const Options *options, const StrList *words,

@@ -151,14 +151,20 @@ static int add_unit(Work *work, size_t i) {
 
 /* Reads the states that machines report, which show where the copies of global units are. */
 static int read_states(Work *work, Diag *diag) {
-        bool is_global = false;
+        _cleanup_(strlist_done) StrList globals = { 0 };
+        const ListScope scope = { .units = &globals, .machines = &work->filter.machines };
         int r = 0;
 
-        for (size_t i = 0; r == 0 && !is_global && i < work->found.n_units; i++)
+        for (size_t i = 0; r == 0 && i < work->found.n_units; i++) {
+                bool is_global;
+
                 r = found_is_global(&work->found.units[i], &is_global);
-        if (r < 0 || !is_global)
+                if (r == 0 && is_global)
+                        r = strlist_add(&globals, work->found.units[i].name);
+        }
+        if (r < 0 || globals.n_items == 0)
                 return r;
-        return client_list(work->cli->client, LIST_STATES, &work->states, diag);
+        return client_list(work->cli->client, LIST_STATES, scope, &work->states, diag);
 }
 
 static int gather_tasks(Work *work, Diag *diag) {

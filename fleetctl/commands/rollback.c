@@ -47,7 +47,7 @@ static int compare_units(const void *a, const void *b) {
 }
 
 static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
-        _cleanup_(strlist_done) StrList faults = { 0 };
+        _cleanup_(strlist_done) StrList faults = { 0 }, names = { 0 };
         Folder *folder = &intent->folder;
         int r = 0;
 
@@ -56,8 +56,10 @@ static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag
                 return -ENOMEM;
         for (size_t i = 0; r == 0 && i < found->n_units; i++)
                 r = want_former(cli, &found->units[i], folder, diag);
+        for (size_t i = 0; r == 0 && i < found->n_units; i++)
+                r = strlist_add(&names, found->units[i].name);
         if (r == 0)
-                r = intent_read_cluster(cli->client, &intent->cluster, diag);
+                r = intent_read_cluster(cli->client, &names, &intent->cluster, diag);
         if (r < 0)
                 return r;
 

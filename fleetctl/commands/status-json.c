@@ -42,7 +42,10 @@ static int status_read(Status *status, Client *client, Diag *diag) {
         if (!status->units)
                 return -ENOMEM;
         r = resolved_get_units(&status->resolved, client, status->units, diag);
-        return r < 0 ? r : client_list(client, LIST_STATES, &status->states, diag);
+        if (r < 0 || status->resolved.names.n_items == 0)
+                return r;
+        return client_list(client, LIST_STATES, (ListScope){ .units = &status->resolved.names },
+                           &status->states, diag);
 }
 
 /* Does the state belong to this unit, on a machine that --machine selects? */

@@ -292,3 +292,10 @@ bool unit_pattern_matches(const UnitPattern *pattern, const char *name) {
         return unit_glob_matches(pattern->glob, name) ||
                (pattern->service && unit_glob_matches(pattern->service, name));
 }
+
+int unit_pattern_add_prefix(const char *word, StrList *prefixes) {
+        _cleanup_(freep) char *name = NULL;
+        int r = unit_name_mangle(word, &name);
+
+        return r < 0 ? r : strlist_add_bytes(prefixes, name, strcspn(name, "*?["));
+}

@@ -42,3 +42,7 @@ void unit_pattern_done(UnitPattern *pattern);
 
 /* Does the pattern match this unit? As in names, a final ".service" may be left out. */
 bool unit_pattern_matches(const UnitPattern *pattern, const char *name);
+
+/* Append what all names begin with that the word matches, as a name or as a pattern. Returns 0 or
+ * -ENOMEM. */
+int unit_pattern_add_prefix(const char *word, StrList *prefixes);

@@ -16,6 +16,7 @@ void filter_done(Filter *filter) {
         for (size_t i = 0; i < filter->n_names; i++)
                 unit_pattern_done(&filter->names[i]);
         free(filter->names);
+        strlist_done(&filter->prefixes);
         strlist_done(&filter->machines);
         strlist_done(&filter->states);
         strlist_done(&filter->desired);
@@ -65,6 +66,8 @@ static int read_names(Filter *filter, const StrList *words, Diag *diag) {
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = expand_braces(words->items[i], &names, diag);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+                r = unit_pattern_add_prefix(names.items[i], &filter->prefixes);
         if (r < 0 || names.n_items == 0)
                 return r;
 
@@ -162,6 +165,8 @@ bool filter_keeps_machine(const Filter *filter, const Machine *machine) {
         for (size_t i = 0; i < wanted->n_entries; i++) {
                 const char *value = metadata_get(&machine->metadata, wanted->entries[i].key);
 
+                if (!value)
+                        value = metadata_get(&machine->facts, wanted->entries[i].key);
                 if (!value || !streq(value, wanted->entries[i].value))
                         return false;
         }

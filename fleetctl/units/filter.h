@@ -17,6 +17,7 @@
 typedef struct Filter {
         UnitPattern *names; /* owned array: any of these, or any name if empty */
         size_t n_names;     /* how many */
+        StrList prefixes;   /* what the names that match begin with */
         StrList machines;   /* ID prefixes: any of these */
         StrList states;     /* any of these */
         StrList desired;    /* any of these */

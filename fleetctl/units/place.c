@@ -30,7 +30,8 @@ int places_read(Cli *cli, Places *places) {
         r = cli_client(cli, &client);
         if (r < 0)
                 return r;
-        r = client_list(client, LIST_MACHINES, &places->machines, &diag);
+        /* All of them, to see whether an address is that of several. */
+        r = client_list(client, LIST_MACHINES, (ListScope){ 0 }, &places->machines, &diag);
         if (r < 0)
                 (void)cli_fail_because("Error retrieving list of active machines", r, &diag);
         return r;

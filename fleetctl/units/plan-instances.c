@@ -7,15 +7,24 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/client/order.h"
 #include "fleetctl/units/plan.h"
 #include "lib/unit/unit-name.h"
 
-static bool any_template_is_replaced(const Plan *plan) {
-        for (size_t i = 0; i < plan->n_entries; i++)
-                if (plan->entries[i].is_template && plan->entries[i].action == PLAN_REPLACE)
-                        return true;
-        return false;
+static int list_instances_of_replaced(Plan *plan, Client *client, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < plan->n_entries; i++) {
+                const PlanEntry *entry = &plan->entries[i];
+
+                if (entry->is_template && entry->action == PLAN_REPLACE)
+                        r = strlist_add_bytes(&prefixes, entry->name,
+                                              strcspn(entry->name, "@") + 1);
+        }
+        if (r < 0 || prefixes.n_items == 0)
+                return r;
+        return client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &plan->listed,
+                           diag);
 }
 
 /* Finds the plan's entry for the template of `unit`, if the plan replaces that template. */
@@ -53,14 +62,10 @@ static int consider(Plan *plan, const Unit *unit) {
 int plan_find_instances(Plan *plan, Client *client, Diag *diag) {
         int r;
 
-        if (!any_template_is_replaced(plan))
-                return 0;
-
-        r = client_list(client, LIST_UNITS, &plan->listed, diag);
+        r = list_instances_of_replaced(plan, client, diag);
         if (r < 0 || plan->listed.n_units == 0)
                 return r;
 
-        qsort(plan->listed.units, plan->listed.n_units, sizeof(Unit), order_units);
         plan->instances = calloc(plan->listed.n_units, sizeof(*plan->instances));
         if (!plan->instances)
                 return -ENOMEM;

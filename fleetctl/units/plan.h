@@ -59,7 +59,7 @@ typedef struct Plan {
         HashMap by_name;
         StrList templates;       /* names of templates looked up in the cluster */
         Unit *cluster_templates; /* owned array, parallel to templates; zeroed if unknown */
-        Page listed;             /* the cluster's units; read if a template is replaced */
+        Page listed;             /* the instances of the templates that are replaced */
         PlanInstance *instances; /* owned array, by name; without units in the plan itself */
         size_t n_instances;      /* number of instances */
         StrList notes;           /* for stdout: units that are already the same */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Resolving names costs nothing. For patterns, the list of all units is read once, and the matching
+/* Resolving names costs nothing. For patterns, the units that begin like them are listed once, and the matching
  * units are taken from it, so a pattern that matches ten thousand units needs no request per unit.
  * The same is done for a thousand names or more. */
 
@@ -15,7 +15,7 @@
 #include "lib/base/hash-map.h"
 #include "lib/unit/unit-name.h"
 
-enum { LIST_FROM_NAMES = 1000 }; /* a page of the list holds a hundred units */
+enum { LIST_FROM_NAMES = 1000 }; /* a page of the list holds hundreds of units */
 
 void resolved_done(Resolved *resolved) {
         strlist_done(&resolved->names);
@@ -99,13 +99,16 @@ static bool any_pattern(const StrList *names) {
         return false;
 }
 
-static int list_units(Client *client, Resolved *resolved, Diag *diag) {
-        int r;
+static int list_units(Client *client, const StrList *words, Resolved *resolved, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r = 0;
 
-        r = client_list(client, LIST_UNITS, &resolved->listed, diag);
+        for (size_t i = 0; r == 0 && i < words->n_items; i++)
+                r = unit_pattern_add_prefix(words->items[i], &prefixes);
+        if (r == 0)
+                r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes },
+                                &resolved->listed, diag);
         resolved->is_listed = r == 0;
-        if (r == 0 && resolved->listed.n_units > 0)
-                qsort(resolved->listed.units, resolved->listed.n_units, sizeof(Unit), order_units);
         return r;
 }
 
@@ -126,7 +129,7 @@ int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, 
 
         r = unit_args_read(words, &names, &paths, diag);
         if (r == 0 && any_pattern(&names))
-                r = list_units(client, ret_resolved, diag);
+                r = list_units(client, &names, ret_resolved, diag);
         if (r == 0)
                 r = resolution_begin(&resolution, names.n_items);
 
@@ -214,7 +217,7 @@ int resolved_get_units(Resolved *resolved, Client *client, Unit *ret_units, Diag
         if (resolved->names.n_items == 0)
                 return 0;
         if (!resolved->is_listed && resolved->names.n_items >= LIST_FROM_NAMES)
-                r = list_units(client, resolved, diag);
+                r = list_units(client, &resolved->names, resolved, diag);
         if (r < 0)
                 return r;
         return resolved->is_listed ? take_listed(resolved, ret_units)

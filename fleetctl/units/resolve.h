@@ -16,7 +16,7 @@ typedef struct Resolved {
         StrList paths;     /* parallel: where each unit's file would be */
         bool *is_match;    /* owned, parallel: did only a pattern select the unit? */
         StrList unmatched; /* patterns that match no unit, as typed */
-        Page listed;       /* the cluster's units, sorted, if they have been read */
+        Page listed; /* the cluster's units that may be meant, sorted, if they have been read */
         bool is_listed;
 } Resolved;
 

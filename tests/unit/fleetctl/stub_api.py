@@ -52,6 +52,7 @@ class Cluster:
         self.on_change = {}  # unit -> what to do once a request has changed it
         self.machines = [dict(m) for m in MACHINES]
         self.states = None
+        self.knows_prefixes = True  # earlier versions ignore them
         self.page_size = 2
         self.requests = []
         self.connections = 0
@@ -298,6 +299,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             rows = {"units": list(cluster.units.values()), "state": cluster.unit_states(), "machines": cluster.machines}[kind]
         if kind == "state" and "unitName" in query:
             rows = [row for row in rows if row["name"] == query["unitName"][0]]
+        for parameter, member in (("unitPrefix", "name"), ("machinePrefix", "id" if kind == "machines" else "machineID")):
+            if cluster.knows_prefixes and parameter in query:
+                rows = [row for row in rows if (row.get(member) or "").startswith(query[parameter][0])]
         start = int(query.get("nextPageToken", ["0"])[0])
         page = rows[start:start + cluster.page_size]
         body = {}

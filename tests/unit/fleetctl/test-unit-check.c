@@ -56,7 +56,8 @@ START_TEST(test_findings) {
                   { "line 2: Global=maybe: it is neither true nor false" } },
                 { "[X-Fleet]\nExclusive=Y\nMachineID=0c1f1a2b\n", { 0 } },
                 { "[X-Fleet]\nMachineMetadata=ssd\n",
-                  { "MachineMetadata=ssd: it is not KEY=VALUE, and ignored" } },
+                  { "MachineMetadata=ssd: it is not KEY=VALUE, and ignored; the other comparisons "
+                    "are !=, >= and <=" } },
                 { "[X-Fleet]\nMachineID=m1\n",
                   { "MachineID=m1: it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of "
                     "them" } },

@@ -78,7 +78,7 @@ class CommandTest(unittest.TestCase):
 
     def sent(self, method, path):
         """Returns the bodies of the requests that arrived there."""
-        return [body for m, p, body in self.cluster.requests if m == method and p == path]
+        return [body for m, p, body in self.cluster.requests if m == method and path in (p, p.partition("?")[0])]
 
 
 class Submit(CommandTest):
@@ -287,7 +287,7 @@ class Words(CommandTest):
         self.cluster.page_size = 1000
         self.three()
         self.assertEqual(self.run_words("destroy", "--no-block", "*")[0], 0)
-        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"], ["/fleet/v1/units"])
+        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"], ["/fleet/v1/units?pages=large"])
         self.assertEqual(self.cluster.units, {})
 
     def test_a_thousand_names_cost_one_list(self):
@@ -296,7 +296,7 @@ class Words(CommandTest):
             self.cluster.add("u%d.service" % i, PLAIN)
         rc, out, err = self.run_words("destroy", "--no-block", "u{0..1199}")
         self.assertEqual((rc, out, err), (0, "".join("Destroyed u%d.service\n" % i for i in range(0, 1200, 2)), ""))
-        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"], ["/fleet/v1/units"])
+        self.assertEqual([path for method, path, _ in self.cluster.requests if method == "GET"], ["/fleet/v1/units?pages=large&unitPrefix=u"])
 
     def test_pattern_without_a_match(self):
         """A pattern without a match is reported. Otherwise it is treated like an unknown name: ignored or an error."""
@@ -951,11 +951,12 @@ class Restart(CommandTest):
         """The next machine is left alone, even if the other copies of the same turn come up."""
         self.add_copies()
         self.add(g=GLOBAL + "[Stub]\nOutcome=failed-once\n")
-        self.cluster.states.insert(0, self.cluster.states.pop(1))
-        self.check("restart --parallel=2 g", code=1, out="Unit g.service launched on %s\n" % M1,
+        self.cluster.states[0]["machineID"] = "f" * 32  # the copy that fails is now the first
+        self.cluster.machines[2]["primaryIP"] = "10.77.0.12"
+        self.check("restart --parallel=2 g", code=1, out="Unit g.service launched on 2e3f4a5b.../10.77.0.12\n",
                    err="Unit g.service failed on 1d2e3f4a.../10.77.0.11: %s\nError restarting units: 1 of 2 units did not reach "
-                       "state launched\nNot restarted, because of that: g.service on 2e3f4a5b...\n" % stub_api.WHY_FAILED)
-        self.assertEqual(self.asked(), [["g.service@1d"], ["g.service@0c"]])
+                       "state launched\nNot restarted, because of that: g.service on ffffffff...\n" % stub_api.WHY_FAILED)
+        self.assertEqual(self.asked(), [["g.service@1d"], ["g.service@2e"]])
 
     def test_copies_on_some_machines(self):
         self.add_copies()
@@ -1180,8 +1181,8 @@ class Lists(CommandTest):
                    err='WARNING: The "tmachine" field is deprecated. Use "target" instead\n')
 
     def test_what_systemd_says_of_unit_files(self):
-        for name in ("a.service", "b.service", "g.service"):
-            self.cluster.add(name, PLAIN, "launched")
+        for name, text in (("a.service", PLAIN), ("b.service", PLAIN), ("g.service", GLOBAL)):
+            self.cluster.add(name, text, "launched")
         self.cluster.states = [{"name": name, "machineID": machine * 32, "systemdActiveState": active} for name, machine, active in (
             ("b.service", "1", "failed"), ("g.service", "1", "active"), ("g.service", "2", "failed"), ("g.service", "3", "active"))]
         self.check("list-unit-files --no-legend --fields=unit,active", out="a.service\t-\nb.service\tfailed\ng.service\tactive,failed\n")
@@ -1380,7 +1381,7 @@ class Usage(CommandTest):
     def test_debug(self):
         """The flag works like the environment variable, and logs each request and reply."""
         base = self.stub.endpoint if self.tcp else "http://domain-sock"
-        err = "DEBUG HTTP GET %s/fleet/v1/state\nDEBUG HTTP GET %s/fleet/v1/state 200\n" % (base, base)
+        err = "DEBUG HTTP GET %s/fleet/v1/state?order=machine\nDEBUG HTTP GET %s/fleet/v1/state?order=machine 200\n" % (base, base)
         self.check("--debug list-units --fields=unit --no-legend", err=err)
         self.check("list-units --fields=unit --no-legend", err=err, FLEETCTL_DEBUG="true")
         self.check("list-units --fields=unit --no-legend --debug=false", FLEETCTL_DEBUG="true")

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Reads lists page by page, with a query for each prefix of the scope (docs/api.md). A server of an
+ * earlier version ignores prefixes, and answers each query with everything; the first such answer is
+ * enough. */
+
+#include <errno.h>
+
+#include "fleetctl/client/api.h"
+#include "lib/unit/unit-name.h"
+
+enum {
+        QUERIES_MAX = 64, /* more prefixes are replaced by what they have in common */
+        /* States in the order of units cost the server a read each. Where more than these match, it is
+         * cheaper to have it go through all. */
+        STATES_BY_UNIT_MAX = 1000,
+};
+
+static const char *const collections[] = {
+        [LIST_UNITS] = "units?pages=large",
+        [LIST_UNITS_AND_SETS] = "units?pages=large&sets=true",
+        [LIST_STATES] = "state?order=machine",
+        [LIST_MACHINES] = "machines?pages=large",
+        [LIST_MACHINES_AND_FACTS] = "machines?pages=large&facts=true",
+};
+
+typedef struct Query {
+        Http *http;
+        const char *collection; /* with its fixed parameters */
+        const char *parameter;  /* "NAME=", of one more */
+        const char *value;      /* its value; empty = leave it out */
+        size_t n_states_max;    /* stop after the page that has reached so many; 0 = never */
+} Query;
+
+/* --- pages --- */
+
+static int add_parameter(Buf *path, const char *name, const char *value) {
+        int r = buf_append_string(path, strchr(path->data, '?') ? "&" : "?");
+
+        return r < 0 ? r : api_append_parameter(path, name, value);
+}
+
+/* Moves `*n_more` items of `size` bytes each to the end of the array that `slot` points to. */
+static int array_move(void *slot, size_t *n_items, void *more, size_t *n_more, size_t size) {
+        char *grown;
+
+        if (*n_more == 0)
+                return 0;
+        grown = realloc(*(void **)slot, (*n_items + *n_more) * size);
+        if (!grown)
+                return -ENOMEM;
+
+        memcpy(grown + *n_items * size, more, *n_more * size);
+        *(void **)slot = grown;
+        *n_items += *n_more;
+        *n_more = 0;
+        return 0;
+}
+
+/* Moves all entries of `page` to the end of `all`, and its page token as well. */
+static int page_append(Page *all, Page *page) {
+        int r;
+
+        r = array_move(&all->units, &all->n_units, page->units, &page->n_units, sizeof(Unit));
+        if (r == 0)
+                r = array_move(&all->states, &all->n_states, page->states, &page->n_states,
+                               sizeof(UnitState));
+        if (r == 0)
+                r = array_move(&all->machines, &all->n_machines, page->machines, &page->n_machines,
+                               sizeof(Machine));
+        if (r < 0)
+                return r;
+
+        free_text(all->next_page_token);
+        all->next_page_token = TAKE(page->next_page_token);
+        return 0;
+}
+
+static int read_next_page(const Query *query, Page *all, Diag *diag) {
+        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
+        _cleanup_(page_done) Page page = { 0 };
+        int r;
+
+        r = buf_printf(&path, "/fleet/v1/%s", query->collection);
+        if (r == 0 && *query->value)
+                r = add_parameter(&path, query->parameter, query->value);
+        if (r == 0 && all->next_page_token)
+                r = add_parameter(&path, "nextPageToken=", all->next_page_token);
+        if (r == 0)
+                r = api_read_page(query->http, path.data, &page, diag);
+        if (r < 0)
+                return r;
+
+        if (page.next_page_token && streq_optional(page.next_page_token, all->next_page_token))
+                return diag_set(diag, -ELOOP, "the server repeats the page token %s",
+                                page.next_page_token);
+        return page_append(all, &page);
+}
+
+static int read_pages(const Query *query, Page *ret_page, Diag *diag) {
+        int r;
+
+        do
+                r = read_next_page(query, ret_page, diag);
+        while (r == 0 && ret_page->next_page_token &&
+               (query->n_states_max == 0 || ret_page->n_states < query->n_states_max));
+        return r;
+}
+
+int api_read_states(Http *http, const char *unit, Page *ret_page, Diag *diag) {
+        const Query query = {
+                .http = http, .collection = "state", .parameter = "unitName=", .value = unit
+        };
+
+        return read_pages(&query, ret_page, diag);
+}
+
+/* --- prefixes --- */
+
+static int compare_texts(const void *a, const void *b) {
+        return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static size_t common_bytes(const char *a, const char *b) {
+        size_t n = 0;
+
+        while (n < UNIT_NAME_MAX_BYTES && a[n] && a[n] == b[n])
+                n++;
+        return n;
+}
+
+/* The prefixes to ask for, at least one. None begins with another, so no entry comes twice. */
+static int choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
+        _cleanup_(strlist_done) StrList sorted = { 0 };
+        size_t n = wanted ? wanted->n_items : 0;
+        int r;
+
+        if (n == 0)
+                return strlist_add(ret_chosen, "");
+        r = strlist_copy(wanted, &sorted);
+        if (r < 0)
+                return r;
+
+        qsort(sorted.items, n, sizeof(char *), compare_texts);
+        if (n > QUERIES_MAX)
+                return strlist_add_bytes(ret_chosen, sorted.items[0],
+                                         common_bytes(sorted.items[0], sorted.items[n - 1]));
+        for (size_t i = 0; r == 0 && i < n; i++)
+                if (i == 0 ||
+                    !begins_with(sorted.items[i], ret_chosen->items[ret_chosen->n_items - 1]))
+                        r = strlist_add_bytes(ret_chosen, sorted.items[i],
+                                              strnlen(sorted.items[i], UNIT_NAME_MAX_BYTES));
+        return r;
+}
+
+static bool is_outside(const char *text, const char *prefix) {
+        return !begins_with(text ? text : "", prefix);
+}
+
+static bool has_others(const Page *page, bool is_by_machine, const char *prefix) {
+        bool found = false;
+
+        for (size_t i = 0; i < page->n_units; i++)
+                found |= is_outside(is_by_machine ? page->units[i].machine_id : page->units[i].name,
+                                    prefix);
+        for (size_t i = 0; i < page->n_states; i++)
+                found |= is_outside(
+                        is_by_machine ? page->states[i].machine_id : page->states[i].name, prefix);
+        for (size_t i = 0; i < page->n_machines; i++)
+                found |= is_outside(page->machines[i].id, prefix);
+        return found;
+}
+
+static int read_states_of_units(const Query *query, Page *ret_page, Diag *diag) {
+        Query by_unit = *query;
+        int r;
+
+        by_unit.collection = "state";
+        by_unit.n_states_max = STATES_BY_UNIT_MAX;
+        r = read_pages(&by_unit, ret_page, diag);
+        if (r < 0 || !ret_page->next_page_token)
+                return r;
+        page_done(ret_page);
+        return read_pages(query, ret_page, diag);
+}
+
+int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_page, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        bool is_by_machine = scope->machines && scope->machines->n_items > 0, is_whole = false;
+        Query query = { .http = http,
+                        .collection = collections[kind],
+                        .parameter = is_by_machine ? "machinePrefix=" : "unitPrefix=" };
+        int r = choose_prefixes(is_by_machine ? scope->machines : scope->units, &prefixes);
+
+        for (size_t i = 0; r == 0 && !is_whole && i < prefixes.n_items; i++) {
+                _cleanup_(page_done) Page part = { 0 };
+
+                query.value = prefixes.items[i];
+                if (kind == LIST_STATES && !is_by_machine && *query.value)
+                        r = read_states_of_units(&query, &part, diag);
+                else
+                        r = read_pages(&query, &part, diag);
+                is_whole = has_others(&part, is_by_machine, query.value);
+                if (is_whole)
+                        page_done(ret_page);
+                if (r == 0)
+                        r = page_append(ret_page, &part);
+        }
+        return r;
+}

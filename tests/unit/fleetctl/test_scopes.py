@@ -1,0 +1,76 @@
+# SPDX-License-Identifier: Apache-2.0
+"""test_scopes.py FLEETCTL: commands ask only for the part of a list that they need, and get along with servers that send all of it."""
+
+import os
+import sys
+import unittest
+import urllib.parse
+
+import test_commands
+from test_commands import PLAIN, CommandTest
+
+NAMES = "--no-legend --fields=unit"
+
+
+class Scopes(CommandTest):
+    def setUp(self):
+        super().setUp()
+        self.cluster.page_size = 500
+        self.ids = [machine["id"] for machine in self.cluster.machines]
+        for name in ("web@2.service", "db.service", "web@1.service", "mail.timer"):
+            self.cluster.add(name, PLAIN, "launched")
+
+    def queries(self):
+        """Return the lists that were asked for since the last call."""
+        paths = [urllib.parse.unquote(path).removeprefix("/fleet/v1/") for _, path, _ in self.cluster.requests if "?" in path]
+        self.cluster.requests.clear()
+        return paths
+
+    def test_what_each_command_asks_for(self):
+        for command, queries in (
+            ("list-units db", ["state?unitPrefix=db.service", f"machines?pages=large&machinePrefix={self.ids[0]}"]),
+            (f"list-units {NAMES} web@1 web@* mail.timer", ["state?unitPrefix=mail.timer", "state?unitPrefix=web@"]),
+            (f"list-units {NAMES} web@{{1..100}}", ["state?unitPrefix=web@"]),
+            (f"list-units {NAMES} db *.timer", ["state?order=machine"]),
+            (f"list-units {NAMES} --machine=0c1", ["state?order=machine&machinePrefix=0c1"]),
+            (f"list-unit-files {NAMES} w[e]b*", ["units?pages=large&unitPrefix=w"]),
+            ("list-machines 1d", ["machines?pages=large&machinePrefix=1d"]),
+            ("status -o json db", ["state?unitPrefix=db.service"]),
+            ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@"]),
+        ):
+            with self.subTest(command):
+                self.assertEqual(self.run_raw(*command.split()).returncode, 0)
+                self.assertEqual(self.queries(), queries)
+
+    def test_an_earlier_server_is_asked_once(self):
+        for self.cluster.knows_prefixes, n_queries in ((True, 2), (False, 1)):
+            for command in ("list-units", "list-unit-files"):
+                self.check(f"{command} {NAMES} web@* db", out="db.service\nweb@1.service\nweb@2.service\n")
+                self.assertEqual(len(self.queries()), n_queries)
+
+    def test_an_earlier_server_whose_first_answer_fits(self):
+        self.cluster.knows_prefixes = False
+        self.check(f"list-units {NAMES} --machine=0c,1d web@1", out="web@1.service\n")
+
+    def test_many_states_are_read_by_machine(self):
+        names = sorted(f"web@{i}.service" for i in range(1200))
+        self.cluster.states = [{"name": name, "machineID": self.ids[0]} for name in names]
+        self.check(f"list-units {NAMES} web@*", out="".join(f"{name}\n" for name in names))
+        self.assertEqual(["order=machine" in query for query in self.queries()], [False, False, True, True, True])
+
+    def test_a_unit_that_has_moved_is_shown_once(self):
+        self.cluster.add("all.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
+        copies = (("db.service", 1), ("all.service", 1), ("db.service", 0), ("all.service", 0), ("b.service", 2))
+        self.cluster.states = [{"name": name, "machineID": self.ids[i], "systemdSubState": str(i)} for name, i in copies]
+        self.check(f"list-units {NAMES},sub", out="all.service\t0\nall.service\t1\nb.service\t2\ndb.service\t0\n")
+
+    def test_facts_of_machines(self):
+        self.cluster.machines[0].update(facts={"cores": "8"}, metadata={"cores": "2"})
+        self.cluster.machines[1].update(facts={"arch": "arm64", "cores": "8"})
+        self.check("list-machines --no-legend --fields=machine,facts --metadata=cores=8", out="1d2e3f4a...\tarch=arm64,cores=8\n")
+        self.assertEqual(self.queries(), ["machines?pages=large&facts=true"])
+
+
+if __name__ == "__main__":
+    test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
