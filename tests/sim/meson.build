@@ -50,3 +50,6 @@ endforeach
 test('sim transcripts',
   executable('transcripts', 'transcripts.c', 'transcript-scenes.c', '../unit/expected.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
   args: files('transcripts.txt'), suite: 'sim', env: ['CK_FORK=no'])
+
+# For tests/bench/hollow; is no test.
+executable('bench-hollow-machines', '../bench/hollow-machines.c', link_with: [fakes, agent, engine, etcd], include_directories: root)
