@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Where the scheduler places units on three machines, and what it reports about units that fit nowhere."""
 
+import os
 import re
 
 from harness import ClusterTest, service, wait_for
@@ -14,6 +15,25 @@ class Scheduling(ClusterTest):
         self.cluster.start({f"s{i}.service": service() for i in range(9)}).ok()
         per_machine = [len(m.unit_files()) for m in self.machines]
         self.assertEqual(per_machine, [3, 3, 3])
+
+    def test_instances_go_to_different_machines_although_one_is_empty(self):
+        self.cluster.start({f"s{i}.service": service(fleet_lines=["MachineMetadata=disk=ssd"]) for i in range(6)}).ok()
+        self.cluster.put_unit("w@.service", service())
+        self.cluster.put_unit("d@.service", service(fleet_lines=["Spread=disk"]))
+        self.cluster.fleetctl("start", "w@{1..3}", "d@{1..4}").ok()
+        for pattern, counts in (("w@*", [1, 1, 1]), ("d@*", [1, 1, 2])):
+            listed = self.cluster.fleetctl("list-units", "-l", pattern).ok()
+            self.assertEqual([listed.count(machine.id) for machine in self.machines], counts)
+
+    def test_machines_know_their_facts(self):
+        machine = self.machines[2]
+        listed = self.cluster.fleetctl("list-machines", "--no-legend", "--fields=facts", machine.id).ok()
+        facts = dict(pair.split("=") for pair in listed.strip().split(","))
+        machine.exec("systemd-analyze", "condition", f"ConditionArchitecture={facts['arch']}", f"ConditionHost={facts['hostname']}").ok()
+        self.assertEqual(facts["cores"], machine.exec("getconf", "_NPROCESSORS_ONLN").ok().strip())
+        self.assertEqual(int(facts["memory"]), os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE") >> 20)
+        self.cluster.start({"big.service": service(fleet_lines=['MachineMetadata="cores>=1" "memory>=64" "disk!=ssd"'])}).ok()
+        self.assert_active_once("big.service", machine)
 
     def test_the_first_unit_goes_to_the_lowest_machine_id(self):
         self.cluster.start({"first.service": service()}).ok()
