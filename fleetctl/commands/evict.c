@@ -138,6 +138,8 @@ static int run(Cli *cli) {
         r = wait_for(&evict, cli, &ids, "launched", &diag);
         if (r == 0)
                 r = wait_for(&evict, cli, &ids, "loaded", &diag);
+        if (r == WAIT_E_UNITS)
+                return cli_fail("Error waiting for the units: %s", diag.message);
         return r == 0 ? code : cli_fail_because("Error waiting for the units", r, &diag);
 }
 
