@@ -35,7 +35,7 @@ static const char *find_machine(const Machine *machines, size_t n, const char *p
         const char *found = NULL;
 
         *ret_is_one = true;
-        for (size_t i = 0; i < n; i++)
+        for (size_t i = 0; *prefix && i < n; i++)
                 if (machines[i].id && strncmp(machines[i].id, prefix, strlen(prefix)) == 0) {
                         *ret_is_one = !found;
                         found = machines[i].id;
