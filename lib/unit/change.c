@@ -77,9 +77,10 @@ static bool needs_restart(const UnitOption *option) {
         return option_change(option) >= UNIT_CHANGE_RESTART;
 }
 
-/* Nothing that runs moves for Spread. */
+/* Nothing that runs moves for Spread or File. */
 static bool is_for_placement(const UnitOption *option) {
-        return streq(option->section, "X-Fleet") && !streq(option->name, "Spread");
+        return streq(option->section, "X-Fleet") && !streq(option->name, "Spread") &&
+               !attached_is_option(option);
 }
 
 /* The next option from number `*i` on that counts, or NULL. */
