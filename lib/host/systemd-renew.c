@@ -9,12 +9,14 @@
  * to answer.
  */
 
+#include "lib/host/attached-files.h"
 #include "lib/host/systemd-private.h"
 
 static void renewed(SystemdOp *op) {
-        if (op->base.verb == HOST_VERB_LOAD)
+        if (op->base.verb == HOST_VERB_LOAD) {
+                attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
                 host_op_end(&op->base, 0, NULL);
-        else
+        } else
                 systemd_job_ask(op);
 }
 
