@@ -117,9 +117,29 @@ START_TEST(test_survives_oom) {
 }
 END_TEST
 
+/* A tunnel leads to the endpoint's host and port, or to the port of its scheme. */
+START_TEST(test_target) {
+        static const char *const cases[][2] = {
+                { "http://h", "h:80" },          { "https://h", "h:443" },
+                { "https://h:1/", "h:1" },       { "http://[::1]", "[::1]:80" },
+                { "http://[::1]:2", "[::1]:2" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
+                _cleanup_(endpoint_done) Endpoint endpoint = { 0 };
+                _cleanup_(buf_done) Buf target = buf_make(64);
+
+                ck_assert_int_eq(endpoint_parse(cases[i][0], &endpoint, NULL), 0);
+                ck_assert_int_eq(endpoint_append_target(&endpoint, &target), 0);
+                ck_assert_str_eq(target.data, cases[i][1]);
+        }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_good, test_bad, test_long_path, test_list,
-                                       test_survives_oom };
+        const TTest *const tests[] = {
+                test_good, test_bad, test_long_path, test_list, test_survives_oom, test_target,
+        };
 
         return tests_run("endpoint", tests, ELEMENTSOF(tests));
 }

@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""test_files.py FLEETCTL: the files that units bring along (File=), on their way to the API (stub_api.py)."""
+
+import hashlib
+import os
+import sys
+import unittest
+
+import test_commands
+from request_test import UNITS, RequestTest
+from test_commands import PLAIN
+
+MIB = 1024 * 1024
+
+
+class Files(RequestTest):
+    def attach(self, path, content):
+        """Writes a file that the API accepts, and returns its hash. The stub reads every body as JSON."""
+        digest = hashlib.sha1(content.encode()).hexdigest()
+        self.file(path, content)
+        self.cluster.replies[("PUT", "/fleet/v1/files/" + digest)] = None
+        return digest
+
+    def unit(self, path, *files):
+        self.file(path, PLAIN + "[X-Fleet]\n" + "".join("File=%s\n" % file for file in files))
+
+    def test_each_is_sent_once_and_before_the_units(self):
+        """Paths are relative to the unit file. The cluster gets names and hashes."""
+        one, two = self.attach("d/conf/one", "1"), self.attach("two", "2")
+        self.unit("d/a.service", "conf/one")
+        self.unit("d/b.service", "conf/one", self.directory + "/two", "known " + "0" * 40)
+        self.do("submit d/a d/b")
+        writes = [request for request in self.cluster.requests if request[0] != "GET"]
+        self.assertEqual(writes[:-1], [("PUT", "/fleet/v1/files/" + one, 1), ("PUT", "/fleet/v1/files/" + two, 2)])
+        self.assertEqual([option["value"] for option in self.asked("options")[1][1:]], ["one " + one, "two " + two, "known " + "0" * 40])
+
+    def test_no_unit_without_its_file(self):
+        digest = self.attach("one", "1")
+        self.attach("two", "2")
+        self.unit("a.service", "one", "two")
+        for refusal, why in (((404, ""), "does not know File=: upgrade all machines first"), ((500, "disk full"), "disk full")):
+            self.cluster.refuse[("PUT", "/fleet/v1/files/" + digest)] = refusal
+            self.assertIn(why, self.do("submit a", 1).stderr)
+            self.assertEqual(self.sent(*UNITS), [])
+
+    def test_files_that_cannot_be_sent(self):
+        for name, why in (("none", "line 4: File=none: cannot read none: No such file"), (".env", "it must name one file")):
+            self.unit("a.service", name)
+            self.refused("submit a", why)
+
+    def test_the_limit_is_for_all_together(self):
+        self.unit("a.service", "large", "small", "last")
+        self.attach("large", "1".ljust(MIB - 2))
+        self.attach("small", "2")
+        self.attach("last", "33")
+        self.refused("submit a", "File=last: the files of a unit can have %d bytes together" % MIB)
+        self.attach("last", "3")
+        self.do("submit a")
+
+
+if __name__ == "__main__":
+    test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
