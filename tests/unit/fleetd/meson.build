@@ -1,4 +1,4 @@
-foreach name : ['address', 'config', 'config-text', 'duration', 'facts', 'identity', 'runtime', 'state', 'store-choice']
+foreach name : ['address', 'config', 'config-bounds', 'config-text', 'duration', 'facts', 'identity', 'runtime', 'state', 'store-choice']
   test('fleetd ' + name,
     executable('test-fleetd-' + name, 'test-' + name + '.c', dependencies: unit_test,
       link_with: [fleetd_parts, serve, etcd, store, model, unit, loop, base]),
@@ -30,6 +30,13 @@ test('fleetd cpu-slice',
 # Tests the program itself, with a service manager in Python.
 test('fleetd program', import('python').find_installation('python3'),
   args: [files('test_program.py'), fleetd], depends: fleetd, suite: 'unit', timeout: 120)
+
+# The same program with the built-in store and TLS, whose modules are not installed.
+fleetd_with_modules = executable('fleetd-with-modules', 'built-modules.c', objects: fleetd.extract_all_objects(recursive: false),
+  c_args: ['-DSQLITE_MODULE="@0@"'.format(sqlite_module.full_path()), '-DTLS_MODULE="@0@"'.format(tls.full_path())],
+  link_args: '-Wl,--wrap=dlopen', link_with: fleetd_libraries, dependencies: libsystemd)
+test('fleetd settings', import('python').find_installation('python3'),
+  args: [files('test_settings.py'), fleetd_with_modules], depends: [fleetd_with_modules, sqlite_module, tls], suite: 'unit', timeout: 120)
 
 test('fleetd guard', import('python').find_installation('python3'),
   args: [files('test_guard.py'), guard], depends: guard, suite: 'unit')

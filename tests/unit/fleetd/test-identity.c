@@ -90,9 +90,27 @@ START_TEST(test_survives_oom) {
 }
 END_TEST
 
+/* The boot ID is the kernel's UUID, without its newline. */
+START_TEST(test_boot_id) {
+        _cleanup_(identity_done) Identity identity = { 0 };
+        char proc[sizeof(root) + 8];
+
+        (void)snprintf(proc, sizeof(proc), "%s/proc", root);
+        write_machine("0123456789abcdef0123456789abcdef");
+        ck_assert_int_eq(symlink("/proc", proc), 0);
+        ck_assert_int_eq(identity_read(&identity, root, NULL), 0);
+        ck_assert_int_eq(unlink(proc), 0);
+        ck_assert_uint_eq(strlen(identity.boot_id), 36);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_machine_id_is_trimmed, test_bad_machine_ids,
-                                       test_survives_oom };
+        const TTest *const tests[] = {
+                test_machine_id_is_trimmed,
+                test_bad_machine_ids,
+                test_survives_oom,
+                test_boot_id,
+        };
         char etc[sizeof(root) + 8];
         int code;
 

@@ -3,6 +3,7 @@
 #include "fleetd/setup/runtime.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -24,6 +25,10 @@ START_TEST(test_makes_the_directory) {
         ck_assert_int_eq(runtime_open(&runtime, list, NULL), 0);
         ck_assert_str_eq(runtime.lease_path, expected);
 
+        ck_assert_str_eq(runtime.job_path + strlen(root), "/a/jobs");
+        ck_assert_str_eq(runtime.guard_path + strlen(root), "/a/guard");
+        ck_assert_str_eq(runtime.files_directory + strlen(root), "/a/files");
+        ck_assert_int_eq(fcntl(runtime.lock_fd, F_GETFD), FD_CLOEXEC);
         expected[strlen(expected) - strlen("/lease")] = '\0';
         ck_assert_int_eq(stat(expected, &st), 0);
         ck_assert(S_ISDIR(st.st_mode));

@@ -65,12 +65,40 @@ START_TEST(test_no_directory) {
 }
 END_TEST
 
+/* An empty setting is none. */
+START_TEST(test_empty_setting) {
+        _cleanup_(state_done) State state = { 0 };
+
+        ck_assert_int_eq(state_init(&state, ""), 0);
+        ck_assert_str_eq(state.directory, "/var/lib/fleet");
+}
+END_TEST
+
+/* The directory is private, and what a crash has left of a longer note does no harm. */
+START_TEST(test_after_a_crash) {
+        _cleanup_(state_done) State state = { 0 };
+        _cleanup_(freep) char *text = NULL;
+        char path[sizeof(root) + 32], left[sizeof(root) + 32];
+        struct stat status;
+
+        (void)snprintf(path, sizeof(path), "%s/c", root);
+        ck_assert_int_eq(state_init(&state, path), 0);
+        ck_assert_int_eq(state_remember(&state, "a much longer note", NULL), 0);
+        ck_assert_int_eq(stat(path, &status), 0);
+        ck_assert_uint_eq(status.st_mode & 0777, 0700);
+        (void)snprintf(path, sizeof(path), "%s/c/store", root);
+        (void)snprintf(left, sizeof(left), "%s/c/store.new", root);
+        ck_assert_int_eq(rename(path, left), 0);
+        ck_assert_int_eq(state_remember(&state, "builtin", NULL), 0);
+        ck_assert_int_eq(state_recall(&state, &text, NULL), 0);
+        ck_assert_str_eq(text, "builtin");
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_finds_the_directory,
-                test_usual_directory,
-                test_remembers,
-                test_no_directory,
+                test_finds_the_directory, test_usual_directory, test_remembers,
+                test_no_directory,        test_empty_setting,   test_after_a_crash,
         };
         char command[sizeof(root) + 16];
         int r;
