@@ -24,6 +24,11 @@ START_TEST(test_attached_check) {
                 { "File=shop.env  " HASH, "was not sent" },
                 { "File=shop.env " HASH "0", "was not sent" },
                 { "File=../etc/passwd " HASH, "must have at most" },
+                { "File=a/b " HASH, "must have at most" },
+                { "File=a% " HASH, "must have at most" },
+                { "File=ab " HASH "\nFile=a " HASH "\nFile=b " HASH, NULL },
+                { "File=a " HASH "\nFile=b " HASH "\nFile=b " HASH, "two files called b" },
+                { "[Service]\nFile=a", NULL },
                 { "File=.hidden " HASH, "must have at most" },
                 { "File= " HASH, "was not sent" },
                 { "File=a " HASH "\nFile=ab " HASH "\nFile=a " HASH, "two files called a" },
@@ -58,6 +63,7 @@ START_TEST(test_too_many_attached) {
         ck_assert_int_eq(attached_check(file, NULL), -EINVAL);
 
         memset(value, 'a', sizeof(value));
+        ck_assert(!attached_name_is_valid(value, 0));
         ck_assert(attached_name_is_valid(value, ATTACHED_NAME_MAX_BYTES));
         ck_assert(!attached_name_is_valid(value, ATTACHED_NAME_MAX_BYTES + 1));
 }

@@ -31,6 +31,14 @@ static const Row rows[] = {
         { "[Service]\nExecStart=/bin/a\n", UNIT_CHANGE_RESTART },
         { "[Service]\nDescription=two\nExecStart=/bin/a\nEnvironment=A=1\nMemoryMax=1G\n",
           UNIT_CHANGE_RESTART },
+        /* The same value under another name, or in another section. */
+        { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nMemoryHigh=1G\n", UNIT_CHANGE_RELOAD },
+        { "[Service]\nExecStop=/bin/a\nEnvironment=A=1\n", UNIT_CHANGE_RESTART },
+        { "[Service]\nExecStart=/bin/a\n[Socket]\nEnvironment=A=1\n", UNIT_CHANGE_RESTART },
+        { "[Unit]\nRequires=b.service\n[Service]\nExecStart=/bin/a\nEnvironment=A=1\n",
+          UNIT_CHANGE_RESTART },
+        { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nAllowedCPUs=1\nCPUQuota=5%\nTasksMax=9\n",
+          UNIT_CHANGE_RELOAD },
         /* A file that the unit brings along. */
         { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nMemoryMax=1G\n"
           "[X-Fleet]\nFile=a da39a3ee5e6b4b0d3255bfef95601890afd80709\n",

@@ -37,6 +37,11 @@ static const SpanRow span_rows[] = {
         { "1M", 2629800000000 },
         { "1 year", 31557600000000 },
         { "5 10s", 15000000 },
+        { "1usec 1msec 1sec 1second 1seconds", 3001001 },
+        { "1m 1minute 1minutes", 180000000 },
+        { "1hr 1hour 1hours", 10800000000 },
+        { "1day 1days 1w 1week", 16 * 86400000000 },
+        { "1month 1months 1y 1years", 26 * 2629800000000 },
         { "infinity", -2 },
         { "99999999999999999999y", -2 },
         { "", -1 },
@@ -88,6 +93,14 @@ static const StopRow stop_rows[] = {
         { "[Service]\nTimeoutStopSec=5\nExecStopPost=/bin/a\n", 25, NULL },
         { "[Service]\nTimeoutStopSec=5\nExecStop=/bin/a\nExecStopPost=/bin/a\n", 30, NULL },
 
+        { "[Service]\nTimeoutStopSec=5\nExecStop=/bin/a x ;y\n", 25, NULL },
+        { "[Service]\nTimeoutStopSec=5\nExecStop=/bin/a ;\\\n/bin/b\n", 30, NULL },
+        { "[Service]\nTimeoutStopSec=5\nExecStopPost=/bin/a\nExecStop=\n", 25, NULL },
+        /* Other sections do not count. */
+        { "[Service]\nTimeoutStopSec=5\n[X-Mine]\nTimeoutSec=1\nKillMode=none\n", 20, NULL },
+        /* A day at most. */
+        { "[Service]\nTimeoutStopSec=6h\n", 86400, NULL },
+        { "[Service]\nTimeoutStopSec=6h 1ms\n", 0, "Exclusive needs a time" },
         /* An abort adds stages. */
         { "[Service]\nTimeoutStopSec=5\nWatchdogSec=1\n", 30, NULL },
         { "[Service]\nWatchdogSec=1\nTimeoutStopSec=5\n", 30, NULL },
@@ -95,6 +108,8 @@ static const StopRow stop_rows[] = {
         { "[Service]\nTimeoutStopSec=5\nTimeoutStopFailureMode=abort\n", 30, NULL },
         { "[Service]\nTimeoutStopSec=5\nTimeoutStopFailureMode=kill\n", 20, NULL },
 
+        { "[Service]\nWatchdogSec=1\nExecStart=/bin/a\nTimeoutStopSec=5\n", 30, NULL },
+        { "[Service]\nTimeoutStopSec=5\nTimeoutAbortSec=\n", 30, NULL },
         /* Parts of a second. */
         { "[Service]\nTimeoutStopSec=100ms\n", 1, NULL },
         { "[Service]\nTimeoutStopSec=300ms\n", 2, NULL },
@@ -105,6 +120,10 @@ static const StopRow stop_rows[] = {
         { "[X-Fleet]\nExclusive=true\n", 1, NULL },
         { "[Mount]\nTimeoutSec=5\n", 0, "Exclusive cannot be used with [Mount]" },
 
+        { "[Automount]\nWhere=/a\n", 0, "Exclusive cannot be used with [Automount]" },
+        { "[Swap]\nWhat=/a\n", 0, "Exclusive cannot be used with [Swap]" },
+        { "[Scope]\nKillMode=mixed\n", 0, "Exclusive cannot be used with [Scope]" },
+        { "[Service]\nTimeoutSec=5\n[Socket]\nTimeoutSec=1\n", 24, NULL },
         /* No time. */
         { "[Service]\nTimeoutStopSec=infinity\n", 0, "Exclusive needs a time" },
         { "[Service]\nTimeoutStopSec=0\n", 0, "Exclusive needs a time" },
@@ -114,6 +133,7 @@ static const StopRow stop_rows[] = {
         { "[Service]\nTimeoutStopSec=7h\n", 0, "Exclusive needs a time" },
         { "[Service]\nKillMode=none\n", 0, "Exclusive cannot be used with KillMode=none" },
         { "[Service]\nKillMode=process\n", 0, "Exclusive cannot be used with KillMode=process" },
+        { "[Service]\nKillMode=none\nNice=1\n", 0, "Exclusive cannot be used with KillMode=none" },
         { "[Service]\nKillMode=mixed\n", 360, NULL },
         { "[Service]\nSendSIGKILL=No\n", 0, "Exclusive cannot be used with SendSIGKILL=No" },
         { "[Service]\nSendSIGKILL=yes\n", 360, NULL },
@@ -144,6 +164,7 @@ START_TEST(test_section_without_timeout) {
                 const char *text, *section;
         } rows[] = {
                 { "[Service]\nExecStart=/bin/a\n", "Service" },
+                { "[Service]\nTimeoutAbortSec=3\n", "Service" },
                 { "[Service]\nTimeoutSec=3\n", NULL },
                 { "[Service]\nTimeoutStopSec=3\n", NULL },
                 { "[Socket]\nListenStream=1\n", "Socket" },

@@ -101,8 +101,19 @@ START_TEST(test_stars_stay_cheap) {
 }
 END_TEST
 
+START_TEST(test_no_class_has_the_slash) {
+        ck_assert(unit_glob_matches("a[^b]c", "a-c"));
+        ck_assert(!unit_glob_matches("a[^b]c", "a/c"));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_matches, test_malformed, test_stars_stay_cheap };
+        const TTest *const tests[] = {
+                test_matches,
+                test_malformed,
+                test_stars_stay_cheap,
+                test_no_class_has_the_slash,
+        };
 
         return tests_run("glob", tests, ELEMENTSOF(tests));
 }

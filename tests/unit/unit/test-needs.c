@@ -32,6 +32,10 @@ static const Row rows[] = {
         { "web.socket", "[Socket]\nListenStream=80\nAccept=Y\n", "" },
         { "web.socket", "[Socket]\nListenStream=80\nAccept=no\n", "web.service" },
         { "web.socket", "[Socket]\nListenStream=80\nService=w.service\n", "w.service" },
+        { "web@1.socket", "[Socket]\nAccept=yes\n", "" },
+        { "a.b.path", "[Path]\nUnit=%p-run.service\n", "a.b-run.service" },
+        { "a.service", "[Unit]\nRequires=\"b.service\" \"c.service\"\nPartOf=d.service\n",
+          "b.service c.service" },
         /* The last one counts, and an empty one restores the default. */
         { "job.timer", "[Timer]\nUnit=a.service\nUnit=b.service\n", "b.service" },
         { "job.timer", "[Timer]\nUnit=a.service\nUnit=\n", "job.service" },
@@ -93,8 +97,38 @@ START_TEST(test_without_memory) {
 }
 END_TEST
 
+/* A unit stops with what it needs, and with what it is a part of. */
+START_TEST(test_stop_with) {
+        static const struct {
+                const char *text;
+                bool stops;
+        } cases[] = {
+                { "[Unit]\nPartOf=b.service\n", true },
+                { "[Unit]\nRequires=b.service\n", true },
+                { "[Unit]\nWants=b.service\n", false },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+                _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+
+                ck_assert_int_eq(unit_file_parse(cases[i].text, strlen(cases[i].text), &file, NULL),
+                                 0);
+                ck_assert_int_eq(unit_needs(file, "a.service", &needs), 0);
+                ck_assert_int_eq(unit_needs_stop_with(&needs, "b.service"), cases[i].stops);
+                ck_assert_int_eq(unit_needs_nothing(&needs), !cases[i].stops);
+                ck_assert(!unit_needs_stop_with(&needs, "c.service"));
+        }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_rows, test_after, test_without_memory };
+        const TTest *const tests[] = {
+                test_rows,
+                test_after,
+                test_without_memory,
+                test_stop_with,
+        };
 
         return tests_run("needs", tests, ELEMENTSOF(tests));
 }

@@ -189,6 +189,12 @@ static const CheckRow check_rows[] = {
         { "Global=false\nExclusive=true\nConflicts=a\nMachineOf=b", NULL },
         { "Conflicts=a\nReplaces=b", "Conflicts cannot be used with Replaces" },
 
+        { "MachineOf=x\nMachineOf=a\nConflicts=a",
+          "unresolvable requirements: peer \"a\" matches conflict \"a\"" },
+        /* Files and the time to stop are checked, too. */
+        { "File=a", "File=a: the content of the file was not sent; let fleetctl submit the unit" },
+        { "Exclusive=true\n[Service]\nTimeoutSec=x", "TimeoutSec=x is not a time span" },
+        { "Exclusive=false\n[Service]\nTimeoutSec=x", NULL },
         /* A boolean that is none. */
         { "Global=\nExclusive=%i", NULL },
         { "Global=true # on all", "line 2: Global=true # on all: it is neither true nor false" },
@@ -364,18 +370,67 @@ START_TEST(test_survives_oom) {
 }
 END_TEST
 
+/* The other lists have the bound of Conflicts. */
+START_TEST(test_check_bounds_every_list) {
+        static const char *const lines[] = { "MachineOf=a\n", "Replaces=a\n",
+                                             "MachineMetadata=a=b\n" };
+
+        for (size_t i = 0; i < ELEMENTSOF(lines); i++) {
+                _cleanup_(requirements_freep) Requirements *most = NULL, *more = NULL;
+                _cleanup_(buf_done) Buf options = buf_make(UNIT_FILE_MAX_BYTES);
+
+                for (int n = 0; n < 257; n++)
+                        ck_assert_int_eq(buf_append_string(&options, lines[i]), 0);
+                most = read_options(options.data + strlen(lines[i]), NULL);
+                more = read_options(options.data, NULL);
+                ck_assert_int_eq(requirements_check(most, &no_file, NULL), 0);
+                ck_assert_int_eq(requirements_check(more, &no_file, NULL), -EINVAL);
+        }
+}
+END_TEST
+
+/* A unit replaces what any of its patterns matches, but not itself. */
+START_TEST(test_replace) {
+        _cleanup_(requirements_freep)
+                Requirements *web = read_options("Replaces=x\nReplaces=web*", NULL);
+
+        ck_assert(requirements_replace("web2.service", web, "web1.service"));
+        ck_assert(!requirements_replace("web2.service", web, "web2.service"));
+        ck_assert(!requirements_replace("web2.service", web, "db.service"));
+}
+END_TEST
+
+START_TEST(test_single_keys) {
+        static const char *const single[] = { "MachineID", "X-ConditionMachineID", "Global",
+                                              "Exclusive" };
+        static const char *const others[] = { "MachineOf", "MachineMetadata",
+                                              "Conflicts", "Replaces",
+                                              "File",      "Bogus" };
+
+        for (size_t i = 0; i < ELEMENTSOF(single); i++)
+                ck_assert_msg(requirements_key_is_single(single[i]), "%s", single[i]);
+        for (size_t i = 0; i < ELEMENTSOF(others); i++)
+                ck_assert_msg(!requirements_key_is_single(others[i]), "%s", others[i]);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_read,
-                                       test_other_sections,
-                                       test_specifiers_need_a_name,
-                                       test_check,
-                                       test_check_bounds_the_work,
-                                       test_check_bounds_the_length,
-                                       test_unknown_keys,
-                                       test_conflict,
-                                       test_allow_machine,
-                                       test_spell_out,
-                                       test_survives_oom };
+        const TTest *const tests[] = {
+                test_read,
+                test_other_sections,
+                test_specifiers_need_a_name,
+                test_check,
+                test_check_bounds_the_work,
+                test_check_bounds_the_length,
+                test_unknown_keys,
+                test_conflict,
+                test_allow_machine,
+                test_spell_out,
+                test_survives_oom,
+                test_check_bounds_every_list,
+                test_replace,
+                test_single_keys,
+        };
 
         return tests_run("requirements", tests, ELEMENTSOF(tests));
 }

@@ -216,19 +216,54 @@ START_TEST(test_equality_without_memory) {
 }
 END_TEST
 
+/* Files differ if a section, a name or a value does, or the order within a section. */
+START_TEST(test_small_differences) {
+        static const char *const texts[] = {
+                "[A]\na=1\nb=2\n", "[B]\na=1\nb=2\n", "[A]\na=1\nc=2\n",
+                "[A]\na=1\nb=3\n", "[A]\nb=2\na=1\n", "[A]\na=1\n",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                _cleanup_(unit_file_freep) UnitFile *a = NULL, *b = NULL;
+
+                ck_assert_int_eq(unit_file_parse(texts[0], strlen(texts[0]), &a, NULL), 0);
+                ck_assert_int_eq(unit_file_parse(texts[i], strlen(texts[i]), &b, NULL), 0);
+                ck_assert_int_eq(unit_file_equals(a, b), i == 0);
+                ck_assert_int_eq(unit_file_equals(b, a), i == 0);
+        }
+}
+END_TEST
+
+/* Messages about a copy name the lines of the original. */
+START_TEST(test_copy_keeps_lines) {
+        static const char text[] = "[A]\r\nignored\r\n\r\nab=\\\n1\nignored\n";
+        _cleanup_(unit_file_freep) UnitFile *file = NULL, *copy = NULL;
+
+        ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
+        ck_assert_int_eq(unit_file_copy(file, &copy), 0);
+        ck_assert_uint_eq(copy->ignored_line, 2);
+        ck_assert_uint_eq(copy->options[0].line, 4);
+        ck_assert_uint_eq(unit_file_bytes(copy), strlen("ab\\\n1"));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_hash_of_the_contract,
-                                       test_equality_is_that_of_hashes,
-                                       test_add_and_print,
-                                       test_print_respects_the_limit,
-                                       test_get,
-                                       test_get_last,
-                                       test_remove,
-                                       test_copy,
-                                       test_hash_is_valid,
-                                       test_many_sections,
-                                       test_survives_oom,
-                                       test_equality_without_memory };
+        const TTest *const tests[] = {
+                test_hash_of_the_contract,
+                test_equality_is_that_of_hashes,
+                test_add_and_print,
+                test_print_respects_the_limit,
+                test_get,
+                test_get_last,
+                test_remove,
+                test_copy,
+                test_hash_is_valid,
+                test_many_sections,
+                test_survives_oom,
+                test_equality_without_memory,
+                test_small_differences,
+                test_copy_keeps_lines,
+        };
 
         return tests_run("unit-file", tests, ELEMENTSOF(tests));
 }

@@ -191,11 +191,26 @@ START_TEST(test_survives_oom) {
 }
 END_TEST
 
+/* Exactly these bytes may stand in a name. */
+START_TEST(test_every_byte) {
+        char accepted[256] = "", name[] = "a?.service";
+        size_t n = 0;
+
+        for (int c = 1; c < 256; c++) {
+                name[1] = (char)c;
+                if (unit_name_check(name, NULL) == 0)
+                        accepted[n++] = (char)c;
+        }
+        ck_assert_str_eq(accepted,
+                         "-.0123456789:@ABCDEFGHIJKLMNOPQRSTUVWXYZ\\_abcdefghijklmnopqrstuvwxyz");
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_check,       test_check_length,
-                                       test_split,       test_split_without_dot,
-                                       test_mangle,      test_suffixes,
-                                       test_survives_oom };
+        const TTest *const tests[] = {
+                test_check,  test_check_length, test_split,        test_split_without_dot,
+                test_mangle, test_suffixes,     test_survives_oom, test_every_byte,
+        };
 
         return tests_run("unit-name", tests, ELEMENTSOF(tests));
 }
