@@ -304,6 +304,8 @@ static void do_get(FakeSystemd *systemd, sd_bus_message *call) {
                          0);
         unit = fake_unit_get(systemd, name);
         fake_unit_load(unit);
+        if (streq(property, "Result") && strstr(name, ".service"))
+                ck_assert_str_eq(interface, "org.freedesktop.systemd1.Service");
         do_get_of_unit(unit, call, property);
 }
 

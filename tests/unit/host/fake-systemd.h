@@ -12,6 +12,7 @@
  * process ended: si_code and si_status of waitid(2)), Late=N (it takes N calls of GetUnitProcesses
  * until its process has executed the program). Like the real one, it unloads a unit that does not
  * run after each call, unless the unit is pinned, and reads a changed file only after a reload.
+ * Result=signal, core-dump, timeout or novel says how a unit with Fail=yes fails.
  */
 
 #include <stdbool.h>

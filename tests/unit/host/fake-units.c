@@ -155,6 +155,16 @@ static bool is_over_limit(FakeUnit *unit) {
         return line && ++unit->n_limited > strtoul(line + sizeof(setting) - 1, NULL, 10);
 }
 
+static const char *failure_of(const FakeUnit *unit) {
+        static const char *const lines[] = { "Result=signal", "Result=core-dump", "Result=timeout",
+                                             "Result=novel" };
+
+        for (size_t i = 0; i < ELEMENTSOF(lines); i++)
+                if (fake_text_says(unit->text, lines[i]))
+                        return lines[i] + strlen("Result=");
+        return "exit-code";
+}
+
 static void job_start(FakeUnit *unit) {
         bool is_oneshot = fake_text_says(unit->text, "Oneshot=yes");
 
@@ -178,7 +188,7 @@ static void job_start(FakeUnit *unit) {
         free(unit->ran);
         unit->ran = unit->text ? strdup(unit->text) : NULL;
         if (fake_text_says(unit->text, "Fail=yes")) {
-                job_fail(unit, "exit-code");
+                job_fail(unit, failure_of(unit));
                 return;
         }
         unit->n_starts++;

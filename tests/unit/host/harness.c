@@ -62,13 +62,18 @@ Harness *harness_new(HarnessKind kind) {
 
 void harness_start(Harness *harness) {
         HostListener listener = { .on_unit = on_unit, .on_ready = on_ready, .userdata = harness };
-        char units[96];
-        HostSystemdOptions options = { .units_directory = units, .bus_fd = -1 };
+        char units[96], guard[96], files[96];
+        HostSystemdOptions options = { .units_directory = units,
+                                       .guard_path = guard,
+                                       .files_directory = files,
+                                       .bus_fd = -1 };
 
         if (harness->kind == HARNESS_FAKE) {
                 ck_assert_int_eq(host_fake_new(&harness->host, harness->machine, harness->loop), 0);
         } else {
                 (void)snprintf(units, sizeof(units), "%s/deep/units", harness->directory);
+                (void)snprintf(guard, sizeof(guard), "%s/guard", harness->directory);
+                (void)snprintf(files, sizeof(files), "%s/files", harness->directory);
                 ck_assert_int_eq(setenv("XDG_RUNTIME_DIR", harness->directory, 1), 0);
                 ck_assert_int_eq(unsetenv("DBUS_SESSION_BUS_ADDRESS"), 0);
                 options.use_user_manager = true;

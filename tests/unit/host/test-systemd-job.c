@@ -111,6 +111,8 @@ START_TEST(test_who_proves_that_it_runs) {
                 { "d.service", "[Service]\nType=notify\nExecStart=/bin/a\n", 0 },
                 { "e.service", "[Service]\nType=oneshot\nExecStart=/bin/a\n", 0 },
                 { "f.service", "[Service]\nBusName=org.a\nExecStart=/bin/a\n", 0 },
+                { "h.service", "[Service]\nType=notify\nType=simple\nExecStart=/bin/a\n", 1 },
+                { "i.service", "[Service]\nType=idle\nExecStart=/bin/a\n", 1 },
                 { "g.socket", "[Socket]\nListenStream=/run/a\n", 0 },
         };
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
@@ -212,6 +214,38 @@ START_TEST(test_restarts_beyond_the_start_limit) {
 }
 END_TEST
 
+/* Each way to fail has its words. */
+START_TEST(test_ways_to_fail) {
+        static const struct {
+                const char *name, *lines, *words;
+        } rows[] = {
+                { "a.service", "MainStatus=7", "exited with status 7;" },
+                { "b.service", "MainStatus=217", "exited with status 217/USER;" },
+                { "c.service", "Result=signal\nMainCode=2\nMainStatus=9", "by signal 9/KILL;" },
+                { "d.service", "Result=core-dump\nMainCode=3\nMainStatus=11",
+                  "by signal 11/SEGV and dumped core;" },
+                { "e.service", "Result=signal\nMainStatus=1", "one of its commands failed" },
+                { "f.service", "MainCode=3", "one of its commands failed" },
+                { "g.service", "Result=timeout", "(TimeoutStartSec=)" },
+                { "h.service", "Result=novel", "the start job failed: novel;" },
+                { "i.socket", "", "one of its commands failed" },
+        };
+        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                char text[256];
+                Ask ask = { 0 };
+
+                (void)snprintf(text, sizeof(text), "%s%s\n", failing, rows[i].lines);
+                ck_assert_int_eq(do_load(harness, rows[i].name, text), 0);
+                ask_start(harness, &ask, rows[i].name);
+                ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
+                ck_assert_msg(strstr(ask.why, rows[i].words), "%s", ask.why);
+        }
+        harness_close(harness);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_job_ends_before_reply,
@@ -223,6 +257,7 @@ int main(void) {
                 test_job_results,
                 test_calls_are_limited,
                 test_restarts_beyond_the_start_limit,
+                test_ways_to_fail,
         };
 
         return tests_run("host systemd job", tests, ELEMENTSOF(tests));

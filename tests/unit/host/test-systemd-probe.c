@@ -34,6 +34,11 @@ START_TEST(test_own_units_are_left_alone) {
                 { "run.service",
                   { "active", "/run/systemd/transient/run.service", "transient" },
                   "/run/systemd/transient/run.service" },
+                { "now.service",
+                  { "inactive", "/lib/x.service", "enabled-runtime" },
+                  "/lib/x.service" },
+                { "filed.slice", { "active", "/lib/x.slice", "static" }, "/lib/x.slice" },
+                { "bare.slice", { "active", "", "", NULL, "/bare.slice" }, "a slice" },
                 { "srv.mount", { "active", "", "" }, "no file" },
                 { "shell.slice", { "active", "", "", NULL, "/shell.slice/sh.service" }, "a slice" },
         };
