@@ -1,12 +1,12 @@
 # The API over a memory store and HTTP, all in one process on a virtual clock.
-foreach name : ['checkup', 'evictions', 'lists', 'oom', 'restart', 'rollout', 'units', 'versions']
+foreach name : ['checkup', 'checkup-store', 'evictions', 'lists', 'oom', 'restart', 'rollout', 'troubles', 'units', 'versions']
   test('api ' + name,
     executable('test-api-' + name, 'test-' + name + '.c', 'fixture.c', dependencies: unit_test,
       link_with: [api, http, virtual_env, fakes, registry, store, model, unit, loop, base]),
     suite: 'unit', env: ['CK_FORK=no'], timeout: 300)
 endforeach
 
-foreach name : ['list-parts', 'wait', 'wait-globals', 'wait-life', 'wait-time']
+foreach name : ['list-parts', 'wait', 'wait-globals', 'wait-life', 'wait-outcomes', 'wait-time']
   test('api ' + name,
     executable('test-api-' + name, 'test-' + name + '.c', 'waiting.c', 'fixture.c', dependencies: unit_test,
       link_with: [api, http, virtual_env, fakes, registry, store, model, unit, loop, base]),

@@ -116,6 +116,14 @@ static const struct {
           "{\"limit\":2,\"machines\":[{\"id\":\"m9\",\"missingSince\":1771000000}],\"since\":"
           "1771000000}",
           "m9", "the machine is not there and keeps its units", false },
+        { "/fleet/engine/leader", "[]", "engine/leader", "", false },
+        { "/fleet/machine/m1", "[]", "machine/m1", "it does not parse", false },
+        { "/fleet/placement/a.service", "[]", "placement/a.service", "it does not parse", false },
+        { "/fleet/schedule/m1/a.service", "[]", "schedule/m1/a.service", "it does not parse",
+          false },
+        { "/fleet/state/m1/a.service", "[]", "state/m1/a.service", "it does not parse", false },
+        { "/fleet/placement/a.service", "{\"generation\":3,\"machine\":\"m1\"}", "a.service",
+          "the leader has not looked at the last request yet", true },
         { "/fleet/engine/brake", "[]", "engine/brake", "", false },
         { "/fleet/schedule/m9/a.service", ROW, "m9",
           "the machine is not there; 1 global units stay scheduled to it", true },
@@ -405,20 +413,81 @@ START_TEST(test_one_at_a_time) {
 }
 END_TEST
 
+/* Nothing is wrong with a unit that is inactive, global, or only loaded, or whose states are not
+ * known yet. */
+START_TEST(test_no_false_alarms) {
+        static const char loaded[] = "{\"desired\":\"loaded\",\"file\":\"" HASH
+                                     "\",\"generation\":4}";
+        Fixture *f = healthy();
+
+        put(f, "/fleet/unit/i.service", "{\"desired\":\"inactive\",\"file\":\"" HASH "\"}");
+        put(f, "/fleet/placement/a.service", NULL);
+        put(f, "/fleet/state/m1/a.service",
+            "{\"generation\":4,\"hash\":\"" HASH "\",\"state\":\"launched\"}");
+        expect_nothing(f);
+        put(f, "/fleet/schedule/m1/a.service", loaded);
+        put(f, "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""));
+        expect_nothing(f);
+        put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""));
+        expect_nothing(f);
+        fixture_free(f);
+}
+END_TEST
+
+/* Every record counts once, however many pages they fill. */
+START_TEST(test_several_pages) {
+        static const char *const records[][2] = { { "unit", UNIT },
+                                                  { "schedule/m1", ROW },
+                                                  { "state/m1", UP } };
+        Fixture *f = healthy();
+        _cleanup_(freep) char *body = NULL;
+        char text[128];
+
+        for (size_t k = 0; k < ELEMENTSOF(records); k++)
+                for (int i = 0; i < STORE_PAGE_KEYS; i++) {
+                        (void)snprintf(text, sizeof(text), "/fleet/%s/u%d.service", records[k][0],
+                                       i);
+                        put(f, text, records[k][1]);
+                }
+        body = checkup(f);
+        (void)snprintf(text, sizeof(text), "%d units, %d rows, 1 contents (0 of them unused)",
+                       STORE_PAGE_KEYS + 1, STORE_PAGE_KEYS + 1);
+        ck_assert_msg(strstr(body, text) && strstr(body, "\"findings\":[]"), "%.900s", body);
+        fixture_free(f);
+}
+END_TEST
+
+/* The store is lost, and the daemon has not noticed yet. */
+START_TEST(test_store_falls_silent) {
+        Fixture *f = healthy();
+        _cleanup_(freep) char *body = NULL;
+
+        store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
+        body = checkup(f);
+        ck_assert_msg(strstr(body, "this machine is not in the cluster"), "%s", body);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_healthy,
-                                       test_finished_job,
-                                       test_findings,
-                                       test_destroyed,
-                                       test_holds,
-                                       test_clocks,
-                                       test_versions,
-                                       test_patience,
-                                       test_full,
-                                       test_many,
-                                       test_many_of_one_address,
-                                       test_alone,
-                                       test_one_at_a_time };
+        const TTest *const tests[] = {
+                test_healthy,
+                test_finished_job,
+                test_findings,
+                test_destroyed,
+                test_holds,
+                test_clocks,
+                test_versions,
+                test_patience,
+                test_full,
+                test_many,
+                test_many_of_one_address,
+                test_alone,
+                test_one_at_a_time,
+                test_no_false_alarms,
+                test_several_pages,
+                test_store_falls_silent,
+        };
 
         return tests_run("api doctor", tests, ELEMENTSOF(tests));
 }

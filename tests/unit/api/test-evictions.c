@@ -50,8 +50,46 @@ START_TEST(test_evict_unseen) {
 }
 END_TEST
 
+START_TEST(test_retained_machines) {
+        static const char brake[] =
+                "{\"limit\":2,\"machines\":[{\"id\":\"m9\",\"missingSince\":7}],\"since\":7}";
+        Fixture *f = fixture_new(100);
+
+        expect(f, "GET", "/fleet/v1/evictions", NULL, 200, "{}");
+        put(f, "/fleet/engine/brake", brake);
+        expect(f, "GET", "/fleet/v1/evictions", NULL, 200, brake);
+        put(f, "/fleet/engine/brake", "[]");
+        expect(f, "GET", "/fleet/v1/evictions", NULL, 500, NULL);
+        fixture_free(f);
+}
+END_TEST
+
+/* The machine returns between the look and the write. */
+START_TEST(test_machine_returns) {
+        static const char text[] = "PUT /fleet/v1/evictions/m9 HTTP/1.1\r\n\r\n";
+        Fixture *f = fixture_new(100);
+        Client client = client_open(f);
+
+        put(f, row, "{\"desired\":\"launched\",\"generation\":1}");
+        store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 1000 });
+        client_send(f, &client, text, strlen(text));
+        fixture_advance(f, &client, 2500);
+        put(f, "/fleet/machine/m9", "{}");
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert_msg(strncmp(client.text, "HTTP/1.1 409 ", 13) == 0, "%s", client.text);
+        ck_assert_ptr_null(get(f, evict));
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_evict, test_evict_unseen };
+        const TTest *const tests[] = {
+                test_evict,
+                test_evict_unseen,
+                test_retained_machines,
+                test_machine_returns,
+        };
 
         return tests_run("api evictions", tests, ELEMENTSOF(tests));
 }

@@ -257,11 +257,77 @@ START_TEST(test_lost_content) {
 }
 END_TEST
 
+/* Gives 40 units three contents, which begin with this letter. */
+static void bring_many(Fixture *f, char letter) {
+        _cleanup_(buf_done) Buf body = buf_make(64 * 1024);
+
+        for (int i = 0; i < 40; i++)
+                ck_assert_int_eq(buf_printf(&body,
+                                            "%s{\"name\":\"u%d.service\"," OPTIONS("/%c%d") "}",
+                                            i ? "," : "{\"units\":[", i, letter, i % 3),
+                                 0);
+        ck_assert_int_eq(buf_append_string(&body, "]}"), 0);
+        expect(f, "POST", "/fleet/v1/units", body.data, 204, "");
+}
+
+/* One request keeps every content that it replaces, however many units share it. */
+START_TEST(test_many_former_contents) {
+        Fixture *f = fixture_new(100);
+
+        bring_many(f, 'a');
+        bring_many(f, 'b');
+        for (int i = 0; i < 3; i++) {
+                _cleanup_(freep) char *kept = NULL;
+                char text[64], hash[UNIT_HASH_BYTES], key[64];
+
+                (void)snprintf(text, sizeof(text), "[Service]\nExecStart=/a%d\n", i);
+                unit_text_hash(text, strlen(text), hash);
+                (void)snprintf(key, sizeof(key), "/fleet/kept/%s", hash);
+                kept = get(f, key);
+                ck_assert_pstr_eq(kept, text);
+        }
+        fixture_free(f);
+}
+END_TEST
+
+/* A unit does not inherit the versions of one that an older daemon destroyed. */
+START_TEST(test_versions_of_a_namesake) {
+        Fixture *f = fixture_new(100);
+        _cleanup_(freep) char *record = NULL;
+
+        bring(f, "1", "a", 201);
+        bring(f, "2", "a", 201);
+        record = get(f, "/fleet/unit/a.service");
+        put(f, "/fleet/unit/a.service", NULL);
+        put(f, "/fleet/unit/a.service", record);
+        bring(f, "3", "a", 201);
+        expect_versions(f, "3 2");
+        fixture_free(f);
+}
+END_TEST
+
+/* A request that names a set does the rest of what it asks, too. */
+START_TEST(test_set_and_state) {
+        Fixture *f = fixture_new(100);
+        _cleanup_(freep) char *started = NULL, *restarted = NULL;
+
+        bring(f, "1", "a", 201);
+        expect(f, "PUT", UNIT, "{\"desiredState\":\"launched\",\"set\":\"s\"}", 204, "");
+        started = get(f, "/fleet/unit/a.service");
+        ck_assert_ptr_nonnull(strstr(started, "launched"));
+        expect(f, "PUT", UNIT, "{\"restart\":true,\"set\":\"s\"}", 204, "");
+        restarted = get(f, "/fleet/unit/a.service");
+        ck_assert_str_ne(restarted, started);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_former_contents,  test_among_older_daemons, test_sets,
-                test_replaced_content, test_lost_content,        test_too_many_in_a_set,
-                test_attached_file
+                test_former_contents,  test_among_older_daemons,  test_sets,
+                test_replaced_content, test_lost_content,         test_too_many_in_a_set,
+                test_attached_file,    test_many_former_contents, test_versions_of_a_namesake,
+                test_set_and_state,
         };
 
         return tests_run("api versions", tests, ELEMENTSOF(tests));

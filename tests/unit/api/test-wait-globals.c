@@ -133,11 +133,31 @@ START_TEST(test_copy_that_is_not_reported_yet) {
 }
 END_TEST
 
+/* A machine whose old row is removed is neither waited for nor named. */
+START_TEST(test_row_that_is_removed) {
+        Fixture *f = start();
+        Client client;
+
+        put_global(f);
+        put(f, "/fleet/machine/m2", "{}");
+        put_row(f, "m1", 2);
+        put_row(f, "m2", 3);
+        client = wait_open(f, MACHINES);
+        put(f, "/fleet/schedule/m1/g.service", NULL);
+        fixture_settle(f, &client);
+        expect_line(&client, "\"m2\"");
+        ck_assert(client.is_closed && !strstr(client.text, "\"m1\""));
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_one_copy_of_a_global_unit,
                 test_machines_of_a_global_unit,
                 test_copy_that_is_not_reported_yet,
+                test_row_that_is_removed,
         };
 
         return tests_run("api wait globals", tests, ELEMENTSOF(tests));

@@ -431,11 +431,92 @@ START_TEST(test_many) {
 }
 END_TEST
 
+/* A write by somebody else, in the turn after the first record has arrived in the target. */
+typedef struct Rival {
+        LoopDeferred write;
+        Fixture *f;
+        int side;
+        const char *key, *value; /* NULL = remove it */
+} Rival;
+
+static void on_rival(LoopDeferred *deferred) {
+        const Rival *rival = container_of(deferred, Rival, write);
+        const StoreBytes value = rival->value ? store_bytes(rival->value) : (StoreBytes){ 0 };
+
+        ck_assert_int_eq(memory_store_write(rival->f->memory[rival->side], rival->key, value), 0);
+}
+
+static void on_arrival(unsigned from, const StoreKv *kv, bool is_deletion, void *userdata) {
+        Rival *rival = userdata;
+
+        (void)from;
+        if (!is_deletion && memmem(kv->key.data, kv->key.n_bytes, "file/aa", strlen("file/aa")))
+                loop_defer(rival->f->loop, &rival->write);
+}
+
+/* A record that changes or goes in the source is noticed, and one that comes or goes in the target. */
+START_TEST(test_others_write) {
+        static const struct {
+                const char *key, *value, *words;
+                int side, result;
+        } rows[] = {
+                { "/fleet/hold/a.service", "new", "have changed", 0, REGISTRY_COPY_E_CHANGED },
+                { "/fleet/hold/a.service", NULL, "have changed", 0, REGISTRY_COPY_E_CHANGED },
+                { "/fleet/closed", NULL, "somebody else opened", 1, -EBUSY },
+                { "/fleet/unit/more.service", "{}", "records now", 1, -EIO },
+                { "/fleet/hold/a.service", NULL, "records now", 1, -EIO },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Fixture f;
+                Rival rival = { { .fn = on_rival }, &f, rows[i].side, rows[i].key, rows[i].value };
+
+                set_up(&f);
+                (void)fill(&f, 0);
+                memory_store_set_observer(f.memory[1], on_arrival, &rival);
+                expect_refused(&f, copy(&f, 0, false, false), rows[i].result, rows[i].words);
+                tear_down(&f);
+        }
+}
+END_TEST
+
+/* Every machine takes its own lease along. Other keys with a lease stay behind. */
+START_TEST(test_several_leases) {
+        int64_t lease, found;
+        Fixture f;
+
+        set_up(&f);
+        (void)fill(&f, 0);
+        lease = grant(&f, 0);
+        put(&f, 0, "/fleet/machine/n", "{}", lease);
+        put(&f, 0, "/fleet/unknown", "{}", lease);
+        ck_assert_int_eq(copy(&f, 0, true, false), 0);
+        (void)count(&f, 1, "/fleet/machine/n", &found);
+        ck_assert_int_eq(found, lease);
+        ck_assert(!has(&f, 1, "/fleet/unknown", NULL));
+        tear_down(&f);
+}
+END_TEST
+
+/* A source that cannot be read is not taken for an empty one. */
+START_TEST(test_source_out_of_reach) {
+        Fixture f;
+
+        set_up(&f);
+        put(&f, 1, "/fleet/unit/a.service", "{}", 0);
+        store_memory_set_faults(f.stores[0], &(StoreFaults){ .unreachable_ppm = 1000000 });
+        expect_refused(&f, copy(&f, 0, false, true), -EIO, "cannot read the one");
+        ck_assert(has(&f, 1, "/fleet/unit/a.service", NULL));
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_copy,         test_copy_to_move,           test_copy_is_refused,
-                test_breaking_off, test_changes_meanwhile,      test_short_outage,
-                test_many,         test_no_lease_in_the_middle,
+                test_copy,           test_copy_to_move,           test_copy_is_refused,
+                test_breaking_off,   test_changes_meanwhile,      test_short_outage,
+                test_many,           test_no_lease_in_the_middle, test_others_write,
+                test_several_leases, test_source_out_of_reach,
         };
 
         return tests_run("copy", tests, ELEMENTSOF(tests));

@@ -590,6 +590,30 @@ START_TEST(test_out_of_memory) {
 }
 END_TEST
 
+static void on_other_answer(StoreRequest *request, int status, const StoreReply *reply) {
+        (void)request;
+        (void)reply;
+        ck_assert_int_eq(status, 0);
+}
+
+/* A list takes longer than a call may, while the store answers others: it gets more time. */
+START_TEST(test_long_list_gets_more_time) {
+        const StoreFaults slow = { .latency_us = 2 * US_PER_S };
+        StoreRequest other = { 0 };
+        Fixture f;
+
+        set_up(&f);
+        store_memory_set_faults(f.rig.stores[0], &slow);
+        ck_assert_int_eq(
+                store_status(f.rig.stores[0], &other, STORE_LIST_TIMEOUT_US, on_other_answer), 0);
+        rig_run_ms(&f.rig, 2000);
+        start_units(&f);
+        rig_run_ms(&f.rig, 8000);
+        expect(&f, "reset synced");
+        stop(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_list_then_watch,
@@ -608,6 +632,7 @@ int main(void) {
                 test_polling,
                 test_restart_while_listing,
                 test_out_of_memory,
+                test_long_list_gets_more_time,
         };
 
         return tests_run("registry follow", tests, ELEMENTSOF(tests));

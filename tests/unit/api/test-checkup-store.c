@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* What a checkup makes of etcd's report about itself. */
+
+#include "api/checkup-judge.h"
+#include "tests/unit/fault.h"
+
+enum { MIB = 1024 * 1024 };
+
+static const struct {
+        StoreStatus status;
+        const char *what; /* in the only finding; NULL = there is none */
+} rows[] = {
+        { { .troubles = "", .has_leader = true, .size_bytes = 79 * MIB, .quota_bytes = 100 * MIB },
+          NULL },
+        { { .troubles = "", .has_leader = true, .size_bytes = 81 * MIB, .quota_bytes = 100 * MIB },
+          "takes 81 MiB, which is near its quota of 100 MiB" },
+        { { .troubles = "", .has_leader = true, .size_bytes = 800, .quota_bytes = 1000 }, "near" },
+        { { .troubles = "", .has_leader = true, .size_bytes = 1638 * MIB }, NULL },
+        { { .troubles = "", .has_leader = true, .size_bytes = 1639 * MIB }, "default quota" },
+        { { .troubles = "x", .has_leader = true, .size_bytes = 2000 * MIB, .is_full = true },
+          "NOSPACE" },
+        { { .troubles = "x", .has_leader = true, .is_corrupt = true }, "CORRUPT" },
+        { { .troubles = "x" }, "knows of no leader" },
+        { { .troubles = "x", .has_leader = true }, "member says: x" },
+};
+
+START_TEST(test_findings) {
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
+                CheckupView view = { .status = rows[i].status };
+
+                view.status.version = "3.5.9";
+                judge_store(&(Judge){ .outcome = &outcome }, &view);
+                ck_assert_msg(outcome.checks[0].n_problems == (rows[i].what ? 1 : 0), "row %zu", i);
+                if (rows[i].what)
+                        ck_assert_ptr_nonnull(strstr(outcome.findings[0].what, rows[i].what));
+        }
+}
+END_TEST
+
+START_TEST(test_summary) {
+        _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
+        const CheckupView view = { .status = { .version = "3.5.9",
+                                               .troubles = "",
+                                               .size_bytes = MIB,
+                                               .used_bytes = MIB - 1 } };
+
+        judge_store(&(Judge){ .outcome = &outcome }, &view);
+        ck_assert_str_eq(outcome.checks[0].summary,
+                         "etcd 3.5.9, 1 MiB, of which 1023 KiB are in use");
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_findings,
+                test_summary,
+        };
+
+        return tests_run("api checkup store", tests, ELEMENTSOF(tests));
+}
