@@ -18,4 +18,13 @@ MUTATIONS = [
      "        registry_set_polling(daemon->registry,\n",
      "        if (config->disable_watches)\n                registry_set_polling(daemon->registry,\n",
      "tests/unit/fleetd/test_program.py", "disable_watches can be removed without a restart"),
+    ("reload-keeps-the-page-size", "fleetd/daemon-reload.c",
+     "        api_set_token_limit(daemon->api, config->token_limit);\n", "",
+     "tests/unit/fleetd/test_settings.py", "token_limit changes without a restart"),
+    ("served-store-lets-everybody-in", "fleetd/daemon-store.c",
+     "or_null(config->store_cafile)", "NULL",
+     "tests/unit/fleetd/test_settings.py", "with store_cafile, only clients with a certificate reach the store"),
+    ("reload-overlooks-a-metadata-value", "fleetd/setup/config.c",
+     "!streq(a->entries[i].value, b->entries[i].value)", "false",
+     "tests/unit/fleetd/test-config-bounds", "a reload names every key that has changed"),
 ]

@@ -182,4 +182,10 @@ MUTATIONS = [
      "return streq(failure->result, \"signal\");",
      "return true;",
      "tests/unit/host/test-systemd-job", "if an ExecStartPost= command fails, fleetctl says that the main process was killed"),
+    ("host-keeps-former-attached-files", "lib/host/systemd-renew.c",
+     "                attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));\n", "",
+     "tests/unit/host/test-systemd-files", "the former content of a File= does not stay on the machine"),
+    ("host-misses-a-moved-folder", "lib/host/directory-watch.c",
+     "IN_MOVE_SELF", "0",
+     "tests/unit/host/test-systemd-files", "the folder of unit files is made again if somebody moves it away"),
 ]

@@ -60,4 +60,10 @@ MUTATIONS = [
     ("copy-takes-silence-for-failure", "lib/registry/copy-side.c",
      "if (status != STORE_E_UNKNOWN)", "if (status != 0)",
      "tests/unit/registry/test-copy", "a copy goes on if the answer to its first write is lost"),
+    ("copy-overlooks-a-changed-record", "lib/registry/copy.c",
+     " && copy->last <= copy->report.revision", "",
+     "tests/unit/registry/test-copy", "a copy says whether records have changed meanwhile"),
+    ("follow-never-gets-more-time", "lib/registry/follow.c",
+     "        follow->patience_us *= 2;\n", "",
+     "tests/unit/registry/test-follow", "a long list is read in the end"),
 ]

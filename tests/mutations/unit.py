@@ -62,4 +62,10 @@ MUTATIONS = [
      "boolean_parse(remains) > 0",
      "boolean_parse(remains) > 1",
      "tests/unit/agent/test-job", "a oneshot with RemainAfterExit=yes is not set up where its unit goes"),
+    ("attached-name-may-have-a-slash", "lib/unit/attached.c",
+     "strchr(\"-_.+@\", name[i])", "strchr(\"-_.+@/\", name[i])",
+     "tests/unit/unit/test-attached", "a file stays in its unit's folder"),
+    ("exclusive-forgets-the-watchdog", "lib/unit/exclusive.c",
+     "stop->aborts |= ", "stop->aborts = ",
+     "tests/unit/unit/test-exclusive", "the time to stop includes an abort, wherever WatchdogSec= stands"),
 ]
