@@ -74,7 +74,7 @@ static const struct {
         { "gone", "inactive", "launched", "launched", "active", 5, "no", "" },
 };
 
-START_TEST(test_states) {
+START_TEST(test_outcome_of_each_state) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 Fixture *f = placed(rows[i].desired);
                 Client client = wait_for(f, rows[i].awaited, 0);
@@ -129,7 +129,7 @@ START_TEST(test_state_is_missing_where_it_was) {
 END_TEST
 
 /* A unit is gone when neither its record nor any state of it is left. */
-START_TEST(test_gone) {
+START_TEST(test_gone_from_everywhere) {
         Fixture *f = start();
         Client client;
 
@@ -150,7 +150,7 @@ END_TEST
 
 /* A reason is told once, and again when it changes. A damaged placement says nothing; a damaged
  * unit has failed. */
-START_TEST(test_reasons) {
+START_TEST(test_reason_is_told_once) {
         Fixture *f = placed("launched");
         Client client = wait_for(f, "launched", 0);
 
@@ -225,11 +225,11 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_states,
+                test_outcome_of_each_state,
                 test_state_is_missing_from_a_new_list,
                 test_state_is_missing_where_it_was,
-                test_gone,
-                test_reasons,
+                test_gone_from_everywhere,
+                test_reason_is_told_once,
                 test_many_moves,
                 test_many_outcomes,
                 test_each_has_its_time,

@@ -80,7 +80,7 @@ class Plan(PlanTest):
         self.unit("w@", None, PLAIN + "[X-Fleet]\nInstances=2\nConflict=x\n")
         self.assertEqual(self.do("plan f").stderr.count("f/w@.service: "), 1)
 
-    def test_refusals(self):
+    def test_bad_flags_and_failed_reads(self):
         self.unit("a", None, PLAIN)
         self.refused("apply --set=s --prune=yes f", "--prune takes no value but all")
         self.refused("apply --parallel=0 f", "--parallel must be at least 1", 2)
@@ -147,7 +147,7 @@ class Sets(PlanTest):
 
 
 class Apply(PlanTest):
-    def test_healthy_for(self):
+    def test_how_long_units_are_watched(self):
         """Only what replaces a running unit is watched, unless the user sets a time."""
         for desired, flag, ms in (("launched", "", 2000), ("loaded", "", None), ("loaded", "--healthy-for=3", 3000), ("launched", "--healthy-for=0", None)):
             self.unit("a", PLAIN, NEW, desired)
@@ -248,7 +248,7 @@ class Apply(PlanTest):
         self.assertIn("  a.service was not created\n", self.do("apply f", 1).stderr)
         self.assertIn("  a.service is still on its way\n", self.do("apply f", 1).stderr)
 
-    def test_more_than_one_request_holds(self):
+    def test_many_units_take_several_requests(self):
         self.unit("w@", None, PLAIN + "[X-Fleet]\nInstances=1024\n")
         self.do("apply f")
         self.assertEqual((len(self.cluster.units), len(self.sent(*UNITS))), (1025, 2))

@@ -120,7 +120,7 @@ class ReplaceGlobal(RequestTest):
         units = [(path, body["units"][0]) for _, path, body in self.cluster.requests if body and "machines" not in body]
         return " ".join(unit.get("upto", "-")[0] if path == UNITS[1] else unit["machineID"][0] + "?" for path, unit in units)
 
-    def test_several_at_a_time(self):
+    def test_several_machines_at_a_time(self):
         """Every request names the content that it expects."""
         self.cluster.machines += [{"id": digit * 32} for digit in "34"]
         self.do("start --replace --parallel=2 --healthy-for=0 g")

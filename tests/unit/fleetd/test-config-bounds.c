@@ -65,7 +65,7 @@ START_TEST(test_bounds) {
 END_TEST
 
 /* Each file has its own member. A number of machines replaces the default, which is a share. */
-START_TEST(test_members) {
+START_TEST(test_each_key_has_its_member) {
         _cleanup_(config_done) Config config = { 0 };
 
         ck_assert_int_eq(parse(ETCD_TLS STORE_TLS,
@@ -124,7 +124,7 @@ START_TEST(test_changes) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_bounds, test_members, test_changes };
+        const TTest *const tests[] = { test_bounds, test_each_key_has_its_member, test_changes };
 
         return tests_run("config bounds", tests, ELEMENTSOF(tests));
 }
