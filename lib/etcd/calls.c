@@ -6,10 +6,10 @@
  *        ^  \                   |  \--refused, failed--> done (outcome.c)
  *        |   deadline           |
  *        |   = UNREACHABLE      |
- *        +----------------------+   never sent; a read, once; token refused, until a fresh
- *                                   one is refused too
+ *        +----------------------+   never sent; refused by a learner; a read, once; token
+ *                                   refused, until a fresh one is refused too
  *
- * A write that may have left is never sent again. Each request has one object, which keeps the
+ * A write that may have been made is never sent again. Each request has one object, which keeps the
  * encoded message for as long as it may be resent and is freed when the request ends.
  */
 
@@ -119,7 +119,7 @@ static void call_wait(EtcdCall *call) {
 static bool call_may_go_again(const EtcdCall *call, const GrpcStatus *status, bool blames_member) {
         if (loop_now_us(call->etcd->store.loop) >= call->deadline_us)
                 return false;
-        if (status->is_local && !status->may_have_run)
+        if ((status->is_local && !status->may_have_run) || etcd_status_is_unfit_member(status))
                 return true;
         return !call->method->is_write && call->n_attempts < READ_ATTEMPTS_MAX && blames_member;
 }

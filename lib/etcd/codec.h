@@ -97,3 +97,6 @@ int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token);
  * (checkTxnRequest in server/etcdserver/api/v3rpc/key.go). Returns 0, or -EMSGSIZE if no number of
  * groups fits. */
 int etcd_txn_plan(size_t n_compares, size_t n_ops, size_t *ret_n_groups, size_t *ret_n_ops_each);
+
+/* Does this answer to a status call come from a learner? False if it cannot be read. */
+bool etcd_decode_is_learner(const GrpcMessage *message);

@@ -93,8 +93,10 @@ static void link_tear_down(EtcdStore *etcd) {
         uint64_t delay_us;
 
         link->state = ETCD_LINK_SUSPECT;
-        if (link->channel)
+        if (link->channel) {
+                link->silence_us = grpc_channel_silence_us(link->channel);
                 grpc_channel_abort(link->channel, link->reason);
+        }
         link->channel = grpc_channel_free(link->channel);
         if (etcd->store.is_closing)
                 return;
@@ -268,7 +270,8 @@ static bool status_denies(const GrpcStatus *status) {
 
 static void link_on_authenticated(EtcdStore *etcd, const GrpcStatus *status,
                                   const GrpcMessage *answer) {
-        if (status->code == GRPC_FAILED_PRECONDITION && !status->is_local) {
+        if (status->code == GRPC_FAILED_PRECONDITION &&
+            !etcd_status_blames_member(status, UINT64_MAX)) {
                 link_on_proven(etcd); /* authentication is disabled: everything is allowed */
                 return;
         }
@@ -300,6 +303,9 @@ static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
                 link_on_authenticated(etcd, status, answer);
         else if (etcd_status_blames_member(status, ETCD_PROOF_TIMEOUT_US))
                 etcd_link_suspect(etcd, status->message);
+        else if (answer && etcd_decode_is_learner(answer))
+                etcd_link_suspect(etcd,
+                                  "it is a learner, which serves no clients until it is promoted");
         else
                 link_on_proven(etcd); /* even if it denied the call: it is alive */
 }
@@ -345,6 +351,7 @@ static void link_connect(EtcdStore *etcd, const AddressList *addresses) {
                 .port = endpoint->port,
                 .addresses = *addresses,
                 .tls = endpoint->is_tls ? &tls : NULL,
+                .silence_us = link->silence_us,
         };
         int r;
 

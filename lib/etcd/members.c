@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Finds etcd's address on the network from its member list, for clients that reach it
- * over the loopback. */
+/* What the link learns about members: whether one is a learner, and etcd's address on the network,
+ * for clients that reach it over the loopback. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -54,4 +54,14 @@ int etcd_decode_members(const GrpcMessage *message, char ret_address[static ADDR
                         break;
         etcd__member_list_response__free_unpacked(response, NULL);
         return 0;
+}
+
+bool etcd_decode_is_learner(const GrpcMessage *message) {
+        Etcd__StatusResponse *response = etcd__status_response__unpack(NULL, message->n_bytes,
+                                                                       message->bytes);
+        bool is_learner = response && response->is_learner;
+
+        if (response)
+                etcd__status_response__free_unpacked(response, NULL);
+        return is_learner;
 }

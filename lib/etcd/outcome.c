@@ -38,6 +38,14 @@ static const struct {
         { GRPC_UNAVAILABLE, STORE_UNUSABLE_WORDS, STORE_E_UNREACHABLE },
 };
 
+bool etcd_status_is_unfit_member(const GrpcStatus *status) {
+        /* UNAVAILABLE up to etcd 3.5, FAILED_PRECONDITION from 3.6 on. */
+        return (status->code == GRPC_UNAVAILABLE || status->code == GRPC_FAILED_PRECONDITION) &&
+               !status->is_local &&
+               (strstr(status->message, "rpc not supported for learner") ||
+                strstr(status->message, "etcdserver: not capable"));
+}
+
 int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us) {
         int lost = is_write && status->may_have_run ? STORE_E_UNKNOWN : STORE_E_UNREACHABLE;
 
@@ -46,6 +54,8 @@ int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us) {
         if (status->is_local)
                 return status->code == GRPC_RESOURCE_EXHAUSTED && !is_write ? STORE_E_TOO_LARGE
                                                                             : lost;
+        if (etcd_status_is_unfit_member(status))
+                return STORE_E_UNREACHABLE;
 
         for (size_t i = 0; i < ELEMENTSOF(outcomes_by_text); i++)
                 if (outcomes_by_text[i].code == status->code &&
@@ -78,6 +88,9 @@ int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us) {
 }
 
 bool etcd_status_blames_member(const GrpcStatus *status, uint64_t budget_us) {
+        if (etcd_status_is_unfit_member(status))
+                return true;
+
         switch (status->code) {
         case GRPC_OK:
         case GRPC_INVALID_ARGUMENT:

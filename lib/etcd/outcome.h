@@ -26,6 +26,10 @@ enum {
  * it was sent. */
 int etcd_outcome(const GrpcStatus *status, bool is_write, uint64_t elapsed_us);
 
+/* Did the member refuse because it serves no clients: it is a learner, or does not know the
+ * cluster's version yet? It has then done nothing for the call. */
+bool etcd_status_is_unfit_member(const GrpcStatus *status);
+
 /* Should the client leave this member, because it, its connection or its cluster's leader failed to
  * serve? `budget_us` is the timeout the call had; if that was below ETCD_PATIENCE_US, a timeout is
  * not held against the member. */

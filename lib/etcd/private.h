@@ -84,6 +84,7 @@ typedef struct EtcdLink {
         LoopDeferred teardown;
         char reason[512];        /* why it is suspect */
         uint64_t ready_since_us; /* 0 until the member answers on this connection */
+        uint64_t silence_us;     /* before a PING, as learnt from earlier connections; or 0 */
         unsigned token_number;   /* counts authentications */
         uint64_t token_since_us; /* time of the last authentication */
 } EtcdLink;

@@ -16,7 +16,8 @@
  * Flow control: the windows suit bulk replies (a list of 33 MB is one message), and nghttp2 gives
  * credit back as it hands the bytes out; the limit on a message is what bounds memory. Silence: if
  * a connection with open calls is silent for 10 s, we send a PING, and if nothing comes within 3 s,
- * the connection is lost. (etcd closes connections that ping more often than every 5 s.)
+ * the connection is lost. A server closes connections that ping more often than it allows (etcd by
+ * default: every 5 s) and says so; the owner carries a longer silence over to the next channel.
  *
  * Deliberately missing: server push, compression, load balancing, reconnecting.
  */
@@ -34,12 +35,12 @@ enum {
         STREAM_WINDOW_BYTES = 2 << 20,     /* credit of one call's reply */
         CONNECTION_WINDOW_BYTES = 8 << 20, /* of all replies */
         OUTPUT_QUEUE_BYTES = 256 << 10, /* while more than this is unsent, frames wait in nghttp2 */
-        SILENCE_US = 10 * US_PER_S,     /* then a PING is sent */
-        PING_ANSWER_US = 3 * US_PER_S,  /* and something must have arrived */
-        PING_OWE_US = 9500 * US_PER_MS, /* how long an answer to the peer's PING waits for other
+        SILENCE_LONG_US = 1800 * US_PER_S, /* a silence this long is not doubled again */
+        PING_ANSWER_US = 3 * US_PER_S,     /* after our PING, something must have arrived */
+        PING_OWE_US = 9500 * US_PER_MS,    /* how long an answer to the peer's PING waits for other
                                            output to go with... */
-        PING_OWE_MAX_US = 15 * US_PER_S, /* ...then it goes alone; etcd gives up after 20 s */
-        GOING_AWAY_US = 500 * US_PER_MS, /* time for unary calls to end after a GOAWAY */
+        PING_OWE_MAX_US = 15 * US_PER_S,   /* ...then it goes alone; etcd gives up after 20 s */
+        GOING_AWAY_US = 500 * US_PER_MS,   /* time for unary calls to end after a GOAWAY */
         TLS_ALERT = 0x15, /* first byte of a TLS server's answer to anything but TLS; in HTTP/2 it
                              would begin a frame of more than 1 MiB */
 };
@@ -50,8 +51,8 @@ static GrpcCall *call_of_stream(nghttp2_session *session, int32_t stream_id) {
         return nghttp2_session_get_stream_user_data(session, stream_id);
 }
 
-static bool header_is(const uint8_t *name, size_t n_name, const char *wanted) {
-        return n_name == strlen(wanted) && memcmp(name, wanted, n_name) == 0;
+static bool bytes_are(const uint8_t *bytes, size_t n_bytes, const char *wanted) {
+        return n_bytes == strlen(wanted) && memcmp(bytes, wanted, n_bytes) == 0;
 }
 
 static int channel_on_header(nghttp2_session *session, const nghttp2_frame *frame,
@@ -65,12 +66,12 @@ static int channel_on_header(nghttp2_session *session, const nghttp2_frame *fram
         if (!call || call->has_ended)
                 return 0;
 
-        if (header_is(name, n_name, ":status") && n_value == 3)
+        if (bytes_are(name, n_name, ":status") && n_value == 3)
                 call->http_status = (value[0] - '0') * 100 + (value[1] - '0') * 10 +
                                     (value[2] - '0');
-        else if (header_is(name, n_name, "grpc-status"))
+        else if (bytes_are(name, n_name, "grpc-status"))
                 call->code = grpc_code_from_text(value, n_value);
-        else if (header_is(name, n_name, "grpc-message") && !call->status_message)
+        else if (bytes_are(name, n_name, "grpc-message") && !call->status_message)
                 call->status_message = grpc_message_decode(value, n_value);
         return 0;
 }
@@ -115,6 +116,18 @@ static void call_note_stream_end(GrpcCall *call, uint32_t error_code) {
         }
 }
 
+/* gRPC's servers complain of PINGs with this code and text. They do not name their limit. */
+static void channel_on_go_away(GrpcChannel *channel, const nghttp2_goaway *frame) {
+        channel->is_going_away = true;
+        if (frame->error_code != NGHTTP2_ENHANCE_YOUR_CALM ||
+            !bytes_are(frame->opaque_data, frame->opaque_data_len, "too_many_pings"))
+                return;
+
+        channel->failure = "the server wants fewer PINGs, and gets fewer from now on";
+        if (channel->silence_us < SILENCE_LONG_US)
+                channel->silence_us *= 2;
+}
+
 static void channel_owe_ping(GrpcChannel *channel, const uint8_t *ping);
 
 static int channel_on_frame(nghttp2_session *session, const nghttp2_frame *frame, void *userdata) {
@@ -122,7 +135,7 @@ static int channel_on_frame(nghttp2_session *session, const nghttp2_frame *frame
         GrpcCall *call;
 
         if (frame->hd.type == NGHTTP2_GOAWAY)
-                channel->is_going_away = true;
+                channel_on_go_away(channel, &frame->goaway);
         if (frame->hd.type == NGHTTP2_PING && !(frame->hd.flags & NGHTTP2_FLAG_ACK))
                 channel_owe_ping(channel, frame->ping.opaque_data);
 
@@ -303,7 +316,7 @@ static int channel_flush(GrpcChannel *channel) {
                 grpc_channel_wake(channel);
         }
         if (channel->n_open > 0 && !timer_is_set(&channel->silence))
-                timer_set_in(channel->loop, &channel->silence, SILENCE_US);
+                timer_set_in(channel->loop, &channel->silence, channel->silence_us);
         return 0;
 }
 
@@ -343,7 +356,7 @@ static void channel_note_life(GrpcChannel *channel) {
         } else if (channel->n_open == 0)
                 timer_clear(&channel->silence);
         else
-                timer_set_in(channel->loop, &channel->silence, SILENCE_US);
+                timer_set_in(channel->loop, &channel->silence, channel->silence_us);
 }
 
 /* The stream's events. */
@@ -462,6 +475,7 @@ static GrpcChannel *channel_new(Loop *loop, GrpcChannelLostFn lost, void *userda
 
         channel->loop = loop;
         channel->lost = lost;
+        channel->silence_us = GRPC_SILENCE_US;
         channel->userdata = userdata;
         channel->hook.prepare = channel_on_prepare;
         channel->pending.fn = channel_on_pending;
@@ -495,6 +509,8 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
         if (!channel)
                 return -ENOMEM;
 
+        if (target->silence_us > 0)
+                channel->silence_us = target->silence_us;
         channel->authority = malloc(n_authority);
         if (!channel->authority)
                 return -ENOMEM;
@@ -511,6 +527,10 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address) {
         return channel->stream && stream_peer(channel->stream, ret_address);
+}
+
+uint64_t grpc_channel_silence_us(const GrpcChannel *channel) {
+        return channel->silence_us;
 }
 
 int grpc_channel_from_fd(GrpcChannel **ret_channel, Loop *loop, int fd, const char *authority,

@@ -27,6 +27,7 @@ enum {
         GRPC_CALLS_MAX = 4096, /* calls attached to one channel, open or waiting for their turn */
         GRPC_METADATA_MAX = 4, /* headers that grpc_channel_set_metadata() holds */
         GRPC_OUTPUT_MAX_BYTES = 16 << 20, /* messages of one call, queued for sending */
+        GRPC_SILENCE_US = 10 * US_PER_S,  /* default silence before a PING is sent */
 };
 
 /* How a call reports to its owner. */
@@ -69,6 +70,7 @@ typedef struct GrpcTarget {
         uint16_t port;
         AddressList addresses; /* the addresses to try */
         const StreamTls *tls;  /* NULL = plain; the channel sets `protocol` */
+        uint64_t silence_us;   /* before a PING is sent; 0 = GRPC_SILENCE_US */
 } GrpcTarget;
 
 /* Connect to a server within `timeout_us`, including the TLS handshake. Calls can be started at
@@ -78,6 +80,10 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
 /* The server's address. Returns false while there is no connection. */
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address);
+
+/* The `silence_us` for the next connection to this server: this channel's, doubled if the server
+ * ended it because of too many PINGs. */
+uint64_t grpc_channel_silence_us(const GrpcChannel *channel);
 
 /* Make a channel over a connected socket; takes the descriptor, also on error. `authority` is the
  * server's name. Returns as stream_from_fd(). */

@@ -35,6 +35,7 @@ struct GrpcChannel {
         uint64_t ping_due_us;  /* from then on the answer goes with any output */
         uint8_t ping[8];       /* the payload of that PING */
         LoopTimer silence;     /* see channel_on_silence() */
+        uint64_t silence_us;   /* before a PING is sent */
         bool is_ping_pending;  /* we sent a PING, and nothing has arrived since */
         bool is_going_away;    /* the peer takes no new calls (GOAWAY) */
         bool is_tls;

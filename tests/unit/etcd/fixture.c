@@ -14,7 +14,7 @@ void send_message(Fixture *f, int32_t stream, const ProtobufCMessage *message) {
         free(bytes);
 }
 
-static void on_authenticate(Fixture *f, int32_t stream) {
+void answer_login(Fixture *f, int32_t stream) {
         Etcd__AuthenticateResponse response = ETCD__AUTHENTICATE_RESPONSE__INIT;
         char token[16];
 
@@ -49,14 +49,22 @@ static void on_member_list(Fixture *f, int32_t stream) {
 
 /* Answers a request by which the client finds out whether the member is of use. */
 static void on_proof(Fixture *f, FakeServer *server, int32_t stream, const char *method) {
+        Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
+        uint8_t bytes[16];
+
         f->n_proofs++;
         if (f->is_mute)
                 return;
         if (streq(method, "Authenticate")) {
-                on_authenticate(f, stream);
+                answer_login(f, stream);
                 return;
         }
-        fake_server_send(server, stream, "", 0);
+        if (f->hides_status) {
+                fake_server_end(server, stream, "7", "etcdserver: permission denied");
+                return;
+        }
+        response.is_learner = f->is_learner;
+        fake_server_send(server, stream, bytes, etcd__status_response__pack(&response, bytes));
         fake_server_end(server, stream, "0", NULL);
 }
 
@@ -85,7 +93,7 @@ void on_request(FakeServer *server, int32_t stream, const char *path, const Grpc
         const char *method = strrchr(path, '/') + 1;
         Fixture *f = userdata;
 
-        if (streq(method, "Status") || streq(method, "Authenticate"))
+        if (streq(method, "Status") || (streq(method, "Authenticate") && !f->holds_logins))
                 on_proof(f, server, stream, method);
         else if (streq(method, "MemberList"))
                 on_member_list(f, stream);

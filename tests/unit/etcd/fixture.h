@@ -27,6 +27,9 @@ typedef struct Fixture {
         uint16_t port; /* of the server */
         Store *store;
         bool is_mute;       /* the member does not answer the proof */
+        bool is_learner;    /* its status says so */
+        bool hides_status;  /* it tells its status only to root */
+        bool holds_logins;  /* logins are Seen, for the test to answer */
         bool denies_user;   /* it refuses the user name and the password */
         char *peer_urls[2]; /* the peer URLs in its member list; NULL = it refuses that call */
         unsigned n_proofs;
@@ -76,6 +79,9 @@ void answer_keep_alive(Fixture *f, int32_t stream, int64_t lease, int64_t ttl_s)
 void send_created(Fixture *f, int32_t stream, int64_t id);
 void send_events(Fixture *f, int32_t stream, int64_t id, bool is_fragment, const int64_t *revisions,
                  size_t n_value_bytes);
+
+/* Answer a login with the token "tokenN", for the N-th login; or refuse it, if `denies_user`. */
+void answer_login(Fixture *f, int32_t stream);
 
 /* Start requests and a watch. Each request ends with on_done(). */
 void on_done(StoreRequest *request, int status, const StoreReply *reply);

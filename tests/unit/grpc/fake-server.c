@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <check.h>
+#include <netinet/tcp.h>
 #include <nghttp2/nghttp2.h>
 #include <signal.h>
 #include <stdio.h>
@@ -296,8 +297,12 @@ static void fake_on_accept(LoopIo *io, unsigned events) {
         int fd = accept4(io->fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
         (void)events;
-        if (fd >= 0)
-                fake_connect(server, fd);
+        if (fd < 0)
+                return;
+
+        /* turn_until_idle() does not wait for what the kernel holds back. */
+        ck_assert_int_eq(setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)), 0);
+        fake_connect(server, fd);
 }
 
 FakeServer *fake_server_listen(Loop *loop, FakeMessageFn fn, void *userdata, uint16_t *ret_port) {
@@ -407,6 +412,14 @@ void fake_server_reset(FakeServer *server, int32_t id, uint32_t error_code) {
 void fake_server_go_away(FakeServer *server, int32_t last_stream) {
         ck_assert_int_eq(nghttp2_submit_goaway(server->session, NGHTTP2_FLAG_NONE, last_stream,
                                                NGHTTP2_NO_ERROR, NULL, 0),
+                         0);
+}
+
+void fake_server_calm_down(FakeServer *server, const char *text) {
+        ck_assert_int_eq(nghttp2_submit_goaway(
+                                 server->session, NGHTTP2_FLAG_NONE,
+                                 nghttp2_session_get_last_proc_stream_id(server->session),
+                                 NGHTTP2_ENHANCE_YOUR_CALM, (const uint8_t *)text, strlen(text)),
                          0);
 }
 

@@ -58,6 +58,9 @@ void fake_server_reset(FakeServer *server, int32_t id, uint32_t error_code);
 /* Send a GOAWAY: streams up to `last_stream` will be served. */
 void fake_server_go_away(FakeServer *server, int32_t last_stream);
 
+/* Send a GOAWAY with the code ENHANCE_YOUR_CALM and this text. */
+void fake_server_calm_down(FakeServer *server, const char *text);
+
 /* Stop reading, like a process that hangs. */
 void fake_server_hang(FakeServer *server);
 
