@@ -76,6 +76,10 @@ void judge_store(Judge *judge, const CheckupView *view) {
         char size[32], used[32];
 
         judge_begin(judge, "store");
+        if (view->store_outcome == STORE_E_DENIED) {
+                judge_end(judge, "etcd, which tells its version, size and alarms only to root");
+                return;
+        }
         if (view->store_outcome != 0)
                 judge_find(judge, view->endpoint,
                            "look at etcd: etcdctl endpoint status, and its log",

@@ -36,7 +36,8 @@ static void on_probed(StoreRequest *request, int status, const StoreReply *reply
         (void)reply;
         if (place->is_told)
                 return;
-        place->status = status;
+        /* An etcd that lets us in, but tells its status only to root, is usable. */
+        place->status = status == STORE_E_DENIED && store_is_connected(place->store) ? 0 : status;
         place->is_told = true;
         loop_exit(place->loop, 0);
 }

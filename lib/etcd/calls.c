@@ -143,7 +143,8 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         if (!goes_again) {
                 int outcome = etcd_outcome(status, call->method->is_write, elapsed_us);
 
-                if (outcome == STORE_E_DENIED)
+                /* Some releases tell their status only to root; no permission is missing then. */
+                if (outcome == STORE_E_DENIED && call->method != &method_status)
                         etcd_link_note_denial(etcd, status->message);
                 call_finish(call, outcome);
                 return;

@@ -194,7 +194,8 @@ int store_lease_revoke(Store *store, StoreRequest *request, int64_t lease, uint6
 int store_lease_look(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
                      StoreDone done);
 
-/* Ask for the condition of the member to which we are connected. Returns as store_range(). */
+/* Ask for the condition of the member to which we are connected. STORE_E_DENIED from releases of
+ * etcd that tell only root. Returns as store_range(). */
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
 /* Cancel a request: its callback runs from the loop with -ECANCELED. Does nothing for an idle

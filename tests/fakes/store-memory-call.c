@@ -182,6 +182,9 @@ static int memory_call_revoke_lease(MemoryCall *call, uint64_t now_us) {
 static int memory_call_tell_status(MemoryCall *call) {
         const MemoryStore *memory = call->memory;
 
+        if (memory->hides_status)
+                return STORE_E_DENIED;
+
         call->answer.reply.status = (StoreStatus){
                 .version = "",
                 .troubles = memory->is_full ? "full" : "",

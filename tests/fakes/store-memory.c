@@ -55,6 +55,10 @@ void memory_store_set_full(MemoryStore *memory, bool is_full) {
         memory->is_full = is_full;
 }
 
+void memory_store_hide_status(MemoryStore *memory) {
+        memory->hides_status = true;
+}
+
 void memory_store_wipe(MemoryStore *memory) {
         uint64_t sequence = memory_data_next_sequence(&memory->data);
         int64_t last_lease = memory->data.last_lease;

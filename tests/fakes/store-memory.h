@@ -53,6 +53,9 @@ void memory_store_set_quorum(MemoryStore *memory, bool has_quorum);
  * Reads, deletions and keep-alives still work. */
 void memory_store_set_full(MemoryStore *memory, bool is_full);
 
+/* Deny requests for the status from now on, as some releases of etcd do to all but root. */
+void memory_store_hide_status(MemoryStore *memory);
+
 /* Empty the store, as when an operator gives etcd a new data directory: no key, no lease, no
  * history, revision 1. To simulate a restore from a backup, write the backup's records afterwards.
  * Every client must be cut off, because it would lose its etcd first. */

@@ -326,6 +326,24 @@ START_TEST(test_full) {
 }
 END_TEST
 
+/* A status that only root may see is no finding. The refused write still shows a full store. */
+START_TEST(test_status_only_for_root) {
+        for (int is_full = 0; is_full < 2; is_full++) {
+                Fixture *f = healthy();
+                char *body;
+
+                memory_store_hide_status(f->memory);
+                memory_store_set_full(f->memory, is_full);
+                body = checkup(f);
+                ck_assert_msg(strstr(body, "only to root"), "%s", body);
+                ck_assert_msg(strstr(body, is_full ? "cannot be asked" : "\"findings\":[]"), "%s",
+                              body);
+                free(body);
+                fixture_free(f);
+        }
+}
+END_TEST
+
 /* If very many machines share an address, some are named and all are counted. */
 START_TEST(test_many_of_one_address) {
         Fixture *f = healthy();
@@ -487,6 +505,7 @@ int main(void) {
                 test_no_false_alarms,
                 test_several_pages,
                 test_store_falls_silent,
+                test_status_only_for_root,
         };
 
         return tests_run("api doctor", tests, ELEMENTSOF(tests));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Members that differ by release or configuration: learners, and limits on PINGs. */
+/* Members that differ by release or configuration: learners, a hidden status, limits on PINGs. */
 
 #include "tests/unit/etcd/fixture.h"
 #include "tests/unit/fault.h"
@@ -87,6 +87,33 @@ START_TEST(test_learner_refuses_a_login) {
 }
 END_TEST
 
+static void on_trouble(StoreListener *listener, const char *why) {
+        (void)listener;
+        ck_abort_msg("%s", why);
+}
+
+static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
+        (void)listener;
+        ck_assert_msg(is_connected, "%s", detail);
+}
+
+/* A status that only root may see is no trouble for the log. */
+START_TEST(test_hidden_status) {
+        StoreListener listener = { .on_trouble = on_trouble };
+        Request status = { 0 };
+        Fixture f;
+
+        set_up(&f, "u");
+        f.hides_status = true;
+        store_listen(f.store, &listener, on_connection);
+        ck_assert_int_eq(store_status(f.store, &status.request, US_PER_S, on_done), 0);
+        turn_until(f.loop, &status.has_ended);
+        ck_assert_int_eq(status.status, STORE_E_DENIED);
+        store_unlisten(&listener);
+        tear_down(&f);
+}
+END_TEST
+
 static unsigned seconds_until_ping(Fixture *f) {
         unsigned n_pings = fake_server_n_pings(f->server), s = 0;
 
@@ -126,6 +153,7 @@ int main(void) {
                 test_learner_refuses_a_write,
                 test_learner_refuses_a_renewal,
                 test_learner_refuses_a_login,
+                test_hidden_status,
                 test_fewer_pings,
         };
 

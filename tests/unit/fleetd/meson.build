@@ -5,6 +5,11 @@ foreach name : ['address', 'config', 'config-bounds', 'config-text', 'duration',
     suite: 'unit', env: ['CK_FORK=no'])
 endforeach
 
+test('fleetd store-place',
+  executable('test-fleetd-store-place', 'test-store-place.c', etcd_proto[1], dependencies: [unit_test, nghttp2, protobuf_c],
+    link_with: [fleetd_parts, etcd_fixture, serve, builtin, etcd, store, model, unit, loop, base]),
+  suite: 'unit', env: ['CK_FORK=no'])
+
 test('fleetd output',
   executable('test-fleetd-output', 'test-output.c', dependencies: unit_test, link_with: [fleetd_parts, virtual_env, model, loop, base]),
   suite: 'unit', env: ['CK_FORK=no'])
