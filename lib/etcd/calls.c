@@ -99,7 +99,7 @@ static bool call_try_send(EtcdCall *call) {
         call->is_waiting = false;
         call->n_attempts++;
         call->sent_us = now_us;
-        call->token_number = etcd->link.token_number;
+        call->token_number = etcd->login.token_number;
         return true;
 }
 
@@ -130,11 +130,12 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         bool blames = etcd_status_blames_member(status, call->deadline_us - call->sent_us);
         bool goes_again = call_may_go_again(call, status, blames);
 
-        if (blames)
+        /* A login has its own deadline; leaving a busy member would waste it. */
+        if (blames && !etcd_link_is_logging_in(etcd))
                 etcd_link_suspect(etcd, status->message);
 
         if (etcd_status_wants_token(status) && etcd->access.username &&
-            (!call->has_new_token || etcd_link_has_other_token(etcd, call->token_number))) {
+            (!call->has_new_token || etcd_login_has_other_token(etcd, call->token_number))) {
                 call->has_new_token = true;
                 goes_again = true;
                 etcd_link_reauthenticate(etcd, call->token_number);
@@ -162,6 +163,9 @@ static void call_on_answer(EtcdCall *call) {
         EtcdStore *etcd = call->etcd;
         EtcdReply reply;
         int r;
+
+        if (is_write || call->method == &method_range)
+                etcd_login_on_token_works(&etcd->login); /* other reads may ignore it */
 
         r = call->method->decode(call->answer, &reply);
         call_drop(call); /* before the callback, to free a large answer early */

@@ -66,6 +66,7 @@ static void etcd_on_closing(LoopDeferred *deferred) {
                 return;
         }
 
+        etcd_login_stop(&etcd->login);
         etcd_link_done(&etcd->link);
         store_closed(&etcd->store);
 }
@@ -87,6 +88,8 @@ static void etcd_free(Store *store) {
         loop_defer_cancel(&etcd->closing);
         etcd_watches_close(etcd);
         etcd_leases_close(etcd);
+        etcd_login_stop(&etcd->login);
+        etcd_login_forget_token(&etcd->login);
         etcd_link_done(&etcd->link);
         etcd_access_done(&etcd->access);
         etcd_access_done(&etcd->next);

@@ -9,7 +9,8 @@
  * keep-alives are resent on the next one; sending one twice does no harm.
  *
  * A late answer makes the member suspect. A member that renews leases is connected to the leader,
- * and the watches on the same connection rely on that.
+ * and the watches on the same connection rely on that. During a login there are no watches, and
+ * the login's own deadline decides: leaving a busy member would waste the login.
  */
 
 #include <assert.h>
@@ -77,7 +78,7 @@ static void leases_on_deadline(LoopTimer *timer) {
         StoreRequest *request = container_of(timer, StoreRequest, deadline);
         EtcdKeepAlive *entry = request->backend;
 
-        if (entry->is_sent &&
+        if (entry->is_sent && !etcd_link_is_logging_in(entry->etcd) &&
             loop_now_us(entry->etcd->store.loop) - entry->sent_us >= ETCD_PATIENCE_US)
                 etcd_link_suspect(entry->etcd, "it did not answer a keep-alive in time");
         store_request_finish(entry_detach(entry), STORE_E_UNREACHABLE, NULL);
@@ -135,6 +136,7 @@ static int leases_answer(EtcdLeases *leases, const GrpcMessage *message) {
         if (entry->lease != reply.reply.lease)
                 return -EBADMSG;
 
+        leases->ttl_s = reply.reply.lease_ttl_s;
         entry_unlink(entry);
         if (!entry->request) {
                 free(entry);
@@ -167,7 +169,7 @@ static bool leases_may_reauthenticate(EtcdStore *etcd, unsigned *ret_token_numbe
                 EtcdKeepAlive *entry = entry_of(n);
 
                 if (entry->request && (!entry->has_new_token ||
-                                       etcd_link_has_other_token(etcd, entry->token_number))) {
+                                       etcd_login_has_other_token(etcd, entry->token_number))) {
                         entry->has_new_token = may = true;
                         *ret_token_number = entry->token_number;
                 }
@@ -182,14 +184,18 @@ static void leases_on_ended(GrpcCall *call, const GrpcStatus *status) {
 
         grpc_call_done(call);
 
-        if (etcd->access.username && etcd_status_wants_token(status) &&
-            leases_may_reauthenticate(etcd, &token_number)) {
-                leases_take_back(leases);
-                etcd_link_reauthenticate(etcd, token_number);
-        } else if (status->code == GRPC_OK || etcd_status_blames_member(status, UINT64_MAX)) {
+        if (status->code == GRPC_OK || etcd_status_blames_member(status, UINT64_MAX)) {
                 etcd_link_suspect(etcd, status->code == GRPC_OK ? "it ended the keep-alives"
                                                                 : status->message);
                 leases_take_back(leases);
+        } else if (etcd_link_is_logging_in(etcd)) {
+                leases_take_back(leases);
+                etcd_login_on_renewal_refused(etcd);
+        } else if (etcd->access.username && etcd_status_wants_token(status) &&
+                   leases_may_reauthenticate(etcd, &token_number)) {
+                leases_take_back(leases);
+                etcd_login_on_renewal_refused(etcd);
+                etcd_link_reauthenticate(etcd, token_number);
         } else {
                 leases_finish_sent(leases, etcd_outcome(status, false, 0));
         }
@@ -213,10 +219,11 @@ static int leases_open_stream(EtcdStore *etcd) {
 
 void etcd_leases_on_ready(EtcdStore *etcd) {
         EtcdLeases *leases = &etcd->leases;
+        bool may_send = etcd_link_is_ready(etcd) ||
+                        (etcd_link_is_logging_in(etcd) && !etcd->login.holds_renewals);
         ListNode *node;
 
-        if (list_is_empty(&leases->waiting) || !etcd_link_is_ready(etcd) ||
-            leases_open_stream(etcd) < 0)
+        if (list_is_empty(&leases->waiting) || !may_send || leases_open_stream(etcd) < 0)
                 return;
 
         while (leases->n_sent < ETCD_WAITING_MAX && (node = list_first(&leases->waiting))) {
@@ -224,7 +231,7 @@ void etcd_leases_on_ready(EtcdStore *etcd) {
 
                 if (etcd_encode_lease_keep_alive(&leases->stream, entry->lease) < 0)
                         break; /* the requests time out */
-                entry->token_number = etcd->link.token_number;
+                entry->token_number = etcd->login.token_number;
                 entry->sent_us = loop_now_us(etcd->store.loop);
                 entry_link(entry, true);
         }

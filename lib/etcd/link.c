@@ -3,9 +3,9 @@
 /* The link: one connection to one member, and the move to the next member when it fails.
  *
  * Requests are sent only after the member has proven that it is alive and knows a leader: it has
- * answered a status call with `hasleader` or, if there is a username, the authentication. Requests
- * made while a member is dead, hung or cut off therefore wait for the next one instead of being
- * lost, and a write that is still waiting is known not to have happened.
+ * answered a status call with `hasleader`. Requests made while a member is dead, hung or cut off
+ * therefore wait for the next one instead of being lost, and a write that is still waiting is known
+ * not to have happened.
  *
  * A member that does not serve is *suspect*: it missed a deadline, ended the watch stream, reported
  * itself unavailable, violated the protocol or dropped the connection. The code that notices calls
@@ -19,9 +19,9 @@
  * (store_address()). The link asks such a member for the URLs of all members, and is ready whether
  * or not that succeeds.
  *
- * Tokens: etcd forgets them when it restarts and after some minutes without use. Code whose token
- * is refused calls etcd_link_reauthenticate(). All requests wait meanwhile, and both streams are
- * restarted, since a stream keeps the token it was started with.
+ * With a username, a login follows the proof unless there is a token already (login.c). Code whose
+ * token is refused calls etcd_link_reauthenticate(). Both streams are then restarted, since a
+ * stream keeps the token it was started with.
  */
 
 #include <assert.h>
@@ -52,6 +52,10 @@ bool etcd_link_is_ready(const EtcdStore *etcd) {
         return etcd->link.state == ETCD_LINK_READY;
 }
 
+bool etcd_link_is_logging_in(const EtcdStore *etcd) {
+        return etcd->link.state == ETCD_LINK_LOGGING_IN;
+}
+
 /* Reports why the endpoint cannot be used, once per reason. The callback may close the store. */
 static void link_tell_trouble(EtcdStore *etcd, const char *url, bool is_new) {
         char detail[sizeof etcd->link.reason + 256];
@@ -68,6 +72,9 @@ static bool link_take_access(EtcdStore *etcd) {
         if (etcd->next.endpoints.n_items == 0)
                 return false;
 
+        /* Unless the connection stays, user or cluster may be another. */
+        if (!etcd->link.channel)
+                etcd_login_forget_token(&etcd->login);
         etcd_access_done(&etcd->access);
         etcd->access = etcd->next;
         etcd->next = (EtcdAccess){ 0 };
@@ -84,6 +91,14 @@ static void link_retry_in(EtcdStore *etcd, uint64_t delay_us) {
         timer_set_in(etcd->store.loop, &link->retry, delay_us);
 }
 
+static void link_note_steadiness(EtcdStore *etcd) {
+        const EtcdLink *link = &etcd->link;
+
+        if (link->ready_since_us > 0 &&
+            loop_now_us(etcd->store.loop) - link->ready_since_us >= ETCD_STEADY_US)
+                etcd_endpoints_succeed(&etcd->access.endpoints);
+}
+
 /* Drops the connection and moves on to the next member. */
 static void link_tear_down(EtcdStore *etcd) {
         EtcdLink *link = &etcd->link;
@@ -93,6 +108,7 @@ static void link_tear_down(EtcdStore *etcd) {
         uint64_t delay_us;
 
         link->state = ETCD_LINK_SUSPECT;
+        etcd_login_stop(&etcd->login);
         if (link->channel) {
                 link->silence_us = grpc_channel_silence_us(link->channel);
                 grpc_channel_abort(link->channel, link->reason);
@@ -101,9 +117,7 @@ static void link_tear_down(EtcdStore *etcd) {
         if (etcd->store.is_closing)
                 return;
 
-        if (link->ready_since_us > 0 &&
-            loop_now_us(etcd->store.loop) - link->ready_since_us >= ETCD_STEADY_US)
-                etcd_endpoints_succeed(&etcd->access.endpoints);
+        link_note_steadiness(etcd);
         link->ready_since_us = 0;
         is_new_trouble = etcd_endpoints_note_trouble(&etcd->access.endpoints, link->reason);
         delay_us = etcd_endpoints_fail(&etcd->access.endpoints, env);
@@ -125,7 +139,7 @@ void etcd_link_suspect(EtcdStore *etcd, const char *reason) {
         EtcdLink *link = &etcd->link;
 
         if (link->state != ETCD_LINK_RESOLVING && link->state != ETCD_LINK_PROVING &&
-            link->state != ETCD_LINK_READY)
+            link->state != ETCD_LINK_LOGGING_IN && link->state != ETCD_LINK_READY)
                 return;
 
         link->state = ETCD_LINK_SUSPECT;
@@ -208,12 +222,12 @@ static int link_ask_for_members(EtcdStore *etcd) {
         return r;
 }
 
-/* The member has proven that it can serve. */
-static void link_on_proven(EtcdStore *etcd) {
+void etcd_link_on_admitted(EtcdStore *etcd) {
         bool is_known = etcd->link.ready_since_us > 0; /* only the token is new */
         char address[ADDRESS_BYTES];
         Address peer;
 
+        etcd->link.state = ETCD_LINK_PROVING;
         if (!is_known && grpc_channel_peer(etcd->link.channel, &peer) &&
             address_format(&peer.any, address) && address_is_reachable(address)) {
                 memcpy(etcd->store.address, address, sizeof address);
@@ -223,71 +237,21 @@ static void link_on_proven(EtcdStore *etcd) {
                 link_become_ready(etcd);
 }
 
-/* The username or password is wrong, so no waiting request can succeed. */
-static void link_on_denied(EtcdStore *etcd, const char *message) {
-        char reason[sizeof etcd->link.reason];
-
-        (void)snprintf(reason, sizeof reason, "it refuses the user name \"%s\" or the password: %s",
-                       etcd->access.username, message);
-        etcd_link_suspect(etcd, reason);
-        etcd_calls_on_denied(etcd);
-        etcd_leases_on_denied(etcd);
-        etcd_watches_on_denied(etcd);
+static bool link_have_all_failed(const EtcdStore *etcd) {
+        return etcd->access.endpoints.n_failures >= etcd->access.endpoints.n_items;
 }
 
-/* The token is sent in a header, so it must be printable ASCII and of limited length. */
-static bool token_is_valid(const char *token) {
-        size_t n = strlen(token);
+static void link_log_in(EtcdStore *etcd) {
+        const EtcdEndpoints *endpoints = &etcd->access.endpoints;
+        bool is_last;
 
-        if (n == 0 || n > 4096)
-                return false;
-        for (size_t i = 0; i < n; i++)
-                if (token[i] < '!' || token[i] > '~')
-                        return false;
-        return true;
-}
-
-static int link_take_token(EtcdStore *etcd, const GrpcMessage *answer) {
-        _cleanup_(freep) char *token = NULL;
-        int r;
-
-        r = etcd_decode_authenticate(answer, &token);
-        if (r < 0)
-                return r;
-        if (!token_is_valid(token))
-                return -EBADMSG;
-
-        etcd->link.token_number++;
-        etcd->link.token_since_us = loop_now_us(etcd->store.loop);
-        return grpc_channel_set_metadata(etcd->link.channel, "token", token);
-}
-
-static bool status_denies(const GrpcStatus *status) {
-        return !status->is_local &&
-               (status->code == GRPC_INVALID_ARGUMENT || status->code == GRPC_PERMISSION_DENIED ||
-                status->code == GRPC_UNAUTHENTICATED);
-}
-
-static void link_on_authenticated(EtcdStore *etcd, const GrpcStatus *status,
-                                  const GrpcMessage *answer) {
-        if (status->code == GRPC_FAILED_PRECONDITION &&
-            !etcd_status_blames_member(status, UINT64_MAX)) {
-                link_on_proven(etcd); /* authentication is disabled: everything is allowed */
-                return;
-        }
-        if (status_denies(status)) {
-                link_on_denied(etcd, status->message);
-                return;
-        }
-        if (status->code != GRPC_OK) {
-                etcd_link_suspect(etcd, status->message);
-                return;
-        }
-
-        if (answer && link_take_token(etcd, answer) == 0)
-                link_on_proven(etcd);
-        else
-                etcd_link_suspect(etcd, "it sent no usable token");
+        link_note_steadiness(etcd);
+        is_last = endpoints->n_failures + 1 >= endpoints->n_items;
+        etcd->link.state = ETCD_LINK_LOGGING_IN;
+        etcd_leases_restart(etcd);
+        etcd_watches_restart(etcd);
+        etcd_login_start(etcd, is_last ? ETCD_LOGIN_LAST_TIMEOUT_US : ETCD_LOGIN_TIMEOUT_US);
+        etcd_leases_on_ready(etcd);
 }
 
 static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
@@ -299,15 +263,19 @@ static void link_on_proof_ended(GrpcCall *call, const GrpcStatus *status) {
         if (link->state != ETCD_LINK_PROVING)
                 return;
 
-        if (etcd->access.username)
-                link_on_authenticated(etcd, status, answer);
-        else if (etcd_status_blames_member(status, ETCD_PROOF_TIMEOUT_US))
+        if (etcd->access.username && link_have_all_failed(etcd))
+                etcd_login_on_outage_over(etcd);
+
+        /* A member that denies the call is alive, too. */
+        if (etcd_status_blames_member(status, ETCD_PROOF_TIMEOUT_US))
                 etcd_link_suspect(etcd, status->message);
         else if (answer && etcd_decode_is_learner(answer))
                 etcd_link_suspect(etcd,
                                   "it is a learner, which serves no clients until it is promoted");
+        else if (!etcd->access.username || etcd_login_reuse_token(etcd))
+                etcd_link_on_admitted(etcd);
         else
-                link_on_proven(etcd); /* even if it denied the call: it is alive */
+                link_log_in(etcd);
 }
 
 static const GrpcCallVtable proof_vtable = {
@@ -318,19 +286,13 @@ static const GrpcCallVtable proof_vtable = {
 /* Sends the call that proves whether the member can serve. */
 static int link_prove(EtcdStore *etcd) {
         EtcdLink *link = &etcd->link;
-        bool all_failed = etcd->access.endpoints.n_failures >= etcd->access.endpoints.n_items;
         int r;
 
-        grpc_call_init(&link->proof, &proof_vtable,
-                       etcd->access.username ? "/etcdserverpb.Auth/Authenticate"
-                                             : "/etcdserverpb.Maintenance/Status",
-                       true);
-        r = etcd->access.username ? etcd_encode_authenticate(&link->proof, etcd->access.username,
-                                                             etcd->access.password)
-                                  : etcd_encode_status(&link->proof);
+        grpc_call_init(&link->proof, &proof_vtable, "/etcdserverpb.Maintenance/Status", true);
+        r = etcd_encode_status(&link->proof);
         if (r == 0)
                 r = grpc_call_start(link->channel, &link->proof,
-                                    ETCD_PROOF_TIMEOUT_US * (all_failed ? 2 : 1));
+                                    ETCD_PROOF_TIMEOUT_US * (link_have_all_failed(etcd) ? 2 : 1));
         if (r < 0)
                 grpc_call_done(&link->proof);
         return r;
@@ -451,27 +413,11 @@ void etcd_link_note_denial(EtcdStore *etcd, const char *message) {
         store_tell_trouble(&etcd->store, detail);
 }
 
-bool etcd_link_has_other_token(const EtcdStore *etcd, unsigned token_number) {
-        const EtcdLink *link = &etcd->link;
-
-        return token_number != link->token_number ||
-               loop_now_us(etcd->store.loop) - link->token_since_us >= ETCD_TOKEN_AGED_US;
-}
-
 void etcd_link_reauthenticate(EtcdStore *etcd, unsigned token_number) {
-        EtcdLink *link = &etcd->link;
-
         assert(etcd->access.username);
 
-        if (link->state != ETCD_LINK_READY || token_number != link->token_number)
-                return;
-
-        link->state = ETCD_LINK_PROVING;
-        (void)grpc_channel_set_metadata(link->channel, "token", NULL);
-        etcd_leases_restart(etcd);
-        etcd_watches_restart(etcd);
-        if (link_prove(etcd) < 0)
-                etcd_link_suspect(etcd, "out of memory");
+        if (etcd_link_is_ready(etcd) && token_number == etcd->login.token_number)
+                link_log_in(etcd);
 }
 
 static bool is_same_tls(const EtcdTls *a, const EtcdTls *b) {
@@ -505,6 +451,7 @@ void etcd_link_change(EtcdStore *etcd) {
         switch (link->state) {
         case ETCD_LINK_RESOLVING:
         case ETCD_LINK_PROVING:
+        case ETCD_LINK_LOGGING_IN:
         case ETCD_LINK_READY:
                 if (!link_serves(&etcd->access, &etcd->next, &next->current)) {
                         etcd_link_suspect(etcd, "it was configured anew");

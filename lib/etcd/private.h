@@ -4,12 +4,13 @@
 /* The parts of the etcd backend and how they work together.
  *
  *     client.c              the object, its operations, closing
- *     link.c                the connection: choice and proof of the member, token, back-off
+ *     link.c                the connection: choice and proof of the member, back-off
+ *     login.c               user, password and token
  *     calls.c               unary calls: ranges, transactions, grants, revocations, status
  *     leases.c              the keep-alive stream
  *     watches.c             the watch stream
  *
- * When the link is ready, it tells the other three, which send whatever is waiting. When it is
+ * When the link is ready, it tells the last three, which send whatever is waiting. When it is
  * lost, their calls end through the usual callbacks, and each part decides what waits for the next
  * member and what fails.
  */
@@ -38,6 +39,18 @@ enum {
         /* Connecting and the first answer; doubled once all members have failed. */
         ETCD_PROOF_TIMEOUT_US = 1 * US_PER_S,
 
+        /* A login, while another member is left to try. */
+        ETCD_LOGIN_TIMEOUT_US = 5 * US_PER_S,
+
+        /* A login at the last member: enough for some 800 at once on two cores. */
+        ETCD_LOGIN_LAST_TIMEOUT_US = 30 * US_PER_S,
+
+        /* After an outage, logins are spread over a third of the lease's TTL, up to this. */
+        ETCD_LOGIN_SPREAD_MAX_US = 20 * US_PER_S,
+
+        /* A token is dropped after this many connections on which it read or wrote nothing. */
+        ETCD_TOKEN_TRIES_MAX = 2,
+
         /* Confirmation of a watch by etcd. */
         ETCD_CREATED_TIMEOUT_US = 3 * US_PER_S,
 
@@ -58,26 +71,30 @@ enum {
 };
 
 /*
- *   OFF --use--> RESOLVING --address--> PROVING --answer--> READY --reauthenticate--> PROVING
+ *                                          +--> LOGGING_IN <--+
+ *                                 no token |        |         | token refused
+ *                                          |        +-------v |
+ *   OFF --use--> RESOLVING --address--> PROVING --answer--> READY
  *                  ^      \                \              /
  *           timer  |       +---- fail or suspect --------+
  *                  |                  |
  *               BACKOFF <--------- SUSPECT
  */
 typedef enum EtcdLinkState {
-        ETCD_LINK_OFF,       /* not used yet, or closed */
-        ETCD_LINK_RESOLVING, /* looking up the member's name; skipped for an address */
-        ETCD_LINK_PROVING,   /* connecting; a status call or authentication is in progress */
-        ETCD_LINK_READY,     /* the member has answered */
-        ETCD_LINK_SUSPECT,   /* given up; torn down in the next turn */
-        ETCD_LINK_BACKOFF,   /* waiting for the timer to try the next member */
+        ETCD_LINK_OFF,        /* not used yet, or closed */
+        ETCD_LINK_RESOLVING,  /* looking up the member's name; skipped for an address */
+        ETCD_LINK_PROVING,    /* connecting; a call for the status or the members is in progress */
+        ETCD_LINK_LOGGING_IN, /* waiting for a token; only keep-alives are sent */
+        ETCD_LINK_READY,      /* the member has answered */
+        ETCD_LINK_SUSPECT,    /* given up; torn down in the next turn */
+        ETCD_LINK_BACKOFF,    /* waiting for the timer to try the next member */
 } EtcdLinkState;
 
 /* The only connection. */
 typedef struct EtcdLink {
         EtcdLinkState state;
         Lookup *lookup;       /* owned; in RESOLVING */
-        GrpcChannel *channel; /* owned; in PROVING, READY and SUSPECT */
+        GrpcChannel *channel; /* owned; from PROVING to SUSPECT */
         GrpcCall proof;
         GrpcMessage *answer; /* owned; the reply to `proof` */
         LoopTimer retry;
@@ -85,9 +102,22 @@ typedef struct EtcdLink {
         char reason[512];        /* why it is suspect */
         uint64_t ready_since_us; /* 0 until the member answers on this connection */
         uint64_t silence_us;     /* before a PING, as learnt from earlier connections; or 0 */
-        unsigned token_number;   /* counts authentications */
-        uint64_t token_since_us; /* time of the last authentication */
 } EtcdLink;
+
+/* The login and its token, which outlives connections. */
+typedef struct EtcdLogin {
+        GrpcCall call;
+        GrpcMessage *answer;     /* owned; the reply to `call` */
+        LoopTimer pause;         /* set while the call waits to be sent */
+        uint64_t not_before_us;  /* our turn after an outage; 0 once a token works */
+        uint64_t timeout_us;     /* for the call */
+        char *token;             /* owned; or NULL */
+        unsigned token_number;   /* counts tokens */
+        uint64_t token_since_us; /* when the last one came */
+        unsigned
+                n_token_tries; /* connections that took the token over since etcd last accepted it */
+        bool holds_renewals;   /* keep-alives wait until a login succeeds */
+} EtcdLogin;
 
 /* All unary calls. */
 typedef struct EtcdCalls {
@@ -103,6 +133,7 @@ typedef struct EtcdLeases {
         List sent;    /* EtcdKeepAlive.node; in the order of the expected answers */
         size_t n_waiting;
         size_t n_sent;
+        int64_t ttl_s; /* of the lease that was renewed last; or 0 */
 } EtcdLeases;
 
 /* The watch stream. */
@@ -137,6 +168,7 @@ struct EtcdStore {
         EtcdAccess access;
         EtcdAccess next; /* a new configuration, until it replaces `access`; no endpoints = none */
         EtcdLink link;
+        EtcdLogin login;
         EtcdCalls calls;
         EtcdLeases leases;
         EtcdWatches watches;
@@ -161,13 +193,24 @@ void etcd_link_done(EtcdLink *link);    /* not from a callback of the channel */
 void etcd_link_use(EtcdStore *etcd);    /* connect, unless already started */
 void etcd_link_change(EtcdStore *etcd); /* apply EtcdStore.next */
 bool etcd_link_is_ready(const EtcdStore *etcd);
+bool etcd_link_is_logging_in(const EtcdStore *etcd);
 void etcd_link_suspect(EtcdStore *etcd,
                        const char *reason); /* callable from anywhere; acts in the next turn */
 void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied a request */
-bool etcd_link_has_other_token(const EtcdStore *etcd,
-                               unsigned token_number); /* a newer token exists or is due */
+void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
 void etcd_link_reauthenticate(EtcdStore *etcd,
                               unsigned token_number); /* no-op if a newer token exists */
+
+/* The login. It ends with etcd_link_on_admitted() or etcd_link_suspect(). */
+void etcd_login_start(EtcdStore *etcd, uint64_t timeout_us);
+void etcd_login_on_outage_over(EtcdStore *etcd); /* picks a time for the next login */
+void etcd_login_on_token_works(EtcdLogin *login);
+void etcd_login_stop(EtcdLogin *login); /* keeps the token */
+void etcd_login_forget_token(EtcdLogin *login);
+bool etcd_login_reuse_token(EtcdStore *etcd); /* on a new connection; false if there is none */
+bool etcd_login_has_other_token(const EtcdStore *etcd,
+                                unsigned token_number); /* a newer token exists or is due */
+void etcd_login_on_renewal_refused(EtcdStore *etcd);    /* this etcd wants a token for it */
 
 /* Unary calls. */
 int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,

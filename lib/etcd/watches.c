@@ -331,7 +331,7 @@ static bool watch_wants_token(const EtcdStore *etcd, EtcdWatch *w) {
                 w->refused_us = now_us > 0 ? now_us : 1;
                 return true;
         }
-        return etcd_link_has_other_token(etcd, w->token_number) &&
+        return etcd_login_has_other_token(etcd, w->token_number) &&
                now_us - w->refused_us < ETCD_CREATED_TIMEOUT_US;
 }
 
@@ -434,6 +434,9 @@ static void watches_on_ended(GrpcCall *call, const GrpcStatus *status) {
         watches_take_back(watches);
 
         if (status->code == GRPC_OK || etcd_status_blames_member(status, UINT64_MAX)) {
+                /* The token may have expired by the next connection. */
+                for (size_t i = 0; i < watches->n_items; i++)
+                        watches->items[i]->refused_us = 0;
                 etcd_link_suspect(etcd, status->code == GRPC_OK ? "it ended the watches"
                                                                 : status->message);
                 return;
@@ -489,7 +492,7 @@ static int watch_send(EtcdStore *etcd, EtcdWatch *w) {
                 return r;
 
         w->state = WATCH_CREATING;
-        w->token_number = etcd->link.token_number;
+        w->token_number = etcd->login.token_number;
         grpc_call_send(&etcd->watches.stream);
         if (!timer_is_set(&etcd->watches.created))
                 timer_set_in(etcd->store.loop, &etcd->watches.created, ETCD_CREATED_TIMEOUT_US);

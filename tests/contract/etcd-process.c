@@ -187,10 +187,8 @@ static void run_etcd(const EtcdProcess *etcd) {
                 add(command, &n, "--cert-file", cert);
                 add(command, &n, "--key-file", key);
         }
-        if (etcd->guard == ETCD_USERS) {
-                add(command, &n, "--bcrypt-cost", "4");
+        if (etcd->guard == ETCD_USERS)
                 add(command, &n, "--auth-token", token);
-        }
 
         (void)unsetenv("ETCDCTL_API");
         (void)execvp(command[0], (char *const *)command);

@@ -48,17 +48,13 @@ static void on_member_list(Fixture *f, int32_t stream) {
 }
 
 /* Answers a request by which the client finds out whether the member is of use. */
-static void on_proof(Fixture *f, FakeServer *server, int32_t stream, const char *method) {
+static void on_proof(Fixture *f, FakeServer *server, int32_t stream) {
         Etcd__StatusResponse response = ETCD__STATUS_RESPONSE__INIT;
         uint8_t bytes[16];
 
         f->n_proofs++;
         if (f->is_mute)
                 return;
-        if (streq(method, "Authenticate")) {
-                answer_login(f, stream);
-                return;
-        }
         if (f->hides_status) {
                 fake_server_end(server, stream, "7", "etcdserver: permission denied");
                 return;
@@ -93,8 +89,10 @@ void on_request(FakeServer *server, int32_t stream, const char *path, const Grpc
         const char *method = strrchr(path, '/') + 1;
         Fixture *f = userdata;
 
-        if (streq(method, "Status") || (streq(method, "Authenticate") && !f->holds_logins))
-                on_proof(f, server, stream, method);
+        if (streq(method, "Status"))
+                on_proof(f, server, stream);
+        else if (streq(method, "Authenticate") && !f->holds_logins)
+                answer_login(f, stream);
         else if (streq(method, "MemberList"))
                 on_member_list(f, stream);
         else

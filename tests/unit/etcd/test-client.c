@@ -266,9 +266,11 @@ END_TEST
 /* A refused keep-alive also gets a new token whenever the old one has aged, until its deadline. */
 START_TEST(test_refused_keep_alive_has_aged_tokens_replaced) {
         Fixture f;
-        Request keep;
+        Request keep, status = { 0 };
 
         set_up(&f, "user");
+        ck_assert_int_eq(store_status(f.store, &status.request, US_PER_S, on_done), 0);
+        turn_until(f.loop, &status.has_ended);
         start_keep_alive(&f, &keep, 7);
         for (unsigned i = 0; i < 3; i++) {
                 (void)wait_seen(&f, i + 1);

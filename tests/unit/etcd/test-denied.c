@@ -41,12 +41,14 @@ START_TEST(test_everybody_is_told) {
         ck_assert_ptr_null(w.watch.store);
         ck_assert(!store_is_connected(f.store));
 
+        ck_assert_uint_eq(f.n_seen, 1); /* the keep-alive, which does not wait for the login */
+
         f.denies_user = false;
         start_range(&f, &range);
         pass_backoff(&f);
-        ck_assert_str_eq(wait_seen(&f, 1)->method, "Range");
+        ck_assert_str_eq(wait_seen(&f, 2)->method, "Range");
         ck_assert(store_is_connected(f.store));
-        ck_assert_uint_eq(f.n_seen, 1);
+        ck_assert_uint_eq(f.n_seen, 2);
         store_unlisten(&listener);
         tear_down(&f);
 }

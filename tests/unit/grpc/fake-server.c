@@ -61,8 +61,10 @@ static uint64_t test_now_us(Env *env) {
 }
 
 static void test_random_bytes(Env *env, void *bytes, size_t n_bytes) {
-        (void)env;
+        const uint64_t *random = &container_of(env, TestEnv, env)->random;
+
         memset(bytes, 0, n_bytes);
+        memcpy(bytes, random, n_bytes < sizeof *random ? n_bytes : sizeof *random);
 }
 
 static const EnvVtable test_env_vtable = {

@@ -22,6 +22,7 @@ typedef void (*FakeMessageFn)(FakeServer *server, int32_t stream, const char *pa
 typedef struct TestEnv {
         Env env;
         uint64_t now_us;
+        uint64_t random; /* every random number */
 } TestEnv;
 
 void test_env_init(TestEnv *env);
