@@ -12,6 +12,8 @@
  * 3.4.42, 3.5.28 and 3.6.9. If it refuses, they wait, and the login skips the rest of its pause.
  */
 
+#include "lib/etcd/login.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -17,11 +17,11 @@
 
 #include "lib/etcd/codec.h"
 #include "lib/etcd/endpoints.h"
+#include "lib/etcd/login.h"
 #include "lib/grpc/channel.h"
 #include "lib/loop/lookup.h"
 #include "lib/store/backend.h"
 
-typedef struct EtcdStore EtcdStore;
 typedef struct EtcdWatch EtcdWatch;
 
 /* Time limits and other limits of a connection. */
@@ -104,21 +104,6 @@ typedef struct EtcdLink {
         uint64_t silence_us;     /* before a PING, as learnt from earlier connections; or 0 */
 } EtcdLink;
 
-/* The login and its token, which outlives connections. */
-typedef struct EtcdLogin {
-        GrpcCall call;
-        GrpcMessage *answer;     /* owned; the reply to `call` */
-        LoopTimer pause;         /* set while the call waits to be sent */
-        uint64_t not_before_us;  /* our turn after an outage; 0 once a token works */
-        uint64_t timeout_us;     /* for the call */
-        char *token;             /* owned; or NULL */
-        unsigned token_number;   /* counts tokens */
-        uint64_t token_since_us; /* when the last one came */
-        unsigned
-                n_token_tries; /* connections that took the token over since etcd last accepted it */
-        bool holds_renewals;   /* keep-alives wait until a login succeeds */
-} EtcdLogin;
-
 /* All unary calls. */
 typedef struct EtcdCalls {
         List waiting; /* StoreRequest.node */
@@ -200,17 +185,6 @@ void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied
 void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
 void etcd_link_reauthenticate(EtcdStore *etcd,
                               unsigned token_number); /* no-op if a newer token exists */
-
-/* The login. It ends with etcd_link_on_admitted() or etcd_link_suspect(). */
-void etcd_login_start(EtcdStore *etcd, uint64_t timeout_us);
-void etcd_login_on_outage_over(EtcdStore *etcd); /* picks a time for the next login */
-void etcd_login_on_token_works(EtcdLogin *login);
-void etcd_login_stop(EtcdLogin *login); /* keeps the token */
-void etcd_login_forget_token(EtcdLogin *login);
-bool etcd_login_reuse_token(EtcdStore *etcd); /* on a new connection; false if there is none */
-bool etcd_login_has_other_token(const EtcdStore *etcd,
-                                unsigned token_number); /* a newer token exists or is due */
-void etcd_login_on_renewal_refused(EtcdStore *etcd);    /* this etcd wants a token for it */
 
 /* Unary calls. */
 int etcd_calls_range(Store *store, StoreRequest *request, const StoreRange *range,
