@@ -330,6 +330,12 @@ static void channel_on_prepare(LoopHook *hook) {
         grpc_channel_wake(channel);
 }
 
+void grpc_channel_push(GrpcChannel *channel) {
+        channel_on_prepare(&channel->hook);
+        if (channel->session)
+                stream_push(channel->stream);
+}
+
 /* The connection has been silent: send a PING, then give up. */
 static void channel_on_silence(LoopTimer *timer) {
         GrpcChannel *channel = container_of(timer, GrpcChannel, silence);
@@ -458,7 +464,10 @@ static void channel_on_event(Stream *stream, StreamEvent event, void *userdata) 
                 channel_on_readable(channel);
                 return;
         case STREAM_WRITABLE:
-                return; /* the hook sends the rest */
+                /* The hook sends the rest, but it may have run already in this turn. */
+                if (channel->session && nghttp2_session_want_write(channel->session))
+                        loop_wake(channel->loop);
+                return;
         case STREAM_CLOSED:
                 channel_on_closed(channel);
                 return;

@@ -126,3 +126,6 @@ void grpc_call_done(GrpcCall *call);
 
 /* Has the call been started, and not ended? */
 bool grpc_call_is_running(const GrpcCall *call);
+
+/* Send what is queued now, instead of at the end of the turn. Runs no callback. */
+void grpc_channel_push(GrpcChannel *channel);

@@ -24,7 +24,3 @@ typedef struct StreamVtable {
 struct Stream {
         const StreamVtable *vtable;
 };
-
-/* Write as much of the queued output as the kernel takes without blocking, and report no event: for
- * last words before the stream is freed. */
-void stream_push(Stream *stream);

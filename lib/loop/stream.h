@@ -73,3 +73,7 @@ bool stream_peer(const Stream *stream, Address *ret_address);
 /* Why the stream ended, in words for people, if there is more to say than stream_error() does; else
  * NULL. Valid as long as the stream. */
 const char *stream_explanation(const Stream *stream);
+
+/* Write as much of the queued output as the kernel takes without blocking, and report no event: for
+ * last words before the stream is freed, or before long work. A stream with TLS does nothing. */
+void stream_push(Stream *stream);

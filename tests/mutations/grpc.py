@@ -2,6 +2,9 @@
 """Mutations of lib/grpc/; `run` says what the columns are."""
 
 MUTATIONS = [
+    ("long-request-stalls", "lib/grpc/channel.c",
+     "if (channel->session && nghttp2_session_want_write(channel->session))", "if (false)",
+     "tests/unit/grpc/test-channel", "a request of more than 256 KiB is sent without a pause"),
     ("grpc-waits-for-ever-for-a-ping", "lib/grpc/channel.c",
      "                timer_set_in(channel->loop, &channel->silence, PING_ANSWER_US);\n",
      "",

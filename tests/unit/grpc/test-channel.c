@@ -539,6 +539,45 @@ START_TEST(test_abort) {
 }
 END_TEST
 
+/* A server with wide windows says nothing until it has the whole request. The channel sends that in
+ * parts, and must not wait for anything in between. */
+START_TEST(test_long_request_to_a_silent_server) {
+        static const char wide[] =
+                "\0\0\6\4\0\0\0\0\0\0\4\1\0\0\0" /* SETTINGS: 16 MiB per stream */
+                "\0\0\4\10\0\0\0\0\0\1\0\0\0";   /* WINDOW_UPDATE: 16 MiB */
+        enum { N_BYTES = 1 << 20 };
+        Fixture f = { 0 };
+        Call call = { 0 };
+        uint8_t *bytes;
+        int fds[2];
+
+        test_env_init(&f.env);
+        ck_assert_int_eq(loop_new(&f.loop, &f.env.env), 0);
+        ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+        ck_assert_int_eq(grpc_channel_from_fd(&f.channel, f.loop, fds[0], "test:1", on_lost, &f),
+                         0);
+        /* Room for one part. Linux allows 208 KiB by default, and doubles that. */
+        ck_assert_int_eq(
+                setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &(int){ 200 << 10 }, sizeof(int)), 0);
+        ck_assert_int_eq(write(fds[1], wide, sizeof(wide) - 1), sizeof(wide) - 1);
+        turn_until_idle(f.loop);
+
+        grpc_call_init(&call.grpc, &call_vtable, "/test.Test/Call", true);
+        ck_assert_int_eq(grpc_call_add_message(&call.grpc, N_BYTES, &bytes), 0);
+        memset(bytes, 'x', N_BYTES);
+        ck_assert_int_eq(grpc_call_start(f.channel, &call.grpc, 0), 0);
+        ck_assert_int_eq(loop_turn(f.loop, 0), 0);
+        ck_assert_uint_eq(loop_next_due_us(f.loop), 0);
+        /* Once the socket is full, it does wait. */
+        turn_until_idle(f.loop);
+        ck_assert_uint_gt(loop_next_due_us(f.loop), 0);
+
+        grpc_call_done(&call.grpc);
+        tear_down(&f);
+        (void)close(fds[1]);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_unary,           test_trailers_only,
@@ -549,7 +588,7 @@ int main(void) {
                 test_streaming,       test_reset_in_callback,
                 test_silence,         test_broken_rules,
                 test_plain_http,      test_connection_refused,
-                test_abort,
+                test_abort,           test_long_request_to_a_silent_server,
         };
 
         return tests_run("grpc-channel", tests, ELEMENTSOF(tests));
