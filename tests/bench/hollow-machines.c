@@ -2,13 +2,15 @@
 
 /* Runs many machines in one process, for tests/bench/hollow. Each has the daemon's own agent, presence
  * and engine, and a connection to etcd of its own; only its service manager is a fake. The engines
- * watch who leads, and never do. Runs until it is killed, which is a power cut for all of them.
+ * watch who leads, and never do. The machines are members at once, and begin to work after SIGUSR1.
+ * Runs until it is killed, which is a power cut for all of them.
  *
  *     bench-hollow-machines ENDPOINT FIRST COUNT TTL-SECONDS
  */
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 
 #include "agent/agent.h"
@@ -21,6 +23,9 @@
 enum {
         RACK_MACHINES = 40,
         ZONES = 3,
+        BOOT_US = 320 * US_PER_MS,          /* from one machine to the next */
+        WORK_US = 15 * US_PER_MS,           /* likewise */
+        REQUEST_TIMEOUT_US = 10 * US_PER_S, /* etcd_request_timeout */
         TURN_US = 20 *
                   US_PER_MS, /* a turn visits every machine, so work is gathered for this long */
 };
@@ -30,7 +35,9 @@ typedef struct Hollow {
         const StrList *endpoints;
         uint64_t ttl_us;
         unsigned number;
-        LoopTimer boot;
+        LoopTimer boot, work;
+        bool is_working;
+        int64_t revision; /* of its record */
         Agent *agent;
         Engine *engine;
         Presence *presence;
@@ -46,7 +53,9 @@ static void must(int r, const char *what) {
 static void on_up(int64_t lease, int64_t revision, void *userdata) {
         Hollow *hollow = userdata;
 
-        agent_set_lease(hollow->agent, lease, revision);
+        hollow->revision = revision;
+        if (hollow->is_working)
+                agent_set_lease(hollow->agent, lease, revision);
         engine_set_lease(hollow->engine, lease);
 }
 
@@ -100,6 +109,7 @@ static void on_boot(LoopTimer *timer) {
                             &(StoreEtcdOptions){ .endpoints = hollow->endpoints }, NULL),
              "make a client");
         must(registry_new(&registry, store, hollow->loop, "/fleet/"), "make a registry");
+        registry_set_call_timeout(registry, REQUEST_TIMEOUT_US);
         must(fake_machine_new(&fake, hollow->loop), "make a machine");
         must(host_fake_new(&host, fake, hollow->loop), "make a host");
         must(agent_new(&hollow->agent, registry, host,
@@ -107,7 +117,21 @@ static void on_boot(LoopTimer *timer) {
              "make an agent");
         must(engine_new(&hollow->engine, registry, &engine), "make an engine");
         join(hollow, registry, id);
+}
+
+static void on_work(LoopTimer *timer) {
+        Hollow *hollow = container_of(timer, Hollow, work);
+
         must(agent_start(hollow->agent), "start an agent");
+        hollow->is_working = true;
+        agent_set_lease(hollow->agent, presence_lease(hollow->presence), hollow->revision);
+}
+
+/* The array ends with a zeroed machine. */
+static void on_signal(void *machines) {
+        for (Hollow *hollow = machines; hollow->loop; hollow++)
+                timer_set_in(hollow->loop, &hollow->work,
+                             (uint64_t)(hollow - (Hollow *)machines) * WORK_US);
 }
 
 static _Noreturn void run(Loop *loop) {
@@ -130,7 +154,7 @@ int main(int argc, char **argv) {
         }
 
         log_set_max_priority(LOG_WARNING);
-        machines = calloc(n_machines, sizeof(*machines));
+        machines = calloc(n_machines + 1, sizeof(*machines));
         must(machines ? loop_new(&loop, env_system()) : -ENOMEM, "make a loop");
         for (size_t i = 0; i < n_machines; i++) {
                 machines[i] = (Hollow){
@@ -139,9 +163,10 @@ int main(int argc, char **argv) {
                         .ttl_us = strtoull(argv[4], NULL, 10) * US_PER_S,
                         .number = (unsigned)(strtoul(argv[2], NULL, 10) + i),
                         .boot.fn = on_boot,
+                        .work.fn = on_work,
                 };
-                /* They boot within one TTL, so that their heartbeats are spread as in real life. */
-                timer_set_in(loop, &machines[i].boot, machines[i].ttl_us * i / n_machines);
+                timer_set_in(loop, &machines[i].boot, i * BOOT_US);
         }
+        must(loop_signal_new(loop, SIGUSR1, on_signal, machines) ? 0 : -ENOMEM, "await a signal");
         run(loop);
 }
