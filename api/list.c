@@ -70,15 +70,17 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
 
         list->token.revision = page->revision;
         if (page->n_records == 0)
-                list_reply(list, (Page){ 0 }, NULL);
+                list_reply(list, (Page){ 0 }, *list->until ? list->until : NULL);
         else
                 list->then(call, page);
 }
 
 static void read_page(ListCall *list) {
-        RegistryRange range = list_stretch(list, list->kind, NULL);
+        RegistryRange range = list_stretch(list, list->kind, *list->until ? list->until : NULL);
 
-        range.limit = list->is_large ? LIST_LARGE_RECORDS : list->call.token_limit;
+        range.limit = list->call.token_limit;
+        if (list->is_large)
+                range.limit = list->kind == RECORD_UNIT ? LIST_LARGE_UNITS : LIST_LARGE_RECORDS;
         api_call_read(&list->call, &range, on_page);
 }
 

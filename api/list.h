@@ -11,7 +11,8 @@ enum {
         /* A large page ends with the entry that takes it beyond about so many bytes... */
         LIST_LARGE_BYTES = 1024 * 1024,
         LIST_LARGE_RECORDS = 4000, /* ...or with so many records read */
-        LIST_ENTRY_BYTES = 64,     /* what an entry takes beside its texts, roughly */
+        LIST_LARGE_UNITS = 500, /* ...or units: each takes a read, and clients wait only seconds */
+        LIST_ENTRY_BYTES = 64,  /* what an entry takes beside its texts, roughly */
 };
 
 /* The start of every list's call. Strings are owned. */
@@ -21,8 +22,9 @@ typedef struct ListCall {
         char *unit_prefix;    /* unitPrefix=, or NULL */
         char *machine_prefix; /* machinePrefix=, or NULL */
         bool is_large;        /* pages=large */
-        RecordKind kind;      /* of list_read() */
-        ApiReadStep then;     /* likewise */
+        char until[3];    /* list_read() stops at this place, and another page follows; or empty */
+        RecordKind kind;  /* of list_read() */
+        ApiReadStep then; /* likewise */
 } ListCall;
 
 /* As api_call_new(), for an object that begins with a ListCall. Also answers and returns NULL if the

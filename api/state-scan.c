@@ -30,7 +30,23 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
                 if (!page->records[i].is_bad &&
                     begins_with(page->records[i].key.unit, list->unit_prefix))
                         states[n_states++] = list_state_of(&page->records[i]);
-        list_reply(list, (Page){ .states = states, .n_states = n_states }, last);
+        list_reply(list, (Page){ .states = states, .n_states = n_states },
+                   more || !*list->until ? last : list->until);
+}
+
+/* For each read, etcd walks the index up to the end of the range, whatever the limit. So once a list
+ * has turned out to be long, a page ends with the machines of one first digit at the latest. */
+static void bound_page(ListCall *list) {
+        if (!list->token.after || list->machine_prefix)
+                return;
+        for (const char *digit = "0123456789abcde"; *digit; digit++) {
+                const char until[] = { *digit, '~', '\0' };
+
+                if (strcmp(until, list->token.after) > 0) {
+                        memcpy(list->until, until, sizeof(until));
+                        return;
+                }
+        }
 }
 
 void list_states_by_machine(Api *api, HttpExchange *exchange) {
@@ -42,6 +58,7 @@ void list_states_by_machine(Api *api, HttpExchange *exchange) {
                 return;
 
         list->is_large = true;
+        bound_page(list);
         if (unit || machine)
                 api_call_error(&list->call, 400,
                                "order=machine takes unitPrefix and machinePrefix, not unitName or "

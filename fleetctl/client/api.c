@@ -109,7 +109,7 @@ static int change_check(const HttpRequest *request, Diag *diag) {
         return diag_set(diag, r, "%s", refusal.message);
 }
 
-static int reply_not_understood(const HttpRequest *request, int error, Diag *diag) {
+int api_not_understood(const HttpRequest *request, int error, Diag *diag) {
         if (error != -EBADMSG)
                 return error;
         return diag_wrap(diag, error, "the reply to %s %s is not what the fleet API sends",
@@ -157,7 +157,7 @@ static int unit_from_reply(const HttpRequest *request, Unit *ret_unit, Diag *dia
                 return r;
 
         r = unit_decode(reply_text(request), request->reply.n_bytes, ret_unit, diag);
-        return r < 0 ? reply_not_understood(request, r, diag) : 0;
+        return r < 0 ? api_not_understood(request, r, diag) : 0;
 }
 
 static int api_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
@@ -294,21 +294,6 @@ static int api_get_states(Client *client, const char *unit, Page *ret_page, Diag
         return api_read_states(api_client(client)->http, unit, ret_page, diag);
 }
 
-int api_read_page(Http *http, const char *path, Page *ret_page, Diag *diag) {
-        HttpRequest request = { .method = "GET", .path = path };
-        int r = http_run(http, &request, 1, diag);
-
-        if (r == 0)
-                r = api_reply_check(&request, diag);
-        if (r == 0) {
-                r = page_decode(reply_text(&request), request.reply.n_bytes, ret_page, diag);
-                if (r < 0)
-                        r = reply_not_understood(&request, r, diag);
-        }
-        buf_done(&request.reply);
-        return r;
-}
-
 /* A server that does not know the route has nothing to say about the unit. */
 static int versions_not_found(const HttpRequest *request, const char *unit, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
@@ -341,7 +326,7 @@ static int api_get_versions(Client *client, const char *unit, UnitVersions *ret_
                 r = unit_versions_decode(reply_text(&request), request.reply.n_bytes, ret_versions,
                                          diag);
                 if (r < 0)
-                        r = reply_not_understood(&request, r, diag);
+                        r = api_not_understood(&request, r, diag);
         }
         buf_done(&request.reply);
         return r;
@@ -357,7 +342,7 @@ static int api_retained(Client *client, BrakeRecord *ret_retained, Diag *diag) {
                 r = brake_record_decode(reply_text(&request), request.reply.n_bytes, ret_retained,
                                         diag);
                 if (r < 0)
-                        r = reply_not_understood(&request, r, diag);
+                        r = api_not_understood(&request, r, diag);
         }
         buf_done(&request.reply);
         return r;
@@ -389,7 +374,7 @@ static int api_checkup(Client *client, CheckupOutcome *ret_outcome, Diag *diag) 
                 r = checkup_outcome_decode(reply_text(&request), request.reply.n_bytes, ret_outcome,
                                            diag);
                 if (r < 0)
-                        r = reply_not_understood(&request, r, diag);
+                        r = api_not_understood(&request, r, diag);
         }
         buf_done(&request.reply);
         return r;

@@ -11,8 +11,8 @@ enum { PATH_MAX_BYTES = 8 * 1024 /* of one request, percent-encoded */ };
 /* Append `name` as it is, and `value` percent-encoded. Errors as buf_append(). */
 int api_append_parameter(Buf *path, const char *name, const char *value);
 
-/* Read one page of a list. */
-int api_read_page(Http *http, const char *path, Page *ret_page, Diag *diag);
+/* Add the request to the message of a decoder's -EBADMSG. Returns `error`. */
+int api_not_understood(const HttpRequest *request, int error, Diag *diag);
 
 /* Read all pages, as client_list() and client_get_states() describe. */
 int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_page, Diag *diag);

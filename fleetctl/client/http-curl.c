@@ -517,6 +517,10 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                 }
 
                 r = http_turn(http, batch->diag);
+                if (r == 0 && requests->meanwhile) {
+                        r = TAKE(requests->meanwhile)(requests);
+                        batch->life_us = env_now_us(env_system());
+                }
                 if (r < 0)
                         return r;
                 if (batch->result == 0 && batch->n_open > 0)

@@ -59,6 +59,9 @@ struct HttpRequest {
         const char *body;   /* JSON, borrowed; NULL for none */
         size_t n_body_bytes;
         bool is_slow; /* the server works before it replies: allow HTTP_CHANGE_S of silence */
+        /* For a request that runs alone: called once while the server works on it, for other work; or
+         * NULL. A negative errno ends the request. */
+        int (*meanwhile)(HttpRequest *request);
 
         long status;          /* HTTP status of the reply; 0 until there is one */
         bool was_turned_away; /* a 503 with Retry-After: the server did nothing */

@@ -76,34 +76,81 @@ static int page_append(Page *all, Page *page) {
         return 0;
 }
 
-static int read_next_page(const Query *query, Page *all, Diag *diag) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
+/* The pages of one query. Each is decoded while the server makes the next one, if possible. */
+typedef struct Paging {
+        HttpRequest request;
+        Buf held;          /* a page that is not decoded yet */
+        const char *token; /* owned: of the next page; NULL before the first and after the last */
+        Page *all;         /* borrowed */
+        Diag *diag;        /* borrowed */
+} Paging;
+
+static void paging_done(Paging *paging) {
+        buf_done(&paging->request.reply);
+        buf_done(&paging->held);
+        free_text(paging->token);
+}
+
+static int decode_held(HttpRequest *request) {
+        Paging *paging = container_of(request, Paging, request);
         _cleanup_(page_done) Page page = { 0 };
+        int r = page_decode(paging->held.data, paging->held.n_bytes, &page, paging->diag);
+
+        buf_done(&paging->held);
+        return r < 0 ? api_not_understood(request, r, paging->diag)
+                     : page_append(paging->all, &page);
+}
+
+static int take_reply(const Query *query, Paging *paging) {
+        _cleanup_(freep) const char *asked = TAKE(paging->token);
+        int r = 0;
+
+        paging->held = paging->request.reply;
+        paging->request.reply = buf_make(0);
+        if (query->n_states_max == 0 && paging->held.data)
+                paging->token = page_peek_token(paging->held.data);
+        if (!paging->token) {
+                r = decode_held(&paging->request);
+                paging->token = TAKE(paging->all->next_page_token);
+        }
+        if (r == 0 && asked && streq_optional(paging->token, asked))
+                return diag_set(paging->diag, -ELOOP, "the server repeats the page token %s",
+                                asked);
+        return r;
+}
+
+static int read_next_page(const Query *query, Paging *paging) {
+        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
         int r;
 
         r = buf_printf(&path, "/fleet/v1/%s", query->collection);
         if (r == 0 && *query->value)
                 r = add_parameter(&path, query->parameter, query->value);
-        if (r == 0 && all->next_page_token)
-                r = add_parameter(&path, "nextPageToken=", all->next_page_token);
-        if (r == 0)
-                r = api_read_page(query->http, path.data, &page, diag);
+        if (r == 0 && paging->token)
+                r = add_parameter(&path, "nextPageToken=", paging->token);
         if (r < 0)
                 return r;
 
-        if (page.next_page_token && streq_optional(page.next_page_token, all->next_page_token))
-                return diag_set(diag, -ELOOP, "the server repeats the page token %s",
-                                page.next_page_token);
-        return page_append(all, &page);
+        paging->request = (HttpRequest){ .method = "GET",
+                                         .path = path.data,
+                                         .meanwhile = paging->held.data ? decode_held : NULL };
+        r = http_run(query->http, &paging->request, 1, paging->diag);
+        if (r == 0)
+                r = api_reply_check(&paging->request, paging->diag);
+        return r < 0 ? r : take_reply(query, paging);
 }
 
+/* If it stops early, `ret_page` has the token of the rest. */
 static int read_pages(const Query *query, Page *ret_page, Diag *diag) {
+        _cleanup_(paging_done) Paging paging = { .all = ret_page, .diag = diag };
         int r;
 
         do
-                r = read_next_page(query, ret_page, diag);
-        while (r == 0 && ret_page->next_page_token &&
+                r = read_next_page(query, &paging);
+        while (r == 0 && paging.token &&
                (query->n_states_max == 0 || ret_page->n_states < query->n_states_max));
+        if (r == 0)
+                ret_page->next_page_token = TAKE(paging.token);
         return r;
 }
 

@@ -109,7 +109,7 @@ static int make_cell(const Column *column, const void *row, const void *context,
         for (size_t i = 0; i < cell.n_bytes; i++)
                 if (iscntrl((unsigned char)cell.data[i]))
                         cell.data[i] = ' ';
-        *ret_cell = buf_take_string(&cell);
+        *ret_cell = strdup(cell.data); /* a buffer is several times as large as most cells */
         return *ret_cell ? 0 : -ENOMEM;
 }
 

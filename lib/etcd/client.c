@@ -96,6 +96,11 @@ static void etcd_free(Store *store) {
         free(etcd);
 }
 
+static void etcd_push(Store *store) {
+        if (etcd_link_is_ready(etcd_of(store)))
+                grpc_channel_push(etcd_of(store)->link.channel);
+}
+
 static const StoreVtable etcd_vtable = {
         .range = etcd_calls_range,
         .txn = etcd_calls_txn,
@@ -104,6 +109,7 @@ static const StoreVtable etcd_vtable = {
         .lease_revoke = etcd_calls_lease_revoke,
         .lease_look = etcd_calls_lease_look,
         .status = etcd_calls_status,
+        .push = etcd_push,
         .cancel = etcd_cancel,
         .watch_start = etcd_watches_start,
         .watch_stop = etcd_watches_stop,

@@ -228,3 +228,14 @@ int page_decode(const char *json, size_t n_bytes, Page *ret_page, Diag *diag) {
         page = (Page){ 0 };
         return 0;
 }
+
+char *page_peek_token(const char *json) {
+        static const char head[] = "{\"nextPageToken\":\"";
+        size_t n_bytes;
+
+        if (!begins_with(json, head))
+                return NULL;
+        json += strlen(head);
+        n_bytes = strcspn(json, "\"\\");
+        return n_bytes > 0 && json[n_bytes] == '"' ? strndup(json, n_bytes) : NULL;
+}

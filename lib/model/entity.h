@@ -104,6 +104,10 @@ void page_done(Page *page);
 int page_encode(const Page *page, Buf *out);
 int page_decode(const char *json, size_t n_bytes, Page *ret_page, Diag *diag);
 
+/* The token of a page without decoding it, which the caller frees. NULL unless the JSON begins with the
+ * token as page_encode() writes it for units and states, or if memory is out. */
+char *page_peek_token(const char *json);
+
 /* Append the entries of a page as one array, "[]" if there are none. As described above. */
 int page_encode_array(const Page *page, Buf *out);
 

@@ -29,6 +29,9 @@
 enum {
         FOLLOW_BACKOFF_MIN_US = 100 * US_PER_MS,
         FOLLOW_BACKOFF_MAX_US = 2 * US_PER_S,
+        /* For each page, etcd walks the index of all keys that follow. So after the first page, which
+         * shows how large the records are, pages get about this size. */
+        FOLLOW_PAGE_BYTES = 8 * 1024 * 1024,
 };
 
 /* One page being read. */
@@ -188,6 +191,15 @@ static void follow_synced(RegistryFollow *follow) {
         follow->fns->on_synced(follow, follow->revision);
 }
 
+static int64_t count_fitting_keys(const StoreReply *reply) {
+        uint64_t n_bytes = 1;
+
+        for (size_t i = 0; i < reply->n_kvs; i++)
+                n_bytes += sizeof(StoreKv) + reply->kvs[i].key.n_bytes +
+                           reply->kvs[i].value.n_bytes;
+        return (int64_t)((uint64_t)FOLLOW_PAGE_BYTES * reply->n_kvs / n_bytes);
+}
+
 static int follow_advance(RegistryFollow *follow, const StoreReply *reply) {
         static const char next = '\0';
         int r;
@@ -198,6 +210,7 @@ static int follow_advance(RegistryFollow *follow, const StoreReply *reply) {
                 return 0;
         }
 
+        follow->n_keys = count_fitting_keys(reply);
         r = buf_append(&follow->from, reply->kvs[reply->n_kvs - 1].key.data,
                        reply->kvs[reply->n_kvs - 1].key.n_bytes);
         return r < 0 ? r : buf_append(&follow->from, &next, 1);
@@ -217,6 +230,7 @@ static void follow_grow_patience(RegistryFollow *follow, const FollowPage *page)
 }
 
 static void follow_on_page_failed(RegistryFollow *follow, int status) {
+        follow->n_keys = 0;
         if (status == STORE_E_COMPACTED)
                 registry_follow_restart(follow);
         else
@@ -244,6 +258,34 @@ static bool follow_may_tell(RegistryFollow *follow, const FollowPage *page, int6
         return true;
 }
 
+static void follow_go_on(RegistryFollow *follow, const StoreReply *reply) {
+        if (list_node_is_linked(&follow->restart.node))
+                return;
+        if (follow_advance(follow, reply) < 0)
+                registry_follow_restart(follow);
+        else
+                follow_list_page(follow);
+}
+
+/* In a long list, the store reads the next page while this one is reported. */
+static void follow_take_page(RegistryFollow *follow, const StoreReply *reply) {
+        bool reads_ahead = reply->more && reply->n_kvs > 0;
+
+        if (reads_ahead) {
+                follow_go_on(follow, reply);
+                store_push(follow->registry->store);
+        }
+        for (size_t i = 0; i < reply->n_kvs; i++) {
+                const StoreKv *kv = &reply->kvs[i];
+
+                history_learn(follow->registry, kv->key, kv->mod_revision, false);
+                if (!follow_tell(follow, kv, false))
+                        return;
+        }
+        if (!reads_ahead)
+                follow_go_on(follow, reply);
+}
+
 static void on_page(StoreRequest *request, int status, const StoreReply *reply) {
         _cleanup_(freep) FollowPage *page = container_of(request, FollowPage, request);
         RegistryFollow *follow = page->follow;
@@ -258,22 +300,8 @@ static void on_page(StoreRequest *request, int status, const StoreReply *reply) 
                 return;
         }
 
-        if (!follow_may_tell(follow, page, reply->revision))
-                return;
-        for (size_t i = 0; i < reply->n_kvs; i++) {
-                const StoreKv *kv = &reply->kvs[i];
-
-                history_learn(follow->registry, kv->key, kv->mod_revision, false);
-                if (!follow_tell(follow, kv, false))
-                        return;
-        }
-
-        if (list_node_is_linked(&follow->restart.node))
-                return;
-        if (follow_advance(follow, reply) < 0)
-                registry_follow_restart(follow);
-        else
-                follow_list_page(follow);
+        if (follow_may_tell(follow, page, reply->revision))
+                follow_take_page(follow, reply);
 }
 
 /* Waits until registry_resume_follows() or a restart. */
@@ -293,7 +321,9 @@ static StoreRange follow_next_range(const RegistryFollow *follow) {
         return (StoreRange){ .key = { from->data, from->n_bytes },
                              .end = { part->end.data, part->end.n_bytes },
                              .revision = follow->revision,
-                             .limit = STORE_PAGE_KEYS };
+                             .limit = follow->from.n_bytes > 0 && follow->n_keys > STORE_PAGE_KEYS
+                                              ? follow->n_keys
+                                              : STORE_PAGE_KEYS };
 }
 
 static void follow_list_page(RegistryFollow *follow) {

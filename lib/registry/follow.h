@@ -55,6 +55,7 @@ struct RegistryFollow {
         size_t i_listing; /* index of the part being listed */
         int64_t revision; /* of the list; 0 until its first page arrives */
         Buf from;         /* first key of the next page; empty = the part's first key */
+        int64_t n_keys;   /* of the next page, if more than STORE_PAGE_KEYS */
         void *page;       /* the pending read; outlives the watcher if that stops */
         LoopTimer retry;
         uint64_t backoff_us;

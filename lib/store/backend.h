@@ -28,6 +28,7 @@ typedef struct StoreVtable {
                             uint64_t timeout_us);
         int (*lease_look)(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
         int (*status)(Store *store, StoreRequest *request, uint64_t timeout_us);
+        void (*push)(Store *store);            /* see store_push(); NULL if nothing is gathered */
         void (*cancel)(StoreRequest *request); /* finish it with -ECANCELED, from the loop */
         int (*watch_start)(StoreWatch *watch, StoreBytes key,
                            StoreBytes end);    /* from watch->next_revision */

@@ -144,6 +144,11 @@ int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, Store
         return store_began(store, request, store->vtable->status(store, request, timeout_us));
 }
 
+void store_push(Store *store) {
+        if (store->vtable->push)
+                store->vtable->push(store);
+}
+
 void store_cancel(StoreRequest *request) {
         if (request->store)
                 request->store->vtable->cancel(request);

@@ -198,6 +198,9 @@ int store_lease_look(Store *store, StoreRequest *request, int64_t lease, uint64_
  * etcd that tell only root. Returns as store_range(). */
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
+/* Send this turn's requests now if possible, so that the store works while we do. */
+void store_push(Store *store);
+
 /* Cancel a request: its callback runs from the loop with -ECANCELED. Does nothing for an idle
  * request, or one that is already ending. A cancelled write may still be made. */
 void store_cancel(StoreRequest *request);

@@ -142,9 +142,12 @@ START_TEST(test_large_pages_end_by_bytes) {
         ck_assert_int_gt(asprintf(&state, "{\"state\":\"loaded\",\"why\":\"%0600000d\"}", 0), 0);
         put(f, "/fleet/state/a/w@2.path", state);
         put(f, "/fleet/state/b2/v.path", state);
-        ck_assert_uint_eq(expect_list(f, "state?order=machine",
-                                      "a/w@2.path b1/x.path b2/v.path b2/w@1.path "),
-                          2);
+        put_on(f, "c", "z.path");
+        put_on(f, "z", "y.path");
+        ck_assert_uint_eq(
+                expect_list(f, "state?order=machine",
+                            "a/w@2.path b1/x.path b2/v.path b2/w@1.path c/z.path z/y.path "),
+                6); /* a full page, then those of b, c, d, e and the rest */
         fixture_free(f);
 }
 END_TEST
