@@ -70,7 +70,8 @@ static WaitOutcome judge_launched(const WaitUnit *unit, const WaitState *state,
                 *ret_why = "it was started and has failed; see: fleetctl journal";
                 return WAIT_FAILED;
         }
-        return streq(active, "active") || streq(active, "reloading") || streq(active, "inactive")
+        return streq(active, "active") || streq(active, "reloading") ||
+                               streq(active, "refreshing") || streq(active, "inactive")
                        ? WAIT_REACHED
                        : WAIT_PENDING;
 }

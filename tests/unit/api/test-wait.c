@@ -153,6 +153,7 @@ START_TEST(test_outcomes) {
         } rows[] = {
                 { "launched", "active", 5, NULL, "reached", "\"state\":\"launched\"}" },
                 { "launched", "reloading", 9, NULL, "reached", "\"state\":\"launched\"}" },
+                { "launched", "refreshing", 9, NULL, "reached", "\"state\":\"launched\"}" },
                 { "launched", "inactive", 5, NULL, "reached",
                   "\"state\":\"launched\"}" }, /* a oneshot that has finished */
                 { "launched", "inactive", 5, "job failed", "failed", "\"why\":\"job failed\"}" },
