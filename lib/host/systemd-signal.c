@@ -119,6 +119,11 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
             !streq(interface, systemd_unit_interface) || read_states(signal, &active, &sub) < 0)
                 return;
 
+        /* systemd forgets a unit that has ended, and will not find it again if its file is gone. */
+        if (streq_optional(active, "inactive") && !streq(entry->unit.active, "inactive") &&
+            entry->unit.hash[0] == '\0')
+                systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
+
         host_entry_set_states(&host->base, entry, NULL,
                               active ? intern_word(&host->intern, active) : NULL,
                               sub ? intern_word(&host->intern, sub) : NULL);
