@@ -71,6 +71,48 @@ static void stage_gather(SystemdStage *stage, size_t n_max) {
         }
 }
 
+/* Makes the links that the call asks for, so that systemd has nothing to change (links.h). All at
+ * once, because systemd reads its folders again after each change that it notices. */
+static void stage_make_links(SystemdStage *stage) {
+        for (ListNode *node = list_first(&stage->running); node;
+             node = list_next(&stage->running, node)) {
+                const char *name = host_op_name(&container_of(node, SystemdOp, node)->base);
+                const UnitLinks links = systemd_links(stage->host, name);
+
+                if (stage_id(stage) == SYSTEMD_STAGE_LINK)
+                        unit_links_link(&links);
+                else if (stage_id(stage) == SYSTEMD_STAGE_ENABLE)
+                        unit_links_enable(&links);
+        }
+}
+
+/* Disables the gathered units that need no call for that (links.h), and lets their operations go on. */
+static void stage_remove_links(SystemdStage *stage) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        List gathered = { 0 }, done = { 0 };
+        ListNode *node;
+
+        list_splice(&gathered, &stage->running);
+        while ((node = list_pop(&gathered))) {
+                const char *name = host_op_name(&container_of(node, SystemdOp, node)->base);
+                const UnitLinks links = systemd_links(stage->host, name);
+                bool is_ours = unit_links_can_disable(&links) && strlist_add(&names, name) == 0;
+
+                list_append(is_ours ? &done : &stage->running, node);
+        }
+        if (names.n_items == 0 || links_disable(stage->host->link_directory, &names) < 0) {
+                list_splice(&stage->running, &done);
+                return;
+        }
+
+        stage->n_sent -= names.n_items;
+        while ((node = list_pop(&done)))
+                systemd_load_on_stage(container_of(node, SystemdOp, node), SYSTEMD_STAGE_DISABLE,
+                                      NULL);
+        if (!list_is_empty(&stage->pending))
+                loop_defer(stage->host->base.loop, &stage->host->flush);
+}
+
 static int stage_append(SystemdStage *stage, const SystemdStageKind *kind, sd_bus_message *call) {
         int r;
 
@@ -154,6 +196,13 @@ static void stage_flush(SystemdStage *stage) {
         int r;
 
         stage_gather(stage, kind->n_max);
+        if (stage_id(stage) == SYSTEMD_STAGE_DISABLE)
+                stage_remove_links(stage);
+        else
+                stage_make_links(stage);
+        if (list_is_empty(&stage->running))
+                return;
+
         r = stage_send(stage, kind);
         if (r >= 0)
                 return;

@@ -11,6 +11,7 @@
 #include "lib/host/bus-glue.h"
 #include "lib/host/directory-watch.h"
 #include "lib/host/intern.h"
+#include "lib/host/links.h"
 #include "lib/host/systemd.h"
 #include "lib/host/unit-directory.h"
 
@@ -187,6 +188,11 @@ struct HostSystemd {
         size_t n_refreshing;       /* number of units in the read in flight */
         sd_bus_slot *refresh_slot; /* owned; the read in flight, or NULL */
 };
+
+/* Returns where the links of a unit are; it borrows from both arguments. */
+static inline UnitLinks systemd_links(const HostSystemd *host, const char *name) {
+        return (UnitLinks){ &host->directory, host->link_directory, name };
+}
 
 /* Returns the host of an operation that has not ended. */
 static inline HostSystemd *systemd_of_op(SystemdOp *op) {

@@ -154,6 +154,9 @@ static int heal_compose(HostSystemd *host, sd_bus_message *call) {
         int r = sd_bus_message_open_container(call, 'a', "s");
 
         while (unit && r >= 0) {
+                const UnitLinks links = systemd_links(host, unit->base.unit.name);
+
+                unit_links_link(&links);
                 unit->is_healed = true;
                 r = systemd_append_path(host, call, unit->base.unit.name);
                 unit = host->heals_alone

@@ -113,6 +113,27 @@ class Lifecycle(ClusterTest):
             self.assertEqual(machine.exec("systemctl", "is-enabled", name).out.strip(), expected)
             self.assertEqual((machine.root / "run/fleet/units" / name).stat().st_mode & 0o777, 0o644)
 
+    def test_systemd_asks_for_no_reload(self):
+        """From version 257 on it would, for all units, after it has made or removed a link for fleet. No link stays behind, either."""
+        machine = self.machines[0]
+        here = service(fleet_lines=[f"MachineID={machine.id}"])
+        units = {
+            "linked.service": here,
+            "named.service": here + "[Install]\nWantedBy=a.target b.target\nRequiredBy=a.target\nAlias=second.service\n",
+            "part@1.service": here + "[Install]\nWantedBy=whole@%i.target\nDefaultInstance=2\n",
+        }
+
+        def state():
+            links = machine.exec("find", "/run/systemd/system", "-type", "l", "-name", "*.service").ok().split()
+            return machine.show("systemd-journald.service", "NeedDaemonReload"), len(links)
+
+        machine.exec("systemctl", "daemon-reload").ok()
+        self.cluster.start(units).ok()
+        self.assertEqual(state(), ("no", 8))
+        self.cluster.fleetctl("destroy", *units).ok()
+        wait_for(lambda: not machine.unit_files())
+        self.assertEqual(state(), ("no", 0))
+
     def test_replace_swaps_the_content(self):
         self.cluster.start({"swap.service": service("/bin/sleep 1001")}).ok()
         self.cluster.put_unit("swap.service", service("/bin/sleep 1002"))

@@ -46,6 +46,7 @@ static int link_one(FakeSystemd *systemd, const char *path) {
 
         free(unit->link);
         unit->link = strdup(path);
+        unit->has_real_link = fake_unit_is_in(unit, ".");
         return 0;
 }
 

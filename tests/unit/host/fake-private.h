@@ -43,7 +43,8 @@ typedef struct FakeUnit {
         bool is_known;      /* systemd has it in memory */
         bool is_pinned;
         bool is_enabled;
-        uint32_t job; /* 0 = none */
+        bool has_real_link; /* the host had made the link in the file system, and may remove it */
+        uint32_t job;       /* 0 = none */
         FakeJob job_kind;
         unsigned n_starts;  /* completed starts */
         unsigned n_limited; /* starts that count for StartLimitBurst= */
@@ -123,6 +124,9 @@ void fake_manager_read_files(FakeSystemd *systemd);
 
 /* Returns the unit of this name, or NULL. */
 FakeUnit *fake_unit_find(const FakeSystemd *systemd, const char *name);
+
+/* Is the unit linked in the file system, in a folder that matches, below that of the runtime links? */
+bool fake_unit_is_in(const FakeUnit *unit, const char *folders);
 
 /* Returns the unit of this name, and creates it if it is missing. */
 FakeUnit *fake_unit_get(FakeSystemd *systemd, const char *name);

@@ -4,14 +4,37 @@
  * whether a unit runs the right content. Jobs run in the turn after they were requested. */
 
 #include <check.h>
+#include <glob.h>
+#include <limits.h>
 #include <stdio.h>
 
 #include "tests/unit/host/fake-private.h"
 
+bool fake_unit_is_in(const FakeUnit *unit, const char *folders) {
+        char pattern[PATH_MAX];
+        glob_t found;
+
+        (void)snprintf(pattern, sizeof(pattern), "%s/systemd/user/%s/%s", getenv("XDG_RUNTIME_DIR"),
+                       folders, unit->name);
+        if (glob(pattern, GLOB_NOESCAPE, NULL, &found) != 0)
+                return false;
+        globfree(&found);
+        return true;
+}
+
+/* Notices links that the host has removed by itself. */
+static FakeUnit *unit_look(FakeUnit *unit) {
+        if (unit->link && unit->has_real_link && !fake_unit_is_in(unit, "."))
+                free(TAKE(unit->link));
+        if (unit->is_enabled && unit->has_real_link)
+                unit->is_enabled = fake_unit_is_in(unit, "*.wants");
+        return unit;
+}
+
 FakeUnit *fake_unit_find(const FakeSystemd *systemd, const char *name) {
         HashNode *node = hash_map_get(&systemd->units, name);
 
-        return node ? container_of(node, FakeUnit, node) : NULL;
+        return node ? unit_look(container_of(node, FakeUnit, node)) : NULL;
 }
 
 FakeUnit *fake_unit_get(FakeSystemd *systemd, const char *name) {
@@ -56,7 +79,7 @@ bool fake_text_says(const char *text, const char *what) {
 
 void fake_unit_read(FakeUnit *unit) {
         free(unit->text);
-        unit->text = unit->link ? fake_file_read(unit->link) : NULL;
+        unit->text = unit_look(unit)->link ? fake_file_read(unit->link) : NULL;
         if (!unit->text)
                 unit->load = unit->own.path ? "loaded" : "not-found";
         else

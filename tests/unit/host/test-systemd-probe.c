@@ -142,6 +142,7 @@ START_TEST(test_units_without_files_are_fleets) {
                 (void)snprintf(target, sizeof(target), "%s/%s/a.service", harness->directory,
                                rows[i].folder);
                 (void)snprintf(link, sizeof(link), "%s/systemd/user/a.service", harness->directory);
+                ck_assert_int_eq(unlink(link), 0);
                 ck_assert_int_eq(symlink(target, link), 0);
 
                 harness_start(harness);

@@ -204,7 +204,6 @@ START_TEST(test_adoption_of_an_earlier_version) {
                 (void)snprintf(link, sizeof(link), "%s/systemd/user/%s", harness->directory,
                                names[i]);
                 (void)snprintf(drop_in, sizeof(drop_in), "%s.d/00-fleet.conf", link);
-                ck_assert_int_eq(symlink("/dev/null", link), 0);
                 ck_assert_int_eq(unlink(drop_in), 0);
         }
         for (int i = 0; i < 2; i++) {
