@@ -227,7 +227,6 @@ static int add_proxy(const SshCall *call, StrList *argv) {
         const SshCall proxy = {
                 .purpose = SSH_FORWARD,
                 .host = call->via,
-                .config_file = call->config_file,
                 .control_path = call->control_path,
                 .target = "%",
         };
@@ -339,13 +338,8 @@ int ssh_argv(const SshCall *call, StrList *argv) {
         int r;
 
         assert(call->host && call->host->name);
-        assert(call->config_file);
 
         r = strlist_add(argv, "ssh");
-        if (r == 0)
-                r = strlist_add(argv, "-F");
-        if (r == 0)
-                r = strlist_add(argv, call->config_file);
         if (r < 0)
                 return r;
 
@@ -374,16 +368,10 @@ static int append_include(Buf *text, const char *home, const char *file) {
         return r < 0 ? r : buf_printf(text, "%s\"\n", file);
 }
 
-int ssh_config_text(const char *home, const SshHost *const *hosts, size_t n_hosts, Buf *text) {
-        int r = 0;
+int ssh_config_text(const char *home, Buf *text) {
+        int r = append_include(text, home, "/.ssh/config");
 
-        if (home)
-                r = append_include(text, home, "/.ssh/config");
         if (r == 0)
                 r = append_include(text, "", "/etc/ssh/ssh_config");
-        if (r == 0)
-                r = buf_append_string(text, "Host");
-        for (size_t i = 0; r == 0 && i < n_hosts; i++)
-                r = buf_printf(text, " %s", hosts[i]->name);
-        return r < 0 ? r : buf_append_string(text, "\n    User core\n");
+        return r < 0 ? r : buf_printf(text, "User %s\n", ssh_default_user);
 }

@@ -12,6 +12,10 @@
 #include "lib/base/strlist.h"
 
 enum { SSH_TEXT_MAX_BYTES = 128 * 1024 }; /* per argument: the kernel's limit, execve(2) */
+enum { SSH_FAILED = 255 };                /* ssh's exit code for its own failures, ssh(1) */
+
+/* The user if nobody names one. */
+static const char ssh_default_user[] = "core";
 
 /* A host to connect to. A parsed one owns its name; a zeroed one is empty. */
 typedef struct SshHost {
@@ -42,8 +46,7 @@ typedef enum SshPurpose {
 typedef struct SshCall {
         SshPurpose purpose;
         const SshHost *host;
-        const char *user;             /* set by the user; NULL = as configured for ssh */
-        const char *config_file;      /* written by ssh_config_text() */
+        const char *user;             /* NULL = as configured for ssh */
         const char *known_hosts_file; /* path */
         bool any_host_key;            /* neither check nor store host keys */
         uint64_t timeout_ms;          /* limit for establishing the connection */
@@ -60,10 +63,9 @@ typedef struct SshCall {
 int ssh_argv(const SshCall *call, StrList *argv);
 
 /* Append a configuration file for ssh -F. It includes the configuration of the user and of the
- * system, then sets fleet's default user for `hosts` (section 2.1 of docs/compatibility.md,
- * --ssh-username). The first setting wins in ssh, so a User that they configured takes precedence.
- * `home` is the user's home directory, or NULL. Errors as buf_append(). */
-int ssh_config_text(const char *home, const SshHost *const *hosts, size_t n_hosts, Buf *text);
+ * system, then sets ssh_default_user. The first setting wins in ssh, so a User that they configured
+ * takes precedence. `home` is the user's home directory. Errors as buf_append(). */
+int ssh_config_text(const char *home, Buf *text);
 
 /* Append `word`, quoted so that a POSIX shell reads it unchanged. Errors as buf_append(). */
 int shell_quote(Buf *out, const char *word);

@@ -23,9 +23,10 @@ enum {
 };
 
 static const char *const file_names[_SCRATCH_MAX] = {
-        [SCRATCH_ASK] = "ask",       [SCRATCH_ASKPASS] = "fleetctl-askpass",
-        [SCRATCH_CONFIG] = "config", [SCRATCH_MASTER] = "master",
-        [SCRATCH_API] = "api",       [SCRATCH_CONNECTED] = "up",
+        [SCRATCH_ASK] = "ask",           [SCRATCH_ASKPASS] = "fleetctl-askpass",
+        [SCRATCH_CONFIG] = "config",     [SCRATCH_MASTER] = "master",
+        [SCRATCH_API] = "api",           [SCRATCH_CONNECTED] = "up",
+        [SCRATCH_SETTINGS] = "settings",
 };
 static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
 

@@ -10,7 +10,8 @@
 typedef enum ScratchFile {
         SCRATCH_ASK,       /* socket: receives questions (ask.h) */
         SCRATCH_ASKPASS,   /* link to fleetctl; the name makes it act as the helper */
-        SCRATCH_CONFIG,    /* ssh's configuration */
+        SCRATCH_CONFIG,    /* a configuration for ssh (user.c) */
+        SCRATCH_SETTINGS,  /* what `ssh -G` printed */
         SCRATCH_MASTER,    /* control socket of the tunnel's master connection */
         SCRATCH_API,       /* socket that forwards connections to the API, through the tunnel */
         SCRATCH_CONNECTED, /* exists once a session is connected */

@@ -31,11 +31,10 @@
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
 #include "fleetctl/ssh/unix-socket.h"
+#include "fleetctl/ssh/user.h"
 
 enum {
-        SSH_FAILED = 255,             /* ssh's exit code for its own failures, ssh(1) */
-        SHELL_NOT_FOUND = 127,        /* a shell's exit code if it cannot find the program */
-        CONFIG_MAX_BYTES = 64 * 1024, /* of the configuration file */
+        SHELL_NOT_FOUND = 127, /* a shell's exit code if it cannot find the program */
         CHANNEL_END_TICK_MS = 10,
         CHANNEL_END_TICKS = 50,
         CHANNELS_MAX = 64, /* processes tracked, to report how they ended */
@@ -94,31 +93,12 @@ static void make_folder_of(const char *path) {
 
 /* --- one ssh */
 
-static int write_config(const SshHost *const *hosts, size_t n_hosts, Diag *diag) {
-        _cleanup_(buf_done) Buf text = buf_make(CONFIG_MAX_BYTES);
-        const char *path = scratch_path(SCRATCH_CONFIG);
-        const struct passwd *entry = getpwuid(getuid());
-        ssize_t n;
-        int fd, r;
-
-        r = ssh_config_text(entry ? entry->pw_dir : NULL, hosts, n_hosts, &text);
-        if (r < 0)
-                return r;
-        fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-        n = fd < 0 ? -1 : write(fd, text.data, text.n_bytes);
-        r = n == (ssize_t)text.n_bytes ? 0 : n < 0 ? -errno : -ENOSPC;
-        if (fd >= 0)
-                (void)close(fd);
-        return r < 0 ? diag_set(diag, r, "unable to write %s: %s", path, strerror(-r)) : 0;
-}
-
 /* Sets the members that are the same for every call, from the flags. */
 static SshCall ssh_call(const Ssh *ssh, SshPurpose purpose, const SshHost *host) {
         return (SshCall){
                 .purpose = purpose,
                 .host = host,
                 .user = ssh->options->ssh_username,
-                .config_file = scratch_path(SCRATCH_CONFIG),
                 .known_hosts_file = ssh->known_hosts_file,
                 .any_host_key = !ssh->options->strict_host_key_checking,
                 .timeout_ms = ssh->options->ssh_timeout_ms,
@@ -218,7 +198,6 @@ static int no_connection(const char *host, Diag *diag) {
 }
 
 int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
-        const SshHost *hosts[] = { &ssh->tunnel };
         SshCall call = ssh_call(ssh, SSH_MASTER, &ssh->tunnel);
         ChildSpec spec = {
                 .stdin_fd = -1, .stdout_fd = STDERR_FILENO, .stderr_fd = -1, .ends_with_us = true
@@ -230,7 +209,7 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
 
         if (ssh->master > 0)
                 return 0;
-        r = write_config(hosts, ELEMENTSOF(hosts), diag);
+        r = call.user ? 0 : ssh_user_find(call.host, &call.user, diag);
         if (r < 0)
                 return r;
         call.control_path = wait.ready_file;
@@ -375,7 +354,6 @@ static int run_call(Ssh *ssh, const SshCall *call, const SshJob *job, Diag *diag
 
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
         const SshHost host = { .name = job->address, .port = job->port };
-        const SshHost *hosts[] = { &host, &ssh->tunnel };
         SshCall call = ssh_call(ssh, SSH_SESSION, &host);
         int r;
 
@@ -385,8 +363,8 @@ int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
                 call.via = &ssh->tunnel;
                 call.control_path = scratch_path(SCRATCH_MASTER);
         }
-        if (r == 0)
-                r = write_config(hosts, ssh->tunnel.name ? 2 : 1, diag);
+        if (r == 0 && !call.user)
+                r = ssh_user_find(call.host, &call.user, diag);
         if (r < 0)
                 return r;
 

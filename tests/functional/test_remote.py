@@ -191,6 +191,19 @@ class Remote(ClusterTest):
         self.assertEqual(self.admin.fleetctl(*whoami).ok(), "root\n")
         self.assertEqual(self.admin.fleetctl("--ssh-username=core", *whoami).ok(), "core\n")
 
+    def test_configuration_includes_relative_files(self):
+        """ssh looks for them in /etc/ssh if the system's configuration names them, and in ~/.ssh if the user's does."""
+        self.know(self.near)
+        self.near.exec("useradd", "--create-home", "--password", "*", "other").ok()
+        self.addCleanup(self.near.exec, "userdel", "--force", "--remove", "other")
+        self.addCleanup(self.admin.exec, "rm", "-f", "/etc/ssh/ssh_config.d/site.conf")
+        put(self.admin, "/etc/ssh/ssh_config.d/site.conf", "Include site\n")
+        put(self.admin, "/etc/ssh/site", "User other\n")
+        self.assertEqual(self.admin.fleetctl("ssh", self.near.id, "id -un").ok(), "other\n")
+        put(self.admin, "/root/.ssh/config", "Include mine\n")
+        put(self.admin, "/root/.ssh/mine", "User root\n")
+        self.assertEqual(self.admin.fleetctl("ssh", self.near.id, "id -un").ok(), "root\n")
+
     def test_ssh_port(self):
         start_sshd(self.near, (self.near.root / "root/sshd/authorized_keys").read_text(), 2222)
         self.addCleanup(self.near.exec, "systemctl", "stop", "sshd-2222")

@@ -152,7 +152,6 @@ static SshCall session(void) {
         return (SshCall){
                 .purpose = SSH_SESSION,
                 .host = &machine,
-                .config_file = "/s/config",
                 .known_hosts_file = "/k",
                 .timeout_ms = 10000,
                 .command = "true",
@@ -166,23 +165,23 @@ static SshCall session(void) {
 START_TEST(test_session) {
         SshCall calls[9];
         static const char *const expected[ELEMENTSOF(calls)] = {
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-T|-o|RemoteCommand=none|--|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-T|-o|RemoteCommand=none|--|"
                 "10.0.0.1|true",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-t|--|10.0.0.1",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-l|-x y|-T|-o|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-t|--|10.0.0.1",
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-l|-x y|-T|-o|"
                 "RemoteCommand=none|--|10.0.0.1|true",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=1|-T|-o|RemoteCommand=none|--|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=1|-T|-o|RemoteCommand=none|--|"
                 "10.0.0.1|true",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-p2222|-T|-o|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-p2222|-T|-o|"
                 "RemoteCommand=none|--|bastion|true",
-                "ssh|-F|/s/config|-o|StrictHostKeyChecking=no|-o|UserKnownHostsFile=/dev/null|-o|"
+                "ssh|-o|StrictHostKeyChecking=no|-o|UserKnownHostsFile=/dev/null|-o|"
                 "GlobalKnownHostsFile=/dev/null|-o|LogLevel=ERROR|-o|ConnectTimeout=10|-T|-o|"
                 "RemoteCommand=none|--|10.0.0.1|true",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-T|-A|-o|RemoteCommand=none|--|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-T|-A|-o|RemoteCommand=none|--|"
                 "10.0.0.1|true",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-T|-o|PermitLocalCommand=yes|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-T|-o|PermitLocalCommand=yes|"
                 "-o|LocalCommand=touch '/100%%/it'\\''s'|-o|RemoteCommand=none|--|10.0.0.1|true",
-                "ssh|-F|/s/config|-o|StrictHostKeyChecking=ask|-o|"
+                "ssh|-o|StrictHostKeyChecking=ask|-o|"
                 "UserKnownHostsFile=\"/a b\\\"\\\\%%\"|-o|ConnectTimeout=10|-T|-o|"
                 "RemoteCommand=none|--|10.0.0.1|--version",
         };
@@ -213,18 +212,18 @@ END_TEST
 START_TEST(test_tunnel) {
         SshCall calls[4];
         static const char *const expected[ELEMENTSOF(calls)] = {
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-l|root|-p2222|-N|-o|"
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-l|root|-p2222|-N|-o|"
                 "ControlMaster=yes|-o|ControlPersist=no|-o|RemoteCommand=none|-o|"
                 "ClearAllForwardings=yes|-o|ForwardAgent=no|-o|ForwardX11=no|-o|"
                 "PermitLocalCommand=no|-o|ControlPath=\"/s/master\"|--|bastion",
-                "ssh|-F|/s/config|-o|ControlMaster=no|-o|BatchMode=yes|-o|ProxyCommand=false|-o|"
+                "ssh|-o|ControlMaster=no|-o|BatchMode=yes|-o|ProxyCommand=false|-o|"
                 "RemoteCommand=none|-o|LogLevel=ERROR|-o|ControlPath=\"/s/master\"|-T|--|bastion|"
                 "fleetctl fd-forward '/x'",
-                "ssh|-F|/s/config|-o|ControlMaster=no|-o|BatchMode=yes|-o|ProxyCommand=false|-o|"
+                "ssh|-o|ControlMaster=no|-o|BatchMode=yes|-o|ProxyCommand=false|-o|"
                 "RemoteCommand=none|-o|LogLevel=ERROR|-o|ControlPath=\"/s/master\"|-W|api:80|--|"
                 "bastion",
-                "ssh|-F|/s/config|" CHECKED "|-o|ConnectTimeout=10|-l|root|-T|-o|"
-                "ProxyCommand='ssh' '-F' '/s/config' '-o' 'ControlMaster=no' '-o' 'BatchMode=yes' "
+                "ssh|" CHECKED "|-o|ConnectTimeout=10|-l|root|-T|-o|"
+                "ProxyCommand='ssh' '-o' 'ControlMaster=no' '-o' 'BatchMode=yes' "
                 "'-o' 'ProxyCommand=false' '-o' 'RemoteCommand=none' '-o' 'LogLevel=ERROR' '-o' "
                 "'ControlPath=\"/s/master\"' '-W' [%h]:%p '--' 'bastion' |-o|RemoteCommand=none|--|"
                 "10.0.0.1|true",
@@ -254,20 +253,14 @@ START_TEST(test_tunnel) {
 }
 END_TEST
 
-/* The default user comes after all configured ones, and applies only to these hosts. */
+/* The default user comes after all configured ones. */
 START_TEST(test_config) {
-        const SshHost *const hosts[] = { &machine, &bastion };
-        Buf text = buf_make(1024);
+        _cleanup_(buf_done) Buf text = buf_make(SSH_TEXT_MAX_BYTES);
 
-        ck_assert_int_eq(ssh_config_text("/home/a \"b*", hosts, 2, &text), 0);
+        ck_assert_int_eq(ssh_config_text("/home/a \"b*", &text), 0);
         ck_assert_str_eq(text.data, "Include \"/home/a \\\"b\\*/.ssh/config\"\n"
                                     "Include \"/etc/ssh/ssh_config\"\n"
-                                    "Host 10.0.0.1 bastion\n    User core\n");
-        buf_clear(&text);
-        ck_assert_int_eq(ssh_config_text(NULL, hosts, 1, &text), 0);
-        ck_assert_str_eq(text.data, "Include \"/etc/ssh/ssh_config\"\n"
-                                    "Host 10.0.0.1\n    User core\n");
-        buf_done(&text);
+                                    "User core\n");
 }
 END_TEST
 

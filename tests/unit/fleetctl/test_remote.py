@@ -26,15 +26,19 @@ ASKED = ("The authenticity of host '%s' can't be established.\nED25519 key finge
          "Are you sure you want to continue connecting (yes/no)? ")
 
 FAKE_SSH = r'''#!/usr/bin/python3
-import json, os, signal, subprocess, sys, time
+import json, os, pwd, signal, subprocess, sys, time
 argv = sys.argv[1:]
 split = argv.index("--")
 flags, host, command = argv[:split], argv[split + 1], argv[split + 2:]
 options = dict(flags[i + 1].split("=", 1) for i in range(len(flags)) if flags[i] == "-o")
 folder = os.path.dirname(os.path.abspath(__file__))
-config = open(flags[flags.index("-F") + 1]).read()
+if "-G" in flags:
+    default = open(flags[flags.index("-F") + 1]).read().split()[-1] if "-F" in flags else pwd.getpwuid(os.getuid()).pw_name
+    print("host %s\nuser %s" % (host, default))
+    sys.exit(0)
+user = flags[flags.index("-l") + 1] if "-l" in flags else None
 with open(folder + "/calls", "a") as f:
-    f.write(json.dumps({"argv": argv, "flags": flags, "options": options, "host": host, "command": command, "config": config}) + "\n")
+    f.write(json.dumps({"argv": argv, "flags": flags, "options": options, "host": host, "command": command, "user": user}) + "\n")
 if host in os.environ.get("FAKE_DEAD", "").split():
     sys.stderr.write("ssh: connect to host %s port 22: Connection timed out\n" % host)
     sys.exit(255)
@@ -400,8 +404,7 @@ class Flags(RemoteTest):
     def test_defaults(self):
         """The user is core unless configured, the limit 10 s, and the folder of ~/.fleetctl/known_hosts is created."""
         call = self.options_of()
-        self.assertNotIn("-l", call["flags"])
-        self.assertRegex(call["config"], r'Include ".*/\.ssh/config"\nInclude "/etc/ssh/ssh_config"\nHost 10\.77\.0\.11\n    User core\n')
+        self.assertEqual(call["user"], "core")
         self.assertEqual(call["options"]["ConnectTimeout"], "10")
         self.assertEqual(call["options"]["StrictHostKeyChecking"], "ask")
         self.assertEqual(call["options"]["UserKnownHostsFile"], '"%s/.fleetctl/known_hosts"' % self.home)
@@ -555,7 +558,6 @@ class Tunnel(RemoteTest):
         self.assertEqual(master["options"]["StrictHostKeyChecking"], "ask")
         self.assertIn("-p2222", master["flags"])
         self.assertIn("me", master["flags"])
-        self.assertIn("Host bastion\n    User core\n", master["config"])
         self.assertTrue(channels)
         for channel in channels:
             self.assertEqual(channel["command"], ["fleetctl fd-forward '%s'" % self.stub.endpoint.removeprefix("unix://")])
@@ -575,7 +577,12 @@ class Tunnel(RemoteTest):
         self.assertEqual(last["host"], "10.77.0.11")
         self.assertIn("me", last["flags"])
         self.assertIn("-W' [%h]:%p '--' 'bastion'", last["options"]["ProxyCommand"])
-        self.assertIn("Host 10.77.0.11 bastion\n", last["config"])
+
+    def test_default_user(self):
+        """It applies to the tunnel and to the machine."""
+        self.check("status a", out="systemctl [status] [-l] [--] [a.service]\n")
+        master, *_, last = self.calls()
+        self.assertEqual((master["user"], last["user"]), ("core", "core"))
 
     def test_asks_once(self):
         done = subprocess.run([test_commands.FLEETCTL, "list-units"], input="yes\n", capture_output=True, text=True, timeout=60, check=False,
