@@ -96,8 +96,9 @@ class Leaving(ClusterTest):
         self.assertEqual(len(self.stamps(leaver, "pinned", "stop")), 1)
         states = {unit["name"]: unit for unit in self.cluster.units(other).values()}
         self.assertEqual(states["pinned.service"]["currentState"], "inactive", states["pinned.service"])
-        told = other.fleetctl("list-unit-files", "--fields=unit,why", "--no-legend").ok()
-        self.assertRegex(told, rf"pinned\.service.*its machine {leaver.id[:8]} is not there, and no other fits")
+        why = f"its machine {leaver.id[:8]} is not there, and no other fits"
+        listed = ("list-unit-files", "--fields=unit,why", "--no-legend")
+        wait_for(lambda: any(line.startswith("pinned.") and why in line for line in other.fleetctl(*listed).ok().splitlines()), what=why)
         self.assertFalse(other.is_active("pinned.service"))
         self.assertIn("stopped here", leaver.journal())
 
