@@ -33,16 +33,19 @@ add_project_arguments(cc.get_supported_arguments(
 add_project_link_arguments(cc.get_supported_link_arguments(
     '-Wl,--gc-sections', '-Wl,--as-needed', '-Wl,-z,relro', '-Wl,-z,now'), language: 'c')
 
-libevent = dependency('libevent_core')
-libevent_extra = dependency('libevent_extra')
+assert(get_option('daemon') or not get_option('tests'), 'the tests need the daemon: leave out -Ddaemon=false or -Dtests=true')
+
 jansson = dependency('jansson')
-libsystemd = dependency('libsystemd')
-nghttp2 = dependency('libnghttp2')
-protobuf_c = dependency('libprotobuf-c')
-libcurl = dependency('libcurl')
-sqlite = dependency('sqlite3', version: '>=3.37')
-openssl = dependency('openssl', version: '>=3.0')
-check = dependency('check', required: get_option('tests'))
+libcurl = dependency('libcurl', version: '>=7.87')
+if get_option('daemon')
+  libevent = dependency('libevent_core')
+  libevent_extra = dependency('libevent_extra')
+  libsystemd = dependency('libsystemd', static: false) # every machine has its own
+  nghttp2 = dependency('libnghttp2')
+  protobuf_c = dependency('libprotobuf-c')
+  sqlite = dependency('sqlite3', version: '>=3.37')
+  openssl = dependency('openssl', version: '>=3.0')
+endif
 
 sysconfdir = get_option('prefix') / get_option('sysconfdir')
 module_dir = get_option('prefix') / get_option('libdir') / 'fleet'
@@ -50,14 +53,17 @@ guard_dir = get_option('prefix') / 'lib' / 'fleet'
 unitdir = get_option('prefix') / 'lib' / 'systemd' / 'system'
 user_unitdir = get_option('prefix') / 'lib' / 'systemd' / 'user'
 
-foreach directory : ['lib/base', 'lib/loop', 'lib/tls', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve', 'lib/registry',
-                     'lib/host', 'lib/http',
-                     'agent', 'engine', 'api', 'fleetd', 'fleetctl', 'units', 'docs']
-  if fs.is_file(directory / 'meson.build')
-    subdir(directory)
-  endif
+if get_option('daemon')
+  directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve',
+                 'lib/registry', 'lib/host', 'lib/http', 'agent', 'engine', 'api', 'fleetd', 'fleetctl', 'units', 'docs']
+else
+  directories = ['lib/base', 'lib/unit', 'lib/model', 'fleetctl', 'docs']
+endif
+foreach directory : directories
+  subdir(directory)
 endforeach
 
 if get_option('tests')
+  check = dependency('check')
   subdir('tests')
 endif

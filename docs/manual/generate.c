@@ -22,9 +22,11 @@ static const struct {
         { "COMMANDS", manual_commands },
         { "GLOBAL_FLAGS", manual_global_flags },
         { "ENVIRONMENT", manual_environment },
+#ifdef MANUAL_HAS_DAEMON
         { "CONFIG_KEYS", manual_config_keys },
         { "UNUSED_KEYS", manual_unused_keys },
         { "STORE_COMMANDS", manual_store_commands },
+#endif
         { "BASH_COMMANDS", completion_commands },
         { "BASH_GLOBAL_FLAGS", completion_global_flags },
         { "BASH_CASES", completion_cases },
