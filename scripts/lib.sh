@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-# Shared by scripts/demo and scripts/test (bash, sourced): installs the packages that a plain Debian lacks, and builds the tree.
+# Shared by the scripts (bash, sourced): installs the packages that a plain Debian lacks, and builds the tree.
 # shellcheck shell=bash disable=SC2034
 
 top=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 logs=$top/build/logs # the output of each step; .gitignore covers build/
 
 build_packages=(gcc libc6-dev meson ninja-build pkg-config libsystemd-dev libevent-dev libjansson-dev libnghttp2-dev
-        libprotobuf-c-dev protobuf-c-compiler libsqlite3-dev libssl-dev libcurl4-openssl-dev check)
+        libprotobuf-c-dev protobuf-c-compiler libsqlite3-dev libssl-dev libcurl4-openssl-dev)
+deb_packages=(build-essential debhelper)
+tar_packages=(cmake dpkg-dev)
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
-test_packages=(openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck)
+test_packages=(check openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck)
+package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }
 
@@ -68,12 +71,22 @@ install_packages() { # PACKAGE..: installs the missing ones, without starting or
         mapfile -t missing < <(missing_of "$@")
         [ "${#missing[@]}" -gt 0 ] || return 0
         command -v apt-get >/dev/null || die "these packages are missing, and only Debian's apt-get is known here: ${missing[*]}"
+        need_root "it has to install ${missing[*]}"
         say "installing ${#missing[@]} packages: ${missing[*]}"
         forbid_service_starts
         step "packages" packages.log install_quietly "${missing[@]}"
         allow_service_starts
         case " ${missing[*]} " in *" etcd-server "*) systemctl disable etcd.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" openssh-server "*) systemctl disable ssh.service >>"$logs/packages.log" 2>&1 || true ;; esac
+}
+
+known_debian_sources() {
+        # shellcheck disable=SC2016 # apt's own placeholders
+        apt-get indextargets --format '$(REPO_URI) $(RELEASE) $(LABEL)' 'Origin: Debian' 'Created-By: Packages' | sort -u | grep -E ' Debian(-Security)?$'
+}
+
+debian_sources() { # prints where this host's apt gets Debian from: lines of address, suite and label
+        known_debian_sources || { apt-get update >&2 && known_debian_sources; } || die "apt knows no mirror of Debian here: see sources.list(5)"
 }
 
 # ---- build
