@@ -1,5 +1,6 @@
-# Since version 253, systemd itself sends the signal to reload, and waits until the service is ready again.
-knows_reload = libsystemd.version().version_compare('>=253')
+# Since version 253, systemd itself sends the signal to reload, and waits until the service is ready again. A static build is
+# for other machines, whose systemd may be older.
+knows_reload = libsystemd.version().version_compare('>=253') and not get_option('prefer_static')
 configure_file(
   input: 'fleet.service.in',
   output: 'fleet.service',

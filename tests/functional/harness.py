@@ -438,7 +438,8 @@ class Cluster:
                 self.members = [Member(self.lab, number + 1) for number in range(n_etcd)]
             elif self.is_served:
                 self._serve(store_apart)
-            self.lab.call("install", root).ok()
+            if root:
+                self.lab.call("install", root).ok()
             self.machines = [Machine(self.lab, f"m{index + 1}") for index in range(n_machines)]
             if configured:
                 for member in self.members if self.is_served else ():

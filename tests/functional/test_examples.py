@@ -17,19 +17,29 @@ from harness import LAB, ClusterTest, needs_etcd
 ON_THE_HOST = {
     "sudo scripts/demo",
     "sudo scripts/test",
-    "meson setup build --prefix /usr -Dtests=false",
+    "meson setup build --prefix /usr",
+    "meson setup build -Ddaemon=false",
     "ninja -C build",
     "sudo meson install -C build",
-    "DESTDIR=$PWD/root meson install -C build",
+    "sudo scripts/package deb",
+    "sudo scripts/package tar",
+    "sudo apt install ./fleet*.deb",
+    "echo store_listen=10.0.0.1:2379 | sudo tee /etc/fleet/fleet.conf",
+    "echo etcd_servers=http://10.0.0.1:2379 | sudo tee /etc/fleet/fleet.conf",
+    "sudo tar -C / --no-overwrite-dir -xf fleet-*.tar.gz",
+    "sudo mkdir -p /var/lib/extensions/fleet",
+    "sudo tar -C /var/lib/extensions/fleet -xf fleet-*.tar.gz",
+    "sudo systemctl enable systemd-sysext",
+    "sudo systemd-sysext refresh",
     "sudo systemctl enable --now fleet",
 }
 
 
 def build_packages():
-    """Those of scripts/lib.sh, but for what only the tests need."""
+    """Those of scripts/lib.sh."""
     script = f'. {examples.TOP}/scripts/lib.sh && echo "${{build_packages[@]}}"'
     listed = subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True).stdout
-    return set(listed.split()) - {"check"}
+    return set(listed.split())
 
 
 class OnAMachine(ClusterTest):
@@ -86,7 +96,7 @@ class OnAMachine(ClusterTest):
                     elif words[0] == "etcd":
                         for flag in (word for word in words if word.startswith("--")):
                             self.assertIn(f"{flag} ", etcd_help.stdout + etcd_help.stderr)
-                    elif words[:3] == ["sudo", "apt", "install"]:
+                    elif words[:4] == ["sudo", "apt", "install", "gcc"]:
                         self.assertEqual(set(words[3:]), build_packages())
                     else:
                         self.assertIn(" ".join(words), ON_THE_HOST)
