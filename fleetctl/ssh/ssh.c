@@ -35,6 +35,7 @@
 
 enum {
         SHELL_NOT_FOUND = 127, /* a shell's exit code if it cannot find the program */
+        END_TICK_MS = 2,
         CHANNEL_END_TICK_MS = 10,
         CHANNEL_END_TICKS = 50,
         CHANNELS_MAX = 64, /* processes tracked, to report how they ended */
@@ -165,11 +166,12 @@ int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag) {
         return 0;
 }
 
+/* ssh can miss a signal that arrives just before it waits for its connections, so it is repeated. */
 static void end_child(pid_t pid) {
-        if (pid <= 0)
-                return;
-        (void)kill(pid, SIGTERM);
-        (void)waitpid(pid, NULL, 0);
+        while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
+                (void)kill(pid, SIGTERM);
+                (void)poll(NULL, 0, END_TICK_MS);
+        }
 }
 
 Ssh *ssh_free(Ssh *ssh) {

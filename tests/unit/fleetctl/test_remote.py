@@ -50,8 +50,11 @@ if "FAKE_ASK" in os.environ and options.get("ControlMaster") != "no":
             sys.exit(255)
         sys.stderr.write("answer: %s\n" % asked.stdout.strip())
 if options.get("ControlMaster") == "yes":
+    if "FAKE_DEAF" in os.environ:
+        signal.signal(signal.SIGTERM, lambda *_: signal.signal(signal.SIGTERM, signal.SIG_DFL))
     open(options["ControlPath"].strip('"'), "w").close()
-    signal.pause()
+    while True:
+        signal.pause()
 if "LocalCommand" in options:
     subprocess.run(options["LocalCommand"].replace("%%", "%"), shell=True, check=True)
 if "FAKE_KILLED" in os.environ:
@@ -583,6 +586,10 @@ class Tunnel(RemoteTest):
         self.check("status a", out="systemctl [status] [-l] [--] [a.service]\n")
         master, *_, last = self.calls()
         self.assertEqual((master["user"], last["user"]), ("core", "core"))
+
+    def test_master_misses_a_signal(self):
+        """fleetctl ends all the same."""
+        self.check("status a", out="systemctl [status] [-l] [--] [a.service]\n", FAKE_DEAF="1")
 
     def test_asks_once(self):
         done = subprocess.run([test_commands.FLEETCTL, "list-units"], input="yes\n", capture_output=True, text=True, timeout=60, check=False,
