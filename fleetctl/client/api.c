@@ -133,7 +133,7 @@ static int requests_new(const char *method, const StrList *names, HttpRequest **
                 return -ENOMEM;
 
         for (size_t i = 0; i < names->n_items; i++) {
-                char *path;
+                char *path = NULL;
                 int r = unit_path(names->items[i], &path);
 
                 if (r < 0) {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The .tar.gz: unpacked into /usr, and as an extension of a /usr that is read-only."""
+"""The .tar.gz: unpacked into /usr, and as an extension of a /usr that is read-only. The boot at the end needs Debian 13."""
 
 import re
 import subprocess
