@@ -342,14 +342,13 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         }
 }
 
-/* The view now matches the store: start planning. */
+/* The view now matches the store: start planning. The list has marked every unit. */
 static void on_caught_up(CatchUp *catch_up) {
         Engine *engine = container_of(catch_up, Engine, catch_up);
 
         engine->is_synced = true;
         engine->cluster.is_settled = true;
         holds_synced(&engine->holds);
-        cluster_mark_all_dirty(&engine->cluster);
         if (brake_on_synced(&engine->brake, &engine->cluster) < 0)
                 engine_read_again_later(engine);
 }
