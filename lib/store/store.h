@@ -76,8 +76,7 @@ typedef struct StoreKv {
         StoreBytes value;
         int64_t create_revision; /* of the commit that created it; 0 in a deletion */
         int64_t mod_revision;    /* of the commit that last changed it, or deleted it */
-        int64_t version;         /* how often it was put, counting from its creation; 0 in a
-                                    deletion */
+        int64_t version;         /* how often it was put since its creation; 0 in a deletion */
         int64_t lease;           /* 0 = none */
 } StoreKv;
 
@@ -229,8 +228,7 @@ struct StoreListener {
  * added before it. Remove it before it or the store is freed. */
 void store_listen(Store *store, StoreListener *listener, StoreConnectionFn fn);
 
-/* Remove a listener. Does nothing if it is in no list. Must not be called from a listener's
- * callback. */
+/* Remove a listener, if it is in a list. Must not be called from a listener's callback. */
 void store_unlisten(StoreListener *listener);
 
 /* Is the store connected? */

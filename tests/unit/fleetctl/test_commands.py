@@ -897,7 +897,7 @@ class Unload(CommandTest):
         self.cluster.refuse[("POST", "/fleet/v1/units")] = (500, "")
         self.check("unload a", code=1,
                    err="Failed to unload units [a.service]. err: googleapi: got HTTP response code 500 with body: "
-                       '{"error": {"code": 500, "message": ""}}\n')
+                       '{"error":{"code":500,"message":""}}\n')
 
 
 class Restart(CommandTest):

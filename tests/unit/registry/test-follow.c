@@ -164,7 +164,7 @@ START_TEST(test_pages) {
         set_unit(&f, "u00000.service");
         set_unit(&f, "z.service");
         rig_remove(&f.rig, "unit/u10000.service");
-        rig_run_ms(&f.rig, 155);
+        rig_run_ms(&f.rig, 55); /* the records are small, so the second page has all the rest */
         ck_assert_uint_eq(f.n_syncs, 1);
         ck_assert_uint_eq(f.n_records, N);
         memset(f.told, 0, sizeof(f.told));
