@@ -295,4 +295,8 @@ MUTATIONS = [
      "                after->was_there[i] = true;\n",
      "",
      "tests/sim/transcripts", "a unit that moves starts as soon as it has ended on the other machine"),
+    ("content-broken-is-loaded", "agent/content.c",
+     "else if (record->is_bad)",
+     "else if (record->is_bad && !op->text)",
+     "tests/unit/agent/test-content", "a unit never starts with a damaged file"),
 ]

@@ -151,4 +151,8 @@ MUTATIONS = [
     ("engine-forgets-to-read-again", "engine/engine.c",
      "(status == 0 || status == -ECANCELED) && engine->is_tainted", "status == 0 && engine->is_tainted",
      "tests/unit/engine/test-engine", "the leader goes on planning if a file was needed again while it read everything anew"),
+    ("election-removes-any-record", "engine/election.c",
+     "        registry_write_if_created_at(&election->write, leader_key, election->leader_created);\n",
+     "",
+     "tests/unit/engine/test-leadership", "a former leader cannot depose its successor"),
 ]

@@ -74,4 +74,12 @@ MUTATIONS = [
      " && !etcd->login.holds_renewals",
      "",
      "tests/unit/etcd/test-login", "a machine whose password is refused does not stay a member"),
+    ("keep-alive-any-lease", "lib/etcd/leases.c",
+     "        if (entry->lease != reply.reply.lease)\n                return -EBADMSG;\n",
+     "",
+     "tests/unit/etcd/test-client", "a lease counts as renewed only by an answer about it"),
+    ("watch-refusal-remembered", "lib/etcd/watches.c",
+     "        else if (!is_refused)\n                w->refused_us = 0;\n",
+     "        (void)is_refused;\n",
+     "tests/unit/etcd/test-watches", "a watch outlives any number of tokens"),
 ]

@@ -139,4 +139,12 @@ MUTATIONS = [
     ("prune-destroys-any-content", "fleetctl/units/remove.c",
      "replaces.n_items > 0 ? &replaces : NULL", "NULL",
      "tests/unit/fleetctl/test_plans.py", "--prune destroys only the content that it saw"),
+    ("prefix-compared-with-neighbour", "fleetctl/client/lists.c",
+     "ret_chosen->items[ret_chosen->n_items - 1]",
+     "sorted.items[i - 1]",
+     "tests/unit/fleetctl/test_scopes.py", "no part of a list is read twice"),
+    ("rollback-takes-current-state", "fleetctl/commands/rollback.c",
+     "unit->desired_state ? unit->desired_state :",
+     "unit->current_state ? unit->current_state :",
+     "tests/unit/fleetctl/test_versions.py", "a rollback keeps the desired state of a unit that has not reached it"),
 ]

@@ -66,4 +66,8 @@ MUTATIONS = [
     ("follow-never-gets-more-time", "lib/registry/follow.c",
      "        follow->patience_us *= 2;\n", "",
      "tests/unit/registry/test-follow", "a long list is read in the end"),
+    ("witness-forgets-deletion", "lib/registry/history.c",
+     "history->is_deletion = is_deletion;",
+     "history->is_deletion |= is_deletion;",
+     "tests/unit/registry/test-history", "the right store is trusted after a lost connection"),
 ]

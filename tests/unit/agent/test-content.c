@@ -61,6 +61,24 @@ START_TEST(test_missing_file_is_told) {
 }
 END_TEST
 
+/* A file that does not have its hash never reaches the machine. */
+START_TEST(test_broken_file_is_told) {
+        char text[512], hash[UNIT_HASH_BYTES], key[64];
+        Sim sim;
+
+        set_up(&sim);
+        make_text(&sim, text);
+        unit_text_hash("1", 1, hash);
+        (void)snprintf(key, sizeof(key), "kept/%s", hash);
+        rig_set(&sim.rig, key, "something else");
+        set_row(&sim, "a.service", text, LAUNCHED, 1);
+        ck_assert(!is_active(&sim, "a.service"));
+        ck_assert_uint_eq(fake_machine_n_attached(sim.machines[0].fake), 0);
+        expect_state(&sim, "a.service", "a file that it brings along is broken in the store");
+        sim_done(&sim);
+}
+END_TEST
+
 /* While the machine has no room for the files, the unit waits; then it starts by itself. */
 START_TEST(test_no_room_for_files) {
         char text[512];
@@ -114,7 +132,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_files_come_first, test_missing_file_is_told,
-                                       test_no_room_for_files, test_fetching_is_interrupted };
+                                       test_broken_file_is_told, test_no_room_for_files,
+                                       test_fetching_is_interrupted };
 
         return tests_run("agent content", tests, ELEMENTSOF(tests));
 }

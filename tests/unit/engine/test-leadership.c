@@ -75,6 +75,29 @@ START_TEST(test_close_hands_over) {
 }
 END_TEST
 
+/* Its removal may arrive when another leads already. That one's record stays. */
+START_TEST(test_late_removal_deposes_nobody) {
+        const StoreFaults late = { .lose_request_ppm = 1000000,
+                                   .late_apply_ppm = 1000000,
+                                   .late_apply_us = 60 * US_PER_S };
+        int64_t revision;
+        Fixture f;
+        int leader;
+
+        set_up(&f, 1, 2);
+        leader = wait_for_leader(&f, 500);
+        rig_run_ms(&f.rig, 100);
+        store_memory_set_faults(f.rig.stores[f.nodes[leader].client], &late);
+        node_stop(&f, (size_t)leader);
+        (void)wait_for_leader(&f, TTL_S * 1000 + 1000);
+        rig_run_ms(&f.rig, 1000);
+        revision = rig_revision(&f.rig);
+        rig_run_ms(&f.rig, 70000);
+        ck_assert_int_eq(rig_revision(&f.rig), revision);
+        tear_down(&f);
+}
+END_TEST
+
 /* An engine that is closed at any moment of its candidacy leaves no record behind. */
 START_TEST(test_close_while_standing) {
         for (uint64_t after_ms = 0; after_ms < 400; after_ms += 20) {
@@ -323,6 +346,7 @@ int main(void) {
                 test_one_leads,
                 test_leader_dies,
                 test_close_hands_over,
+                test_late_removal_deposes_nobody,
                 test_close_while_standing,
                 test_bad_leader_record,
                 test_refused_for_long,

@@ -211,6 +211,22 @@ START_TEST(test_keep_alive_resent) {
 }
 END_TEST
 
+/* An answer about another lease renews nothing: the client asks again, on a new connection. */
+START_TEST(test_keep_alive_of_another_lease) {
+        Fixture f;
+        Request keep;
+
+        set_up(&f, NULL);
+        start_keep_alive(&f, &keep, 7);
+        answer_keep_alive(&f, wait_seen(&f, 1)->stream, 8, 10);
+        pass_backoff(&f);
+        ck_assert(!keep.has_ended);
+        ck_assert_int_eq(wait_seen(&f, 2)->lease, 7);
+        ck_assert_uint_eq(fake_server_n_connections(f.server), 2);
+        tear_down(&f);
+}
+END_TEST
+
 /* Starts the keep-alive again each time it is refused, up to five times. */
 static void on_refused_again(StoreRequest *request, int status, const StoreReply *reply) {
         Request *r = container_of(request, Request, request);
@@ -632,6 +648,7 @@ int main(void) {
                 test_one_reauthentication_for_many,
                 test_keep_alive_order,
                 test_keep_alive_resent,
+                test_keep_alive_of_another_lease,
                 test_keep_alive_from_a_refusal,
                 test_keep_alive_unanswered,
                 test_refused_keep_alive_has_aged_tokens_replaced,

@@ -147,6 +147,26 @@ START_TEST(test_refused_watch_reauthenticates) {
 }
 END_TEST
 
+/* A confirmation ends the trouble: a later refusal is again worth a fresh token. */
+START_TEST(test_confirmed_watch_forgets_its_refusal) {
+        Fixture f;
+        Watch w;
+
+        set_up(&f, "user");
+        start_watch(&f, &w, "k", 1);
+        for (unsigned i = 1; i <= 2; i++) {
+                const Seen *seen = wait_seen(&f, i);
+
+                send_created(&f, seen->stream, seen->watch->create->watch_id);
+                fake_server_end(f.server, seen->stream, "16", "etcdserver: invalid auth token");
+        }
+        (void)wait_seen(&f, 3);
+        ck_assert_str_eq(fake_server_header(f.server, "token"), "token3");
+        ck_assert(!w.was_told);
+        tear_down(&f);
+}
+END_TEST
+
 /* If the token has aged when it is refused, it has expired as well and is replaced again. This
  * ends once the time for confirming a watch has passed, because etcd 3.4 gives the same answer for
  * a forbidden key. */
@@ -299,6 +319,7 @@ int main(void) {
                 test_empty_fragments,
                 test_refused_watch,
                 test_refused_watch_reauthenticates,
+                test_confirmed_watch_forgets_its_refusal,
                 test_refused_watch_has_aged_tokens_replaced,
                 test_compacted,
                 test_resume,

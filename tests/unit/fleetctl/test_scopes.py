@@ -30,6 +30,7 @@ class Scopes(CommandTest):
         for command, queries in (
             ("list-units db", ["state?unitPrefix=db.service", f"machines?pages=large&machinePrefix={self.ids[0]}"]),
             (f"list-units {NAMES} web@1 web@* mail.timer", ["state?unitPrefix=mail.timer", "state?unitPrefix=web@"]),
+            (f"list-units {NAMES} web@1 web@2 web@*", ["state?unitPrefix=web@"]),
             (f"list-units {NAMES} web@{{1..100}}", ["state?unitPrefix=web@"]),
             (f"list-units {NAMES} db *.timer", ["state?order=machine"]),
             (f"list-units {NAMES} --machine=0c1", ["state?order=machine&machinePrefix=0c1"]),

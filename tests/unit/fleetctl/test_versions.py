@@ -45,6 +45,7 @@ class Versions(RequestTest):
 
     def test_rollback_keeps_states_and_sets(self):
         self.cluster.units["a.service"]["set"] = "infra"
+        self.cluster.units["b.service"]["currentState"] = "inactive"  # what counts is the desired state
         self.assertIn("3 of 3 units are as they should be.\n", self.do("rollback --to=2 --by=me c b a").stdout)
         self.assertEqual(self.asked("desiredState"), ["launched", "loaded", "inactive"])
         for member, value in (("options", stub_api.parse(TEXTS[2])), ("replaces", hash_of(TEXTS[0])), ("by", "me"), ("set", None)):

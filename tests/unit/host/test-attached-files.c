@@ -95,16 +95,16 @@ START_TEST(test_there_and_back) {
         ck_assert_int_eq(stat(path, &status), 0);
         ck_assert_uint_eq(status.st_mode & 0777, 0600);
 
-        next = UNIT_WITH(true, "shop.env A=2", "more x");
+        next = UNIT_WITH(true, "shop.env A=2", "key.more x");
         expect_file("shop.env", "A=1");
         ck_assert_int_eq(attached_files_set(directory, UNIT, next), 0);
         expect_file("shop.env", "A=2");
-        expect_file("more", "x");
+        expect_file("key.more", "x");
         expect_file("key", NULL);
         ck_assert_int_eq(attached_files_set(directory, UNIT, former), 0);
         expect_file("shop.env", "A=1");
         expect_file("key", "secret");
-        expect_file("more", NULL);
+        expect_file("key.more", NULL);
 
         /* Once a load has succeeded, nothing is left of what the unit had before. */
         ck_assert_int_eq(attached_files_set(directory, UNIT, next), 0);

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "lib/host/systemd-private.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/harness.h"
 
@@ -199,6 +200,34 @@ START_TEST(test_calls_are_limited) {
 }
 END_TEST
 
+/* Over a message bus, a job beyond the limit waits for the end of another, but not for its proof.
+ * The fake is no message bus, so the host is told that it is on one, with room for one job. */
+START_TEST(test_jobs_on_a_bus_are_limited) {
+        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+        HostSystemd *host = container_of(harness->host, HostSystemd, base);
+        Ask a = { 0 }, b = { 0 };
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        ck_assert_int_eq(do_load(harness, "b.service", plain), 0);
+        host->is_bus = true;
+        host->n_jobs = SYSTEMD_BUS_JOBS_MAX - 1;
+        fake_systemd_hold_jobs(harness->systemd, true);
+        fake_systemd_hold(harness->systemd, "GetUnitProcesses");
+        ask_start(harness, &a, "a.service");
+        ask_start(harness, &b, "b.service");
+        ck_assert_int_eq(do_load(harness, "z.service", plain), 0);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "StartUnit"), 1);
+
+        fake_systemd_hold_jobs(harness->systemd, false);
+        harness_until_called(harness, "GetUnitProcesses", 2);
+        fake_systemd_release(harness->systemd);
+        ck_assert_int_eq(harness_wait(harness, &a), 0);
+        ck_assert_int_eq(harness_wait(harness, &b), 0);
+        ck_assert_uint_eq(host->n_jobs, SYSTEMD_BUS_JOBS_MAX - 1);
+        harness_close(harness);
+}
+END_TEST
+
 /* Restarts are not counted against the unit's start limit, however many follow each other. */
 START_TEST(test_restarts_beyond_the_start_limit) {
         enum { LIMIT = 2 };
@@ -256,6 +285,7 @@ int main(void) {
                 test_who_proves_that_it_runs,
                 test_job_results,
                 test_calls_are_limited,
+                test_jobs_on_a_bus_are_limited,
                 test_restarts_beyond_the_start_limit,
                 test_ways_to_fail,
         };

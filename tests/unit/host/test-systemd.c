@@ -120,6 +120,25 @@ START_TEST(test_foreign_reload_is_noticed) {
 }
 END_TEST
 
+/* After a reload the states are read again, even if a new daemon has only just asked for them. */
+START_TEST(test_foreign_reload_during_adoption) {
+        Harness *harness = harness_open(HARNESS_SYSTEMD);
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        harness_stop(harness);
+        fake_systemd_forget_calls(harness->systemd);
+        fake_systemd_hold(harness->systemd, "ListUnitsByNames");
+        harness_start(harness);
+        harness_until_called(harness, "ListUnitsByNames", 1);
+        fake_systemd_reload(harness->systemd);
+        fake_systemd_hold(harness->systemd, NULL);
+        fake_systemd_release(harness->systemd);
+        harness_until_ready(harness);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "ListUnitsByNames"), 2);
+        harness_close(harness);
+}
+END_TEST
+
 /* When the connection ends, all unanswered calls end with -ENOTCONN. */
 START_TEST(test_loss_with_calls_in_flight) {
         static const char *const members[] = { "GetUnit", "LinkUnitFiles", "EnableUnitFiles",
@@ -377,6 +396,7 @@ int main(void) {
                 test_adoption_links_again,
                 test_foreign_units_are_ignored,
                 test_foreign_reload_is_noticed,
+                test_foreign_reload_during_adoption,
                 test_loss_with_calls_in_flight,
                 test_adoption_of_a_bad_file,
                 test_file_changed_during_a_job,

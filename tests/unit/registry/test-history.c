@@ -204,6 +204,21 @@ START_TEST(test_removal) {
 }
 END_TEST
 
+/* A write that follows a removal is checked as a write. */
+START_TEST(test_write_after_a_removal) {
+        Fixture f;
+
+        set_up(&f);
+        rig_remove(&f.rig, "unit/a.service");
+        rig_run_ms(&f.rig, 1);
+        set_unit(&f, "b.service");
+        rig_run_ms(&f.rig, 1);
+        cut(&f);
+        expect_belief(&f, "+b.service synced");
+        stop(&f);
+}
+END_TEST
+
 /* While the answer to a list is on its way, another watcher is told of a newer change. The answer has
  * an older revision, and yet the store has lost nothing. */
 START_TEST(test_a_list_is_overtaken) {
@@ -418,6 +433,7 @@ int main(void) {
                 test_it_catches_up,
                 test_only_a_number_was_known,
                 test_removal,
+                test_write_after_a_removal,
                 test_a_list_is_overtaken,
                 test_an_older_version_is_back,
                 test_own_write,
