@@ -47,7 +47,7 @@ class Scheduling(ClusterTest):
         newcomer = self.cluster.add_machine("late", "10.77.9.1")
         try:
             wait_for(lambda: newcomer.is_active("all.service"), what="the global unit runs on the newcomer")
-            self.assertEqual(len(self.cluster.active_on("all.service")), 4)
+            wait_for(lambda: len(self.cluster.active_on("all.service")) == 4, what="all four report it")
         finally:
             newcomer.power_off()
             self.cluster.machines.remove(newcomer)

@@ -29,6 +29,16 @@ def outcome(kind):
     return PLAIN + "[Stub]\nOutcome=%s\n" % kind
 
 
+def read_terminal(terminal):
+    text = b""
+    try:
+        while chunk := os.read(terminal, 4096):
+            text += chunk
+    except OSError:
+        pass  # the other end has closed
+    return text
+
+
 class CommandTest(unittest.TestCase):
     tcp = False
 
@@ -60,15 +70,11 @@ class CommandTest(unittest.TestCase):
         if pid == 0:
             os.chdir(self.directory)
             os.execve(FLEETCTL, [FLEETCTL, *args], self.environment())
-        text = b""
         os.write(terminal, answer.encode())
-        try:
-            while chunk := os.read(terminal, 4096):
-                text += chunk
-        except OSError:
-            pass  # the other end has closed
-        os.close(terminal)
+        text = read_terminal(terminal)
         os.waitpid(pid, 0)
+        text += read_terminal(terminal)  # in case the end was reported ahead of the last output
+        os.close(terminal)
         return text.decode()
 
     def check(self, command, out="", err="", code=0, **env):
