@@ -77,8 +77,8 @@ static const char *copy_differs(const Story *story, const StoryUnit *unit, const
             !is_active && !unit->has_exited[machine] && !story_lacks(story, unit, machine))
                 return "does not run where it should";
         /* A daemon that sees its rows for the first time treats a unit without a report as
-         * restarted, so only later requests count. */
-        if (is_active && row->desired == JOB_STATE_LAUNCHED &&
+         * restarted, so only later requests count. systemd restarts no unit that lacks one it needs. */
+        if (is_active && row->desired == JOB_STATE_LAUNCHED && !story_lacks(story, unit, machine) &&
             unit->started_us[machine] < unit->restart_us &&
             story->mirror.machines[machine].present_us < unit->restart_us &&
             story_was_in_touch(story, machine, unit->restart_us))

@@ -193,7 +193,7 @@ static bool is_in_state(const StoryWait *wait, uint64_t since_us) {
         return unit->active_us >= since_us;
 }
 
-/* In calm weather waits are only for restarts, so earlier states do not count. */
+/* In calm weather a wait for `launched` follows a restart or a new start, so earlier states do not count. */
 static bool is_restarted(const StoryWait *wait) {
         for (size_t i = 0; i < wait->story->options.n_machines; i++)
                 if (wait->unit->started_us[i] > wait->unit->restart_us)
@@ -226,7 +226,8 @@ static void check_outcome(const StoryWait *wait, const WaitResult *result) {
         if (!is_in_state(wait, wait->sent_us - BELIEF_US))
                 story_violate(story, "a wait for %s ended as reached: it was not %s", unit->name,
                               job_state_to_string(wait->desired));
-        if (story->is_calm && wait->unit->restart_us > 0 && !is_restarted(wait))
+        if (story->is_calm && wait->desired == JOB_STATE_LAUNCHED && unit->restart_us > 0 &&
+            !is_restarted(wait))
                 story_violate(story, "a wait for the restart of %s ended before it", unit->name);
 }
 
