@@ -470,8 +470,9 @@ START_TEST(test_slow_lists_follow_each_other) {
         f.n_row_events = 0;
 
         store_memory_set_faults(f.rig.stores[f.nodes[0].client],
-                                &(StoreFaults){ .latency_us = 600 * US_PER_MS });
-        for (int i = 0; i < 120; i++) {
+                                &(StoreFaults){ .latency_us = 20 * US_PER_MS,
+                                                .latency_jitter_us = 900 * US_PER_MS });
+        for (int i = 0; i < 2000; i++) {
                 rig_set(&f.rig, "placement/a.service", placed);
                 rig_run_ms(&f.rig, 500);
         }
