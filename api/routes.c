@@ -14,14 +14,21 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "api/role.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
+
+/* A method of a route. */
+typedef struct ApiMethod {
+        ApiHandler handler;
+        Role role; /* the least that a client needs; left out = ROLE_ADMIN */
+} ApiMethod;
 
 /* A route. Methods without a handler get the refusal. */
 typedef struct ApiRoute {
         const char *path; /* below a prefix; with a '/' at the end a name follows */
         ApiClass class;
-        ApiHandler handlers[_HTTP_METHOD_MAX];
+        ApiMethod methods[_HTTP_METHOD_MAX];
         int refusal_status;
         const char *refusal;
         bool is_local; /* can be answered without a store */
@@ -30,63 +37,67 @@ typedef struct ApiRoute {
 static const ApiRoute routes[] = {
         { "/discovery",
           API_CLASS_DISCOVERY,
-          { [HTTP_GET] = api_discovery },
+          { [HTTP_GET] = { api_discovery, ROLE_VIEW } },
           400,
           "only HTTP GET supported against this resource" },
         { "/doctor",
           API_CLASS_CHECKUP,
-          { [HTTP_GET] = api_checkup },
+          { [HTTP_GET] = { api_checkup, ROLE_VIEW } },
           405,
           "only GET supported against this resource",
           .is_local = true },
         { "/evictions",
           API_CLASS_EVICTIONS,
-          { [HTTP_GET] = api_evictions_list },
+          { [HTTP_GET] = { api_evictions_list, ROLE_VIEW } },
           405,
           "only GET supported against this resource" },
         { "/evictions/",
           API_CLASS_EVICTIONS,
-          { [HTTP_PUT] = api_eviction_put },
+          { [HTTP_PUT] = { api_eviction_put, ROLE_ADMIN } },
           405,
           "only PUT supported against this resource" },
         { "/files/",
           API_CLASS_FILES,
-          { [HTTP_PUT] = api_file_put },
+          { [HTTP_PUT] = { api_file_put, ROLE_ADMIN } },
           405,
           "only PUT supported against this resource" },
         { "/machines",
           API_CLASS_MACHINES,
-          { [HTTP_GET] = api_machines_list, [HTTP_PATCH] = api_machines_patch },
+          { [HTTP_GET] = { api_machines_list, ROLE_VIEW },
+            [HTTP_PATCH] = { api_machines_patch, ROLE_ADMIN } },
           405,
           "only GET and PATCH supported against this resource" },
         { "/units",
           API_CLASS_UNITS,
-          { [HTTP_GET] = api_units_list, [HTTP_POST] = api_units_post },
+          { [HTTP_GET] = { api_units_list, ROLE_VIEW },
+            [HTTP_POST] = { api_units_post, ROLE_OPERATE } },
           405,
           "only GET supported against this resource" },
         { "/units/",
           API_CLASS_UNIT,
-          { [HTTP_GET] = api_unit_get, [HTTP_PUT] = api_unit_put, [HTTP_DELETE] = api_unit_delete },
+          { [HTTP_GET] = { api_unit_get, ROLE_VIEW },
+            [HTTP_PUT] = { api_unit_put, ROLE_OPERATE },
+            [HTTP_DELETE] = { api_unit_delete, ROLE_ADMIN } },
           405,
           "only GET, PUT and DELETE supported against this resource" },
         { "/state",
           API_CLASS_STATES,
-          { [HTTP_GET] = api_states_list },
+          { [HTTP_GET] = { api_states_list, ROLE_VIEW } },
           405,
           "only GET supported against this resource" },
         { "/state/",
           API_CLASS_STATE,
-          { [HTTP_GET] = api_state_get },
+          { [HTTP_GET] = { api_state_get, ROLE_VIEW } },
           405,
           "only GET supported against this resource" },
         { "/versions/",
           API_CLASS_VERSIONS,
-          { [HTTP_GET] = api_versions_get },
+          { [HTTP_GET] = { api_versions_get, ROLE_VIEW } },
           405,
           "only GET supported against this resource" },
         { "/wait",
           API_CLASS_WAIT,
-          { [HTTP_POST] = api_wait },
+          { [HTTP_POST] = { api_wait, ROLE_VIEW } },
           405,
           "only POST supported against this resource" },
 };
@@ -200,10 +211,10 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 http_exchange_set_tag(exchange, route->class);
         if (!route)
                 api_reply_error(api, exchange, 404, "%s", "");
-        else if (!route->handlers[method])
+        else if (!route->methods[method].handler)
                 api_reply_error(api, exchange, route->refusal_status, "%s", route->refusal);
         else
-                route->handlers[method](api, exchange, name);
+                route->methods[method].handler(api, exchange, name);
 }
 
 bool api_route_is_local(const HttpExchange *exchange) {
