@@ -65,6 +65,8 @@ static const char *copy_differs(const Story *story, const StoryUnit *unit, const
                                : "runs where it is not scheduled";
         if (row->exists && !record->has_state[machine])
                 return "is not reported";
+        if (row->exists && is_active && record->state_generation[machine] < row->restart)
+                return "has a restart that is not answered";
         if (!row->exists && record->has_state[machine])
                 return "is reported where it is not scheduled";
         if (row->exists && !streq(row->file, record->file))
