@@ -60,7 +60,7 @@ START_TEST(test_lost_request) {
 END_TEST
 
 /* If the reply is lost, the write was made but its outcome is unknown. */
-START_TEST(test_lost_reply) {
+START_TEST(test_store_loses_a_reply) {
         Call *call;
 
         set_faults((StoreFaults){ .lose_reply_ppm = ALWAYS });
@@ -398,7 +398,7 @@ START_TEST(test_write_past_clients) {
 END_TEST
 
 /* A full store refuses only what takes space. */
-START_TEST(test_full) {
+START_TEST(test_store_is_full) {
         const StoreOp deletion = { .kind = STORE_OP_DELETE, .key = key("a") };
         int64_t lease = granted_lease(60);
 
@@ -623,7 +623,7 @@ TCase *fault_cases(void) {
 
         tcase_add_checked_fixture(cases, harness_set_up, harness_tear_down);
         tcase_add_test(cases, test_lost_request);
-        tcase_add_test(cases, test_lost_reply);
+        tcase_add_test(cases, test_store_loses_a_reply);
         tcase_add_test(cases, test_late_apply);
         tcase_add_test(cases, test_late_apply_with_compare);
         tcase_add_test(cases, test_late_apply_of_a_dead_client);
@@ -642,7 +642,7 @@ TCase *fault_cases(void) {
         tcase_add_test(cases, test_mass_expiry);
         tcase_add_test(cases, test_expire_on_command);
         tcase_add_test(cases, test_write_past_clients);
-        tcase_add_test(cases, test_full);
+        tcase_add_test(cases, test_store_is_full);
         tcase_add_test(cases, test_wipe);
         tcase_add_test(cases, test_roll_back);
         tcase_add_test(cases, test_connection_is_told);

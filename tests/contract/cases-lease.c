@@ -8,7 +8,7 @@
 static const int64_t unknown_lease = 0x7fffffff12345678;
 
 /* A grant returns the lease and its TTL, and two grants return different leases. */
-START_TEST(test_grant) {
+START_TEST(test_contract_lease_grant) {
         Call *first = lease_grant(30), *second = lease_grant(40);
 
         ck_assert_int_eq(first->status, 0);
@@ -210,7 +210,7 @@ TCase *lease_cases(void) {
         TCase *cases = tcase_create("lease");
 
         tcase_add_checked_fixture(cases, harness_set_up, harness_tear_down);
-        tcase_add_test(cases, test_grant);
+        tcase_add_test(cases, test_contract_lease_grant);
         tcase_add_test(cases, test_grant_as);
         tcase_add_test(cases, test_least_ttl);
         tcase_add_test(cases, test_lease_is_shown);

@@ -19,7 +19,7 @@ END_TEST
 
 /* A single key is returned with its value, the revisions of its first and last commit and its
  * version, and without its neighbours. */
-START_TEST(test_single_key) {
+START_TEST(test_range_single_key) {
         int64_t created = put("a", "one"), changed = put("a", "two");
         Call *call;
 
@@ -92,7 +92,7 @@ START_TEST(test_empty_range) {
 END_TEST
 
 /* An empty key is invalid. */
-START_TEST(test_empty_key) {
+START_TEST(test_range_empty_key) {
         Call *call = range((StoreRange){ .key = { .data = "", .n_bytes = 0 } });
 
         ck_assert_int_eq(call->status, STORE_E_INVALID);
@@ -100,7 +100,7 @@ START_TEST(test_empty_key) {
 END_TEST
 
 /* The limit cuts the range, and `more` tells whether it did. */
-START_TEST(test_limit) {
+START_TEST(test_range_limit) {
         Call *call;
 
         (void)put_many("k", 5, "v");
@@ -275,12 +275,12 @@ TCase *range_cases(void) {
 
         tcase_add_checked_fixture(cases, harness_set_up, harness_tear_down);
         tcase_add_test(cases, test_absent_key);
-        tcase_add_test(cases, test_single_key);
+        tcase_add_test(cases, test_range_single_key);
         tcase_add_test(cases, test_created_again);
         tcase_add_test(cases, test_prefix_in_byte_order);
         tcase_add_test(cases, test_empty_range);
-        tcase_add_test(cases, test_empty_key);
-        tcase_add_test(cases, test_limit);
+        tcase_add_test(cases, test_range_empty_key);
+        tcase_add_test(cases, test_range_limit);
         tcase_add_test(cases, test_paging_at_a_revision);
         tcase_add_test(cases, test_long_list);
         tcase_add_test(cases, test_keys_only);

@@ -134,7 +134,7 @@ END_TEST
 /* If a store does not answer, a request ends once, at its deadline and not before. A read
  * returns nothing; a write is unknown, or certainly not made if the store can tell. A late
  * answer is not reported. */
-START_TEST(test_deadline) {
+START_TEST(test_request_deadline) {
         int64_t lease = granted_lease(60);
         Call *call = call_new();
         uint64_t started_us, took_us;
@@ -291,7 +291,7 @@ END_TEST
 
 /* Closing ends pending requests with -ECANCELED, stops watches without a report, and accepts
  * no new requests. */
-START_TEST(test_close) {
+START_TEST(test_request_close) {
         enum { N = 20 };
         int64_t lease = granted_lease(60), next = current_revision() + 1;
         Recorder *recorder = recorder_new(key(""), end_of(""), next),
@@ -367,12 +367,12 @@ TCase *request_cases(void) {
         tcase_add_test(cases, test_nowhere_on_the_network);
         tcase_add_loop_test(cases, test_cancel, 0, KIND_MAX);
         tcase_add_test(cases, test_cancel_idle);
-        tcase_add_loop_test(cases, test_deadline, 0, KIND_MAX);
+        tcase_add_loop_test(cases, test_request_deadline, 0, KIND_MAX);
         tcase_add_test(cases, test_reuse_inside_callback);
         tcase_add_test(cases, test_many_in_flight);
         tcase_add_test(cases, test_arguments_are_copied);
         tcase_add_test(cases, test_cancel_inside_callback);
-        tcase_add_test(cases, test_close);
+        tcase_add_test(cases, test_request_close);
         tcase_add_test(cases, test_close_idle_and_silent);
         tcase_add_test(cases, test_stats);
         return cases;

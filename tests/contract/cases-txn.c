@@ -194,7 +194,7 @@ START_TEST(test_duplicate_keys) {
 END_TEST
 
 /* An empty key is refused. */
-START_TEST(test_empty_key) {
+START_TEST(test_txn_empty_key) {
         const StoreOp op = { .kind = STORE_OP_PUT,
                              .key = { .data = "", .n_bytes = 0 },
                              .value = store_bytes("v") };
@@ -267,7 +267,7 @@ END_TEST
 
 /* A request up to the size limit is accepted whole. One too large for etcd gets a status
  * of its own. */
-START_TEST(test_too_large) {
+START_TEST(test_txn_too_large) {
         static const struct {
                 size_t n_bytes;
                 int status;
@@ -349,11 +349,11 @@ TCase *txn_cases(void) {
         tcase_add_test(cases, test_one_revision);
         tcase_add_test(cases, test_nothing_changed);
         tcase_add_test(cases, test_duplicate_keys);
-        tcase_add_test(cases, test_empty_key);
+        tcase_add_test(cases, test_txn_empty_key);
         tcase_add_loop_test(cases, test_many_ops, 0, 4);
         tcase_add_test(cases, test_many_ops_are_one_txn);
         tcase_add_test(cases, test_too_many);
-        tcase_add_loop_test(cases, test_too_large, 0, 3);
+        tcase_add_loop_test(cases, test_txn_too_large, 0, 3);
         tcase_add_test(cases, test_binary);
         tcase_add_test(cases, test_empty_value);
         return cases;

@@ -122,7 +122,7 @@ END_TEST
 
 /* A watch from a compacted revision ends and reports the revision of the compaction. It is then
  * stopped and can be started again. */
-START_TEST(test_compacted) {
+START_TEST(test_watch_history_compacted) {
         int64_t old = put("k", "one"), kept;
         Recorder *recorder;
 
@@ -190,7 +190,7 @@ TCase *watch_history_cases(void) {
         tcase_add_test(cases, test_from_the_future);
         tcase_add_test(cases, test_long_history);
         tcase_add_test(cases, test_large_history);
-        tcase_add_test(cases, test_compacted);
+        tcase_add_test(cases, test_watch_history_compacted);
         tcase_add_test(cases, test_restart_when_compacted);
         tcase_add_test(cases, test_compaction_under_a_watch);
         return cases;

@@ -40,7 +40,7 @@ START_TEST(test_deletion_is_told) {
 END_TEST
 
 /* A watch of a single key does not report its neighbours. */
-START_TEST(test_single_key) {
+START_TEST(test_watch_single_key) {
         Recorder *recorder = recorder_new(key("b"), (StoreBytes){ 0 }, current_revision() + 1);
 
         (void)put("a", "before");
@@ -53,7 +53,7 @@ START_TEST(test_single_key) {
 END_TEST
 
 /* A watch of a range includes its first key but not its end. */
-START_TEST(test_range) {
+START_TEST(test_watch_range) {
         Recorder *recorder = recorder_new(key("b"), key("d"), current_revision() + 1);
 
         (void)put("a", "before");
@@ -102,7 +102,7 @@ static void check_complete(const Recorder *recorder, size_t n_events) {
 }
 
 /* Many pending writes are reported in the order of their revisions, exactly once each. */
-START_TEST(test_order) {
+START_TEST(test_watch_order) {
         Recorder *recorder = recorder_new(key("k"), end_of("k"), current_revision() + 1);
         Call *calls[N_PIPELINED];
 
@@ -166,7 +166,7 @@ START_TEST(test_same_range_twice) {
 END_TEST
 
 /* A stopped watch reports nothing more. */
-START_TEST(test_stop) {
+START_TEST(test_watch_stop) {
         int64_t next = current_revision() + 1;
         Recorder *stopped = recorder_new(key("k"), end_of("k"), next);
         Recorder *witness = recorder_new(key("k"), end_of("k"), next);
@@ -299,13 +299,13 @@ TCase *watch_cases(void) {
         tcase_add_checked_fixture(cases, harness_set_up, harness_tear_down);
         tcase_add_test(cases, test_put_is_told);
         tcase_add_test(cases, test_deletion_is_told);
-        tcase_add_test(cases, test_single_key);
-        tcase_add_test(cases, test_range);
+        tcase_add_test(cases, test_watch_single_key);
+        tcase_add_test(cases, test_watch_range);
         tcase_add_test(cases, test_one_report_per_revision);
-        tcase_add_test(cases, test_order);
+        tcase_add_test(cases, test_watch_order);
         tcase_add_test(cases, test_many_watches);
         tcase_add_test(cases, test_same_range_twice);
-        tcase_add_test(cases, test_stop);
+        tcase_add_test(cases, test_watch_stop);
         tcase_add_test(cases, test_stop_at_once);
         tcase_add_test(cases, test_stop_inside_callback);
         tcase_add_test(cases, test_stop_another_inside_callback);

@@ -100,7 +100,7 @@ START_TEST(test_whole) {
 }
 END_TEST
 
-START_TEST(test_fragments) {
+START_TEST(test_served_watches_fragments) {
         Client *stream = NULL;
         const Etcd__WatchResponse *response = large_revision(true, &stream);
         size_t n = response->n_events;
@@ -158,7 +158,7 @@ START_TEST(test_watch_of_the_future) {
 END_TEST
 
 /* A watch that requests progress notifications gets one after ten minutes without events. */
-START_TEST(test_progress) {
+START_TEST(test_served_watches_progress) {
         Etcd__WatchCreateRequest create = watch_of("quiet");
         const Etcd__WatchResponse *response;
         Client *stream = NULL;
@@ -178,9 +178,13 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_slow_watch_goes_on, test_slow_watch_is_cancelled, test_whole,
-                test_fragments,          test_watch_filters,           test_watch_of_the_future,
-                test_progress,
+                test_slow_watch_goes_on,
+                test_slow_watch_is_cancelled,
+                test_whole,
+                test_served_watches_fragments,
+                test_watch_filters,
+                test_watch_of_the_future,
+                test_served_watches_progress,
         };
 
         return served_run("served watches", tests, ELEMENTSOF(tests));

@@ -116,7 +116,7 @@ static void ask_for_everything(void) {
 
 /* When memory is short, calls or connections end, but the server keeps running and nothing
  * leaks. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_served_out_of_memory) {
         Etcd__RangeRequest range = ETCD__RANGE_REQUEST__INIT;
         bool has_failed = true;
         size_t n = 0;
@@ -184,7 +184,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_reads_on_a_full_disk, test_unusable_file,   test_out_of_memory,
+                test_reads_on_a_full_disk, test_unusable_file,   test_served_out_of_memory,
                 test_what_there_is_not,    test_senseless_order,
         };
 

@@ -265,7 +265,7 @@ class Api(ClusterTest):
         self.assertEqual(change(*(("remove", mine + key, None) for key in ("plain", "object", "capital", "never"))).status, 204)
         self.assertEqual(metadata(), {})
 
-    def test_metrics(self):
+    def test_metrics_of_a_real_daemon(self):
         def families():
             reply = self.machines[0].api("GET", "/metrics")
             self.assertEqual((reply.status, reply.headers["Content-Type"]), (200, "text/plain; version=0.0.4; charset=utf-8"))

@@ -86,7 +86,7 @@ class Doctor(ClusterTest):
         if not self.cluster.is_served:
             self.assertRegex(out, r"- etcd: machines differ in etcd: ")
 
-    def test_a_daemon_that_hangs(self):
+    def test_doctor_finds_a_daemon_that_hangs(self):
         victim = next(m for m in self.machines[1:] if m is not self.cluster.leader())
         victim.exec("systemctl", "kill", "--signal=STOP", "fleet.service").ok()
         try:

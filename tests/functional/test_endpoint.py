@@ -30,7 +30,7 @@ class Endpoint(ClusterTest):
                               "fleet.socket', or name the API of another machine with --endpoint or FLEETCTL_ENDPOINT\n")
         self.cluster.wait_for_machines(self.machines)
 
-    def test_a_daemon_that_hangs(self):
+    def test_endpoint_whose_daemon_hangs(self):
         pid = self.machine.daemon_pid()
         self.machine.exec("kill", "-STOP", str(pid)).ok()
         try:

@@ -289,7 +289,7 @@ class Remote(ClusterTest):
         self.assertEqual(done.rc, 255)
         self.assertIn(f"Unable to SSH to remote host: no SSH connection to {self.near.address}", done.err)
 
-    def test_tunnel(self):
+    def test_remote_tunnel(self):
         """Everything works through a tunnel: lists, changes, waiting, and the status of a machine behind it."""
         self.admin.exec("systemctl", "stop", "fleet.service", "fleet.socket").ok()
         tunnel = ("--tunnel", self.near.address)

@@ -164,6 +164,6 @@ class Lifecycle(ClusterTest):
         done = self.cluster.fleetctl("start", "--no-block", "slow.service", timeout_s=20)
         self.assertEqual(done.ok().count("Triggered unit slow.service start"), 1)
 
-    def test_list_machines(self):
+    def test_list_machines_of_a_real_cluster(self):
         lines = self.cluster.fleetctl("list-machines", "--full", "--no-legend").ok().splitlines()
         self.assertEqual(lines, [f"{m.id}\t{m.address}\t-" for m in sorted(self.machines, key=lambda m: m.id)])

@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every row of the tables in docs/compatibility.md, docs/limits.md and docs/reliability.md names tests that exist. If several
-files have a test of the same name, the row adds the end of the file's path: `api/test-units.test_life`."""
+"""Checks that every row of the tables in docs/compatibility.md, docs/limits.md and docs/reliability.md names tests that exist."""
 
 import re
 from pathlib import Path
 
-from source import SKIPPED_FOLDERS, Violation
+from names import defined_tests
+from source import Violation
 
 DOCUMENTS = {  # the headings that its tables may have; the last cell of a row names the tests
     "docs/compatibility.md": [("rule", "here", "test")],
@@ -13,29 +13,6 @@ DOCUMENTS = {  # the headings that its tables may have; the last cell of a row n
     "docs/reliability.md": [("fault", "what the user sees", "how long", "what is guaranteed", "test"), ("promise", "test")],
 }
 EMPTY = {"what the user sees", "how long"}  # cells that may be empty
-DEFINITION = re.compile(r"START_TEST\((\w+)\)|^\s*def (test_\w+)\(", re.MULTILINE)
-
-
-def _defined_tests(root):
-    """Return a map from the name of each test to the files that have it, as paths without suffix."""
-    found = {}
-    for path in sorted((Path(root) / "tests").rglob("*")):
-        inside = path.relative_to(root)
-        if path.suffix in (".c", ".py") and not any(SKIPPED_FOLDERS.match(part) for part in inside.parts):
-            for a, b in DEFINITION.findall(path.read_text(encoding="utf-8")):
-                found.setdefault(a or b, []).append(str(inside.with_suffix("")))
-    return found
-
-
-def _fault(tests, file, name):
-    """Return what is wrong with this name of a test, or None."""
-    files = tests.get(name, [])
-    if file:
-        files = [path for path in files if path.endswith("/" + file)]
-    if len(files) == 1:
-        return None
-    written = f"{file}.{name}" if file else name
-    return f"{written} names several tests: {' '.join(sorted(files))}" if files else f"there is no test {written}"
 
 
 def _cells(line):
@@ -46,9 +23,9 @@ def _cells(line):
 def _check_row(document, number, headings, cells, tests):
     if len(cells) != len(headings) or not all(cell or heading in EMPTY for heading, cell in zip(headings, cells)):
         return [Violation(document, number, f"a row has {len(headings)} cells: {', '.join(headings)}")]
-    named = re.findall(r"`(?:([\w/-]+)\.)?(\w+)`", cells[-1])
-    faults = [_fault(tests, file, name) for file, name in named] if named else ["names no test"]
-    return [Violation(document, number, fault) for fault in faults if fault]
+    named = re.findall(r"`((?:[\w/-]+\.)?\w+)`", cells[-1])
+    faults = [f"there is no test {name}" for name in named if name not in tests] if named else ["names no test"]
+    return [Violation(document, number, fault) for fault in faults]
 
 
 def _check_document(root, document, tables, tests):
@@ -66,6 +43,6 @@ def _check_document(root, document, tables, tests):
 
 def check(root, _law):
     root = Path(root)
-    tests = _defined_tests(root)
+    tests = defined_tests(root)
     present = [document for document in DOCUMENTS if (root / document).is_file()]
     return [violation for document in present for violation in _check_document(root, document, DOCUMENTS[document], tests)]

@@ -7,6 +7,7 @@ from pathlib import Path
 from source import Violation
 
 CLEAN = {
+    "tests/functional/test_a.py": "class A:\n    def test_a(self):\n        pass\n",
     "lib/base/a.h": "#pragma once\n\n/* Says what it promises. */\nint a(void);\nint a2(void);\n",
     "lib/loop/b.c": '#include "lib/base/a.h"\n\n#include <event2/event.h>\n\nint a(void) {\n        return 0; /* time() */\n}\n',
 }
@@ -36,6 +37,7 @@ PLANTED = [
     ("comments", "lib/unit/x.h", "/* Says. */\nenum {\n        A,\n\n        B,\n};\n", "`B,`"),
     ("comments", "lib/unit/x.h", "#define LIMIT 5\n", "`#define LIMIT 5`"),
     ("comments", "lib/unit/x.h", "/* Far. */\n\ntypedef int (*Fn)(int);\n", "`typedef int (*Fn)(int);`"),
+    ("names", "tests/unit/x.c", "START_TEST(test_a) {\n}\n", "has a test_a, too"),
     ("compatibility", "docs/compatibility.md", "| rule | here | test |\n|---|---|---|\n| 1.1 x | as it was | |\n", "has 3 cells"),
     ("compatibility", "docs/compatibility.md", "| 1.1 x | as it was | by hand |\n", "names no test"),
     ("compatibility", "docs/compatibility.md", "| 1.1 x | as it was | `test_that_is_not_there` |\n", "there is no test test_that_is_not_there"),

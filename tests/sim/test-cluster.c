@@ -27,7 +27,7 @@ static int leader_of(const Sim *sim) {
 
 /* Start, stop, start again, and destroy a unit through its record: the unit follows, its states
  * report it, and nothing is left. */
-START_TEST(test_life_of_a_unit) {
+START_TEST(test_life_of_a_unit_in_a_cluster) {
         Sim sim;
         size_t i;
 
@@ -102,7 +102,7 @@ START_TEST(test_a_machine_dies) {
 END_TEST
 
 /* A machine that reboots before the cluster misses it runs its units again. */
-START_TEST(test_quick_reboot) {
+START_TEST(test_cluster_quick_reboot) {
         Sim sim;
         size_t i;
 
@@ -369,9 +369,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_life_of_a_unit,
+                test_life_of_a_unit_in_a_cluster,
                 test_a_machine_dies,
-                test_quick_reboot,
+                test_cluster_quick_reboot,
                 test_a_late_report_leaves_nothing,
                 test_partition_and_heal,
                 test_idle_cluster_writes_nothing,

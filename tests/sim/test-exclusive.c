@@ -143,7 +143,7 @@ START_TEST(test_late_word_of_a_hold) {
 END_TEST
 
 /* If the only possible leader is the machine that lost the unit, it starts there again. */
-START_TEST(test_alone) {
+START_TEST(test_exclusive_alone) {
         Sim sim;
 
         sim_init(&sim, 1, 1, false);
@@ -435,7 +435,7 @@ int main(void) {
         const TTest *const tests[] = { test_hold_comes_and_goes,
                                        test_stop_time_changes,
                                        test_failover,
-                                       test_alone,
+                                       test_exclusive_alone,
                                        test_daemon_hangs_during_a_start,
                                        test_a_shorter_ttl,
                                        test_late_word_of_a_hold,

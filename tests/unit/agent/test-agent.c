@@ -16,7 +16,7 @@ static const char plain[] = "[Service]\nExecStart=/bin/true\n";
 static const char changed[] = "[Service]\nExecStart=/bin/false\n[X-Fake]\nStopDelayMs=300\n";
 
 /* Load, launch, stop, launch, remove: each request ends with its generation in the state. */
-START_TEST(test_life) {
+START_TEST(test_life_of_a_unit_in_the_agent) {
         Sim sim;
 
         set_up(&sim);
@@ -46,7 +46,7 @@ START_TEST(test_life) {
 END_TEST
 
 /* Changed content: the old copy stops completely before the new one starts. */
-START_TEST(test_replace) {
+START_TEST(test_agent_replace) {
         Sim sim;
 
         set_up(&sim);
@@ -131,7 +131,7 @@ END_TEST
 
 /* A failed request ends with the reason and its generation in the state. It is not retried, but a
  * new request is carried out. */
-START_TEST(test_failures) {
+START_TEST(test_agent_failures) {
         static const struct {
                 const char *text; /* NULL: the file is missing; "": broken */
                 const char *why;
@@ -260,7 +260,7 @@ END_TEST
 
 /* The daemon exits or crashes, and restarts with the same lease: it starts, stops and reports
  * nothing again, and units that ended stay ended. */
-START_TEST(test_restart_with_the_same_lease) {
+START_TEST(test_agent_restart_with_the_same_lease) {
         for (int crash = 0; crash < 2; crash++) {
                 int64_t revision;
                 unsigned n_changes;
@@ -316,7 +316,7 @@ END_TEST
 
 /* The machine reboots before its lease expires: its states describe units that are gone, and all
  * are loaded and started again. */
-START_TEST(test_quick_reboot) {
+START_TEST(test_agent_quick_reboot) {
         Sim sim;
 
         set_up(&sim);
@@ -706,19 +706,19 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_life,
-                test_replace,
+                test_life_of_a_unit_in_the_agent,
+                test_agent_replace,
                 test_replace_in_place,
                 test_cannot_be_stopped,
                 test_changes_while_reported,
-                test_failures,
+                test_agent_failures,
                 test_others_are_not_held_up,
                 test_revive,
                 test_oneshot,
                 test_hanging_start,
-                test_restart_with_the_same_lease,
+                test_agent_restart_with_the_same_lease,
                 test_restart_with_a_lost_lease,
-                test_quick_reboot,
+                test_agent_quick_reboot,
                 test_row_removed_meanwhile,
                 test_row_comes_back,
                 test_bad_row,

@@ -176,7 +176,7 @@ static bool check(size_t i, size_t n, bool is_lasting) {
         return has_failed;
 }
 
-START_TEST(test_each_allocation) {
+START_TEST(test_cluster_fails_each_allocation) {
         bool is_lasting = (size_t)_i >= ELEMENTSOF(deeds);
         size_t i = (size_t)_i % ELEMENTSOF(deeds), n = 0;
 
@@ -193,7 +193,8 @@ int main(void) {
         int n_failed;
 
         tcase_set_timeout(cases, 600);
-        tcase_add_loop_test(cases, test_each_allocation, 0, 2 * (int)ELEMENTSOF(deeds));
+        tcase_add_loop_test(cases, test_cluster_fails_each_allocation, 0,
+                            2 * (int)ELEMENTSOF(deeds));
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
         srunner_run_all(runner, CK_NORMAL);

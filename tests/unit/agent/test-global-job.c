@@ -50,7 +50,7 @@ static void restart(Sim *sim, uint64_t away_ms) {
         rig_run_ms(&sim->rig, STEP_MS);
 }
 
-START_TEST(test_restarts) {
+START_TEST(test_global_job_restarts) {
         Sim sim;
 
         begin_and_end(&sim);
@@ -165,7 +165,7 @@ static const char failing[] =
         "[Service]\nType=oneshot\n[X-Fake]\nFail=yes\nStartDelayMs=2000\n[X-Fleet]\nGlobal=true\n";
 
 /* A failed run is no run. */
-START_TEST(test_failed_run) {
+START_TEST(test_global_job_failed_run) {
         Sim sim;
 
         set_up(&sim);
@@ -229,7 +229,7 @@ static bool run_with_fault(size_t n, bool is_lasting) {
         return has_failed;
 }
 
-START_TEST(test_out_of_memory) {
+START_TEST(test_global_job_out_of_memory) {
         for (size_t n = 0; run_with_fault(n, false); n++)
                 continue;
         for (size_t n = 0; run_with_fault(n, true); n += 3)
@@ -303,9 +303,18 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_restarts,       test_away_at_the_end, test_upgrade,    test_boots,
-                test_away_for_hours, test_leaving,         test_failed_run, test_another_store,
-                test_no_file,        test_out_of_memory,   test_file,       test_file_bound,
+                test_global_job_restarts,
+                test_away_at_the_end,
+                test_upgrade,
+                test_boots,
+                test_away_for_hours,
+                test_leaving,
+                test_global_job_failed_run,
+                test_another_store,
+                test_no_file,
+                test_global_job_out_of_memory,
+                test_file,
+                test_file_bound,
         };
 
         return tests_run("agent global-job", tests, ELEMENTSOF(tests));

@@ -261,7 +261,7 @@ END_TEST
 
 /* Every allocation fails once: the unit still keeps running until its successor does, and then
  * stops. */
-START_TEST(test_survives_oom) {
+START_TEST(test_handover_survives_oom) {
         bool has_failed = true;
         size_t n = 0;
 
@@ -287,9 +287,13 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_situations,        test_no_machine_of_that_name, test_step_by_step,
-                test_another_successor, test_copies_that_are_not_up,  test_cut_off_and_restarted,
-                test_survives_oom,
+                test_situations,
+                test_no_machine_of_that_name,
+                test_step_by_step,
+                test_another_successor,
+                test_copies_that_are_not_up,
+                test_cut_off_and_restarted,
+                test_handover_survives_oom,
         };
 
         return tests_run("agent handover", tests, ELEMENTSOF(tests));

@@ -445,7 +445,7 @@ START_TEST(test_restarted_job) {
 END_TEST
 
 /* A failed run is no run. */
-START_TEST(test_failed_run) {
+START_TEST(test_job_failed_run) {
         Sim sim;
         size_t i = begin(&sim, "[Service]\nType=oneshot\n[X-Fake]\nFail=yes\nStartDelayMs=2000\n");
 
@@ -469,7 +469,7 @@ START_TEST(test_remains) {
 }
 END_TEST
 
-START_TEST(test_global) {
+START_TEST(test_job_that_is_global) {
         Sim sim;
 
         sim_init(&sim, 1, MACHINES, false);
@@ -519,7 +519,7 @@ static bool run_with_fault(size_t n, bool is_lasting) {
         return has_failed;
 }
 
-START_TEST(test_out_of_memory) {
+START_TEST(test_job_out_of_memory) {
         for (size_t n = 0; run_with_fault(n, false); n++)
                 continue;
         for (size_t n = 0; run_with_fault(n, true); n += 3)
@@ -547,11 +547,11 @@ int main(void) {
                 test_failed_while_away,
                 test_store_away_at_the_end,
                 test_restarted_job,
-                test_failed_run,
+                test_job_failed_run,
                 test_remains,
-                test_global,
+                test_job_that_is_global,
                 test_unreadable,
-                test_out_of_memory,
+                test_job_out_of_memory,
         };
 
         return tests_run("agent job", tests, ELEMENTSOF(tests));

@@ -119,7 +119,7 @@ START_TEST(test_cannot_be_loaded) {
 END_TEST
 
 /* A daemon that finds the unit loaded, and not started, reads what it needs. */
-START_TEST(test_after_a_restart) {
+START_TEST(test_needs_after_a_restart) {
         Sim sim;
 
         set_up(&sim);
@@ -221,7 +221,7 @@ int main(void) {
                 test_waits_for_a_move,      test_not_wanted_any_more,
                 test_two_need_each_other,   test_comes_too_late,
                 test_comes_after_a_restart, test_cannot_be_loaded,
-                test_after_a_restart,       test_returns_after_a_replacement,
+                test_needs_after_a_restart, test_returns_after_a_replacement,
                 test_returns_after_a_crash, test_does_not_return_after_a_stop,
         };
 

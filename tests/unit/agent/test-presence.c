@@ -147,7 +147,7 @@ END_TEST
 
 /* The answer to a change may arrive after the watch has reported that the record vanished with its
  * lease. It is outdated then. */
-START_TEST(test_late_answer) {
+START_TEST(test_presence_late_answer) {
         for (uint64_t seed = 0; seed < 8; seed++) {
                 bool was_down = false;
                 Store *store;
@@ -633,7 +633,7 @@ int main(void) {
                 test_update_record,
                 test_update_again,
                 test_update_twice,
-                test_late_answer,
+                test_presence_late_answer,
                 test_lease_ends_early,
                 test_update_ttl,
                 test_update_ttl_twice,

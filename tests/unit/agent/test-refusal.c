@@ -74,7 +74,7 @@ START_TEST(test_earlier_leader) {
 END_TEST
 
 /* The leader may hear of it only after the daemon has been restarted. */
-START_TEST(test_after_a_restart) {
+START_TEST(test_refusal_after_a_restart) {
         static const char machine[] = "machine/00000000000000000000000000000000";
         Sim sim;
 
@@ -93,7 +93,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_goes_elsewhere, test_next_request, test_earlier_leader,
-                                       test_after_a_restart };
+                                       test_refusal_after_a_restart };
 
         return tests_run("agent refusal", tests, ELEMENTSOF(tests));
 }

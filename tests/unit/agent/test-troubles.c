@@ -15,7 +15,7 @@ static const char changed[] = "[Service]\nExecStart=/bin/false\n[X-Fake]\nStopDe
 
 /* Any allocation fails while a unit is started and removed: in the end the unit is as requested,
  * and the store has its state. */
-START_TEST(test_survives_oom) {
+START_TEST(test_agent_survives_oom) {
         for (int goes = 0; goes < 2; goes++) {
                 bool has_failed = true;
                 size_t n = 0;
@@ -210,7 +210,7 @@ START_TEST(test_an_hour_without_the_store) {
 END_TEST
 
 /* The connection to systemd is lost for a while: nothing is decided until it is back. */
-START_TEST(test_without_systemd) {
+START_TEST(test_agent_without_systemd) {
         Sim sim;
 
         set_up(&sim);
@@ -383,7 +383,7 @@ END_TEST
 
 /* Random trouble on one machine: rows appear and vanish, the store fails in every way, units die.
  * In the end the machine runs exactly what is scheduled, and the states say so. */
-START_TEST(test_storms) {
+START_TEST(test_agent_storms) {
         for (uint64_t seed = 0; seed < 40; seed++) {
                 uint64_t generation = 0;
                 bool is_scheduled[6] = { false };
@@ -478,19 +478,19 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_a_refused_report_is_late,
-                test_survives_oom,
+                test_agent_survives_oom,
                 test_made_wholly_or_not_at_all,
                 test_state_conflicts,
                 test_lost_lease,
                 test_lost_record,
                 test_an_hour_without_the_store,
-                test_without_systemd,
+                test_agent_without_systemd,
                 test_without_room,
                 test_without_room_for_a_change,
                 test_a_success_ends_the_back_off,
                 test_a_file_is_mended_each_time,
                 test_without_room_over_a_restart,
-                test_storms,
+                test_agent_storms,
                 test_a_queued_start_is_given_up,
         };
 

@@ -25,7 +25,7 @@ static const struct {
         { { .troubles = "x", .has_leader = true }, "member says: x" },
 };
 
-START_TEST(test_findings) {
+START_TEST(test_checkup_store_findings) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
                 CheckupView view = { .status = rows[i].status };
@@ -54,7 +54,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_findings,
+                test_checkup_store_findings,
                 test_summary,
         };
 

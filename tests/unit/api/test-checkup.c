@@ -212,7 +212,7 @@ static void check_row(size_t i) {
 }
 
 /* Each of these faults is found. */
-START_TEST(test_findings) {
+START_TEST(test_checkup_findings) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 check_row(i);
 }
@@ -294,7 +294,7 @@ END_TEST
 
 /* An answer to an earlier checkup does not count. A silent daemon is waited for, but not for
  * ever. */
-START_TEST(test_patience) {
+START_TEST(test_checkup_patience) {
         Fixture *f = healthy();
         uint64_t begin_us = f->env.now_us;
         char *body;
@@ -311,7 +311,7 @@ END_TEST
 
 /* With a full store the daemons cannot be asked. The checkup says so, and still checks everything
  * else. */
-START_TEST(test_full) {
+START_TEST(test_checkup_of_a_full_store) {
         Fixture *f = healthy();
         char *body;
 
@@ -364,7 +364,7 @@ START_TEST(test_many_of_one_address) {
 END_TEST
 
 /* Of many findings of one check, a hundred are reported and all are counted. */
-START_TEST(test_many) {
+START_TEST(test_checkup_many) {
         Fixture *f = healthy();
         size_t n = 0;
         char *body;
@@ -387,7 +387,7 @@ START_TEST(test_many) {
 END_TEST
 
 /* Without a store the machine reports what it knows by itself; every other request is refused. */
-START_TEST(test_alone) {
+START_TEST(test_checkup_alone) {
         Fixture *f = healthy();
         char *body;
 
@@ -491,16 +491,16 @@ int main(void) {
         const TTest *const tests[] = {
                 test_healthy,
                 test_finished_job,
-                test_findings,
+                test_checkup_findings,
                 test_destroyed,
                 test_holds,
                 test_clocks,
                 test_versions,
-                test_patience,
-                test_full,
-                test_many,
+                test_checkup_patience,
+                test_checkup_of_a_full_store,
+                test_checkup_many,
                 test_many_of_one_address,
-                test_alone,
+                test_checkup_alone,
                 test_one_at_a_time,
                 test_no_false_alarms,
                 test_several_pages,

@@ -11,7 +11,7 @@
 static const char row[] = "/fleet/schedule/m9/a.service";
 static const char evict[] = "/fleet/evict/m9";
 
-START_TEST(test_evict) {
+START_TEST(test_api_evicts_a_machine) {
         Fixture *f = fixture_new(100);
 
         expect(f, "PUT", "/fleet/v1/evictions/m9", "{}", 404, NULL);
@@ -85,7 +85,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_evict,
+                test_api_evicts_a_machine,
                 test_evict_unseen,
                 test_retained_machines,
                 test_machine_returns,

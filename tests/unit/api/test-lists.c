@@ -156,7 +156,7 @@ START_TEST(test_units_that_are_left) {
 }
 END_TEST
 
-START_TEST(test_machines) {
+START_TEST(test_api_lists_machines) {
         Fixture *f = fixture_new(100);
 
         fill(f);
@@ -348,7 +348,7 @@ static void check_text_format(char *text) {
 }
 
 /* Requests are counted by route and status, and the text is in Prometheus' format. */
-START_TEST(test_metrics) {
+START_TEST(test_api_counts_requests) {
         Fixture *f = fixture_new(100);
         static const char *const lines[] = {
                 "\nfleet_http_requests_total{code=\"2xx\",route=\"units\"} 2\n",
@@ -390,13 +390,13 @@ int main(void) {
         const TTest *const tests[] = { test_states,
                                        test_state_pages,
                                        test_units_that_are_left,
-                                       test_machines,
+                                       test_api_lists_machines,
                                        test_conflict_after_many_machines,
                                        test_long_machine,
                                        test_foreign_keys,
                                        test_patch_type,
                                        test_constants,
-                                       test_metrics };
+                                       test_api_counts_requests };
 
         return tests_run("api lists", tests, ELEMENTSOF(tests));
 }

@@ -78,7 +78,7 @@ static bool drain(Fixture *f, int fd, char *text, size_t n_room) {
         return false;
 }
 
-START_TEST(test_each_allocation) {
+START_TEST(test_api_fails_each_allocation) {
         static char text[1024 * 1024];
         bool has_failed = true;
         char head[1024];
@@ -117,7 +117,7 @@ int main(void) {
         int n_failed;
 
         tcase_set_timeout(cases, 300);
-        tcase_add_loop_test(cases, test_each_allocation, 0, (int)ELEMENTSOF(requests));
+        tcase_add_loop_test(cases, test_api_fails_each_allocation, 0, (int)ELEMENTSOF(requests));
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
         srunner_run_all(runner, CK_NORMAL);

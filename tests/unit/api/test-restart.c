@@ -105,7 +105,7 @@ START_TEST(test_restart_with_other_content) {
 END_TEST
 
 /* One request restarts several units: all or none. */
-START_TEST(test_batch) {
+START_TEST(test_restart_batch) {
         Fixture *f = fixture_new(100);
         char *value;
 
@@ -130,7 +130,7 @@ START_TEST(test_batch) {
 END_TEST
 
 /* A restart whose answer is lost is carried out once. */
-START_TEST(test_lost_reply) {
+START_TEST(test_restart_lost_reply) {
         static const char text[] = "PUT /fleet/v1/units/a.service HTTP/1.1\r\nContent-Type: "
                                    "application/json\r\nContent-Length: 35\r\n\r\n"
                                    "{\"machineID\":\"m1\",\"restart\":true}\r\n";
@@ -153,8 +153,8 @@ int main(void) {
         const TTest *const tests[] = {
                 test_put,
                 test_restart_with_other_content,
-                test_batch,
-                test_lost_reply,
+                test_restart_batch,
+                test_restart_lost_reply,
         };
 
         return tests_run("api restart", tests, ELEMENTSOF(tests));

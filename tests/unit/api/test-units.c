@@ -181,7 +181,7 @@ END_TEST
 
 /* A unit is created, given a state, replaced, read and destroyed. Every request that counts raises
  * the generation by one. */
-START_TEST(test_life) {
+START_TEST(test_life_of_a_unit_in_the_api) {
         Fixture *f = fixture_new(100);
         unsigned long long first = 0, now = 0;
         char *value;
@@ -438,7 +438,7 @@ START_TEST(test_tokens) {
 END_TEST
 
 /* If the revision of a list has been compacted away, the answer is a 410 that says so. */
-START_TEST(test_compacted) {
+START_TEST(test_units_compacted) {
         Fixture *f = fixture_new(1);
         char path[256], *token;
         Reply reply;
@@ -507,7 +507,7 @@ static void create_unseen(const char *body) {
 }
 
 /* A write whose answer is lost is carried out once, and reported as successful. */
-START_TEST(test_lost_reply) {
+START_TEST(test_units_lost_reply) {
         create_unseen("{" OPTIONS "}");
         create_unseen("{\"desiredState\":\"launched\"," OPTIONS "}");
 }
@@ -529,7 +529,7 @@ END_TEST
 
 /* If somebody else changes the unit between our read and our write, the request is decided again on
  * the new record. */
-START_TEST(test_conflict) {
+START_TEST(test_units_conflict) {
         Fixture *f = fixture_new(100);
         Client client = client_open(f);
         static const char text[] = "PUT /fleet/v1/units/a.service HTTP/1.1\r\nContent-Type: "
@@ -560,7 +560,7 @@ START_TEST(test_conflict) {
 END_TEST
 
 /* POST units changes all units or none; error messages name the unit at fault. */
-START_TEST(test_batch) {
+START_TEST(test_units_batch) {
         Fixture *f = fixture_new(100);
 
         expect(f, "POST", "/fleet/v1/units",
@@ -692,18 +692,18 @@ int main(void) {
                 test_redirects,
                 test_put_refusals,
                 test_yes_is_spelt_out,
-                test_life,
+                test_life_of_a_unit_in_the_api,
                 test_current_state,
                 test_damaged,
                 test_paging,
                 test_tokens,
-                test_compacted,
+                test_units_compacted,
                 test_unavailable,
-                test_lost_reply,
+                test_units_lost_reply,
                 test_lost_reply_to_a_removal,
-                test_conflict,
+                test_units_conflict,
                 test_batch_compacted,
-                test_batch,
+                test_units_batch,
                 test_large_batch,
                 test_put_ignores,
                 test_transitions,

@@ -115,7 +115,7 @@ START_TEST(test_among_older_daemons) {
 END_TEST
 
 /* A set is given with the content, or by itself, which touches nothing else. */
-START_TEST(test_sets) {
+START_TEST(test_versions_sets) {
         Fixture *f = fixture_new(100);
         char *before, *after;
 
@@ -194,7 +194,7 @@ static void expect_too_large(Fixture *f, const char *path) {
 }
 
 /* A file that a unit brings along is sent before the unit. */
-START_TEST(test_attached_file) {
+START_TEST(test_versions_attached_file) {
         Fixture *f = fixture_new(100);
         char hash[UNIT_HASH_BYTES], path[128], body[512], *versions;
 
@@ -324,9 +324,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_former_contents,  test_among_older_daemons,  test_sets,
-                test_replaced_content, test_lost_content,         test_too_many_in_a_set,
-                test_attached_file,    test_many_former_contents, test_versions_of_a_namesake,
+                test_former_contents,        test_among_older_daemons,  test_versions_sets,
+                test_replaced_content,       test_lost_content,         test_too_many_in_a_set,
+                test_versions_attached_file, test_many_former_contents, test_versions_of_a_namesake,
                 test_set_and_state,
         };
 

@@ -45,7 +45,7 @@ START_TEST(test_wide) {
 END_TEST
 
 /* A wait ends when its client disconnects or the API closes; bad requests are refused. */
-START_TEST(test_ends) {
+START_TEST(test_wait_ends) {
         Fixture *f = start();
         Client client, other;
 
@@ -186,7 +186,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_wide,
-                test_ends,
+                test_wait_ends,
                 test_cut,
                 test_file_that_cannot_be_read_at_first,
                 test_destroyed_and_compacted,

@@ -8,7 +8,7 @@
 #include "tests/unit/fault.h"
 
 /* Text that is no address, or comes without a port, gives an empty list. */
-START_TEST(test_parse) {
+START_TEST(test_address_list_parse) {
         static const struct {
                 const char *host;
                 uint16_t port;
@@ -35,7 +35,7 @@ static void assert_order(const AddressList *list, const char *ports) {
 
 /* Preferring an address puts it first, or changes nothing if the list does not have it; a rotation
  * loses none. */
-START_TEST(test_order) {
+START_TEST(test_address_list_order) {
         const Address none = { 0 }, other = address_list_parse("::1", 'c').items[0];
         AddressList list = { 0 };
 
@@ -55,7 +55,7 @@ START_TEST(test_order) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_parse, test_order };
+        const TTest *const tests[] = { test_address_list_parse, test_address_list_order };
 
         return tests_run("address-list", tests, ELEMENTSOF(tests));
 }

@@ -115,20 +115,16 @@ static int run_all(void *context) {
 }
 
 /* Without memory, appending fails and the content stays. */
-START_TEST(test_survives_oom) {
+START_TEST(test_buf_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_all, NULL), 2);
 }
 END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_append_keeps_order_and_nul,
-                test_limit_is_exact,
-                test_huge_length_is_refused,
-                test_growth_keeps_content,
-                test_take_string,
-                test_append_fd,
-                test_survives_oom,
+                test_append_keeps_order_and_nul, test_limit_is_exact, test_huge_length_is_refused,
+                test_growth_keeps_content,       test_take_string,    test_append_fd,
+                test_buf_survives_oom,
         };
 
         return tests_run("buf", tests, ELEMENTSOF(tests));

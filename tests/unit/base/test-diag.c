@@ -9,7 +9,7 @@
 #include "tests/unit/fault.h"
 
 /* Setting returns the code, and replaces the message. */
-START_TEST(test_set) {
+START_TEST(test_diag_set) {
         Diag diag = { 0 };
 
         ck_assert_int_eq(diag_set(&diag, -EINVAL, "first"), -EINVAL);
@@ -55,7 +55,7 @@ START_TEST(test_long_text_is_cut) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_set, test_wrap, test_null, test_long_text_is_cut };
+        const TTest *const tests[] = { test_diag_set, test_wrap, test_null, test_long_text_is_cut };
 
         return tests_run("diag", tests, ELEMENTSOF(tests));
 }

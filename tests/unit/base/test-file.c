@@ -57,7 +57,7 @@ START_TEST(test_cannot_write) {
 }
 END_TEST
 
-START_TEST(test_limit) {
+START_TEST(test_file_limit) {
         char path[64], *text;
 
         (void)snprintf(path, sizeof(path), "%s/a", root);
@@ -68,7 +68,8 @@ START_TEST(test_limit) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_replaces_the_content, test_cannot_write, test_limit };
+        const TTest *const tests[] = { test_replaces_the_content, test_cannot_write,
+                                       test_file_limit };
         int r;
 
         if (!mkdtemp(root))

@@ -27,7 +27,7 @@ static void fill(HashMap *map, size_t n) {
 }
 
 /* An empty map has nothing, and needs no memory to say so. */
-START_TEST(test_empty) {
+START_TEST(test_hash_map_empty) {
         _cleanup_(hash_map_done) HashMap map = { 0 };
 
         ck_assert_ptr_null(hash_map_get(&map, "a"));
@@ -65,7 +65,7 @@ START_TEST(test_duplicate) {
 END_TEST
 
 /* Removing nodes removes those and no others. */
-START_TEST(test_remove) {
+START_TEST(test_hash_map_remove) {
         _cleanup_(hash_map_done) HashMap map = hash_map_make(1);
 
         fill(&map, N_ITEMS);
@@ -128,7 +128,7 @@ END_TEST
 
 /* Without memory the first put fails. A map that already has buckets still takes more, and only
  * gets slower. */
-START_TEST(test_survives_oom) {
+START_TEST(test_hash_map_survives_oom) {
         _cleanup_(hash_map_done) HashMap map = { 0 };
         HashNode node = { 0 }, **sorted = NULL;
 
@@ -156,9 +156,10 @@ START_TEST(test_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_empty,  test_put_and_get, test_duplicate,
-                                       test_remove, test_walk,        test_sorted,
-                                       test_spread, test_survives_oom };
+        const TTest *const tests[] = { test_hash_map_empty, test_put_and_get,
+                                       test_duplicate,      test_hash_map_remove,
+                                       test_walk,           test_sorted,
+                                       test_spread,         test_hash_map_survives_oom };
 
         return tests_run("hash-map", tests, ELEMENTSOF(tests));
 }

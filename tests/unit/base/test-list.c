@@ -25,7 +25,7 @@ static void assert_letters(const List *list, const char *letters) {
 }
 
 /* A zeroed head and an initialised one are both empty lists. */
-START_TEST(test_empty) {
+START_TEST(test_list_empty) {
         List zeroed = { 0 }, initialised;
 
         list_init(&initialised);
@@ -55,7 +55,7 @@ START_TEST(test_append_and_pop) {
 END_TEST
 
 /* Any node can be removed, even twice or during a walk. */
-START_TEST(test_remove) {
+START_TEST(test_list_remove) {
         Item items[] = {
                 { .letter = 'a' }, { .letter = 'b' }, { .letter = 'c' }, { .letter = 'd' }
         };
@@ -101,7 +101,8 @@ START_TEST(test_splice) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_empty, test_append_and_pop, test_remove, test_splice };
+        const TTest *const tests[] = { test_list_empty, test_append_and_pop, test_list_remove,
+                                       test_splice };
 
         return tests_run("list", tests, ELEMENTSOF(tests));
 }

@@ -66,7 +66,7 @@ START_TEST(test_histogram) {
 END_TEST
 
 /* A full buffer is an error. */
-START_TEST(test_full) {
+START_TEST(test_metrics_without_room) {
         const MetricsSample sample = { "a_total", "", "counter", "Counts a.", 1 };
         _cleanup_(buf_done) Buf out = buf_make(40);
 
@@ -77,7 +77,7 @@ START_TEST(test_full) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_samples, test_histogram, test_full };
+        const TTest *const tests[] = { test_samples, test_histogram, test_metrics_without_room };
 
         return tests_run("metrics", tests, ELEMENTSOF(tests));
 }

@@ -35,7 +35,7 @@ START_TEST(test_done_empties) {
 END_TEST
 
 /* Removing a string leaves the others in their order. */
-START_TEST(test_remove) {
+START_TEST(test_strlist_remove) {
         _cleanup_(strlist_done) StrList list = { 0 };
 
         strlist_remove(&list, "a");
@@ -66,14 +66,14 @@ static int run_add(void *context) {
 }
 
 /* Without memory nothing is added, and the list stays as it was. */
-START_TEST(test_survives_oom) {
+START_TEST(test_strlist_survives_oom) {
         ck_assert_uint_eq(fault_sweep(run_add, NULL), 6);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_add_copies_in_order, test_done_empties, test_remove,
-                                       test_survives_oom };
+        const TTest *const tests[] = { test_add_copies_in_order, test_done_empties,
+                                       test_strlist_remove, test_strlist_survives_oom };
 
         return tests_run("strlist", tests, ELEMENTSOF(tests));
 }

@@ -390,7 +390,7 @@ static const struct {
           true },
 };
 
-START_TEST(test_comparisons) {
+START_TEST(test_command_comparisons) {
         const StoreCommand puts[] = { PUT("k", "1"), PUT("k", "2"), PUT("k", "middle", .lease = 7),
                                       PUT("l", "x") };
 
@@ -454,7 +454,7 @@ END_TEST
 
 /* ---- leases */
 
-START_TEST(test_leases) {
+START_TEST(test_command_leases) {
         const StoreCommand puts[] = { PUT("b", "1", .lease = 77), PUT("a", "1", .lease = 77),
                                       PUT("c", "1", .lease = -77) };
         const StoreCommand keep = PUT("a", "2", .keeps_lease = true),
@@ -591,10 +591,10 @@ int main(void) {
         tcase_add_checked_fixture(cases, set_up, tear_down);
         tcase_set_timeout(cases, 60);
         tcase_add_loop_test(cases, test_command_stories, 0, ELEMENTSOF(stories));
-        tcase_add_test(cases, test_comparisons);
+        tcase_add_test(cases, test_command_comparisons);
         tcase_add_loop_test(cases, test_limit_of_commands, 0, ELEMENTSOF(depths));
         tcase_add_test(cases, test_limit_of_comparisons);
-        tcase_add_test(cases, test_leases);
+        tcase_add_test(cases, test_command_leases);
         tcase_add_test(cases, test_compaction_in_steps);
         tcase_add_test(cases, test_previous);
         tcase_add_test(cases, test_cancel_and_reopen);

@@ -199,7 +199,7 @@ static int ask(Loop *loop, Builtin *builtin, const StoreCommand *command) {
         return asked.status;
 }
 
-START_TEST(test_requests) {
+START_TEST(test_oom_requests) {
         const BuiltinOptions options = { .path = file.path, .module = SQLITE_MODULE };
         const StoreCommand both[] = { within, commands[5] };
         const StoreCommand txn = { .kind = STORE_COMMAND_TXN, .then = both, .n_then = 2 };
@@ -235,7 +235,7 @@ int main(void) {
         tcase_set_timeout(cases, 60);
         tcase_add_loop_test(cases, test_commands, 0, ELEMENTSOF(commands));
         tcase_add_loop_test(cases, test_care, 0, ELEMENTSOF(uses));
-        tcase_add_test(cases, test_requests);
+        tcase_add_test(cases, test_oom_requests);
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
         srunner_run_all(runner, CK_NORMAL);

@@ -92,7 +92,7 @@ static unsigned n_rows_of(const Fixture *f, const char *unit) {
 
 /* Storms: slow and lossy networks, expiring leases, machines that come and go. No unit ever has two
  * rows at any revision, and at the end each has one. */
-START_TEST(test_storms) {
+START_TEST(test_engine_storms) {
         for (uint64_t seed = 0; seed < 40; seed++) {
                 Fixture f;
 
@@ -514,7 +514,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_storms,
+                test_engine_storms,
                 test_large_commits,
                 test_taking_over_writes_nothing,
                 test_long_plans_go_on,

@@ -7,7 +7,7 @@
 #include "tests/unit/fault.h"
 
 /* How many machines may vanish at once. */
-START_TEST(test_limit) {
+START_TEST(test_evict_limit) {
         static const struct {
                 EvictRule rule;
                 size_t n_machines, limit;
@@ -103,7 +103,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_limit,
+                test_evict_limit,
                 test_when_evictions_are_held,
                 test_forgetting,
         };

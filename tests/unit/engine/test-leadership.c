@@ -155,7 +155,7 @@ END_TEST
 
 /* The answer to the creation may arrive after the watch has reported that somebody removed the
  * record: then nobody leads by it. */
-START_TEST(test_late_answer) {
+START_TEST(test_leadership_late_answer) {
         for (uint64_t seed = 0; seed < 8; seed++) {
                 Store *store;
                 Fixture f;
@@ -179,7 +179,7 @@ END_TEST
 
 /* A daemon that dies and restarts with the same lease removes the record of its earlier run, whose
  * transactions may still be on their way, and stands again. */
-START_TEST(test_restart_with_the_same_lease) {
+START_TEST(test_leadership_restart_with_the_same_lease) {
         for (int disabled = 0; disabled < 2; disabled++) {
                 const char *before;
                 int64_t lease;
@@ -350,8 +350,8 @@ int main(void) {
                 test_close_while_standing,
                 test_bad_leader_record,
                 test_refused_for_long,
-                test_late_answer,
-                test_restart_with_the_same_lease,
+                test_leadership_late_answer,
+                test_leadership_restart_with_the_same_lease,
                 test_lease_is_replaced,
                 test_compaction_deposes_nobody,
                 test_two_engines_can_never_both_write,

@@ -12,7 +12,7 @@
 
 /* A global unit has a row on every machine that it fits on, and no placement as long as it has a
  * row. */
-START_TEST(test_global) {
+START_TEST(test_placement_of_a_global_unit) {
         static const TableRow rows[] = {
                 { "everywhere",
                   { { "m1" }, { "m2" }, { "m3" } },
@@ -147,7 +147,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_global,
+                test_placement_of_a_global_unit,
                 test_unloaded_before_its_file_arrives,
                 test_new_content_machine_by_machine,
         };

@@ -55,7 +55,7 @@ START_TEST(test_staying_and_moving) {
 END_TEST
 
 /* After each change, checks what the next plan must change, and that it changes nothing else. */
-START_TEST(test_life_of_a_unit) {
+START_TEST(test_placement_through_the_life_of_a_unit) {
         Cluster cluster;
 
         cluster_init(&cluster, 1);
@@ -324,9 +324,11 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_staying_and_moving,  test_life_of_a_unit,  test_a_machine_returns,
-                test_a_machine_leaves,    test_a_machine_joins, test_bad_records_freeze,
-                test_bad_machine_records, test_repairs,         test_long_rounds,
+                test_staying_and_moving,  test_placement_through_the_life_of_a_unit,
+                test_a_machine_returns,   test_a_machine_leaves,
+                test_a_machine_joins,     test_bad_records_freeze,
+                test_bad_machine_records, test_repairs,
+                test_long_rounds,
         };
 
         return tests_run("engine placement life", tests, ELEMENTSOF(tests));

@@ -10,7 +10,7 @@ static const JobState L = JOB_STATE_LAUNCHED;
 
 /* The machine with the fewest units wins, the lowest ID among equals. Units are placed by name,
  * each counted before the next; global units count. */
-START_TEST(test_load) {
+START_TEST(test_placement_by_load) {
         static const TableRow rows[] = {
                 { "ties go to the lowest ID",
                   { { "m2" }, { "m1" }, { "m3" } },
@@ -139,7 +139,7 @@ END_TEST
 
 /* A unit leaves a machine that refuses it, and goes nowhere if no other fits. A later request tries
  * again. A global unit stays. */
-START_TEST(test_refused) {
+START_TEST(test_placement_requirements_refused) {
         Cluster cluster;
 
         cluster_init(&cluster, 1);
@@ -173,8 +173,11 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_load,    test_machine_id, test_machine_metadata, test_metadata_changes,
-                test_refused,
+                test_placement_by_load,
+                test_machine_id,
+                test_machine_metadata,
+                test_metadata_changes,
+                test_placement_requirements_refused,
         };
 
         return tests_run("engine placement requirements", tests, ELEMENTSOF(tests));

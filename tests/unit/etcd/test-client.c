@@ -14,7 +14,7 @@
 
 /* If the connection is lost after a write was sent, the write is UNKNOWN and is not resent; a read
  * is resent once. */
-START_TEST(test_connection_lost) {
+START_TEST(test_client_connection_lost) {
         Fixture f;
         Request put, range;
 
@@ -302,7 +302,7 @@ START_TEST(test_refused_keep_alive_has_aged_tokens_replaced) {
 END_TEST
 
 /* If a message cannot be decoded, the client leaves the member. */
-START_TEST(test_nonsense) {
+START_TEST(test_client_nonsense) {
         Fixture f;
         Request range;
         Watch w;
@@ -324,7 +324,7 @@ START_TEST(test_nonsense) {
 END_TEST
 
 /* Closing ends everything pending exactly once, with -ECANCELED. */
-START_TEST(test_close) {
+START_TEST(test_client_close) {
         Fixture f;
         Request put, range, keep;
         Watch w;
@@ -638,7 +638,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_connection_lost,
+                test_client_connection_lost,
                 test_too_many_calls,
                 test_address,
                 test_mute_member,
@@ -652,7 +652,7 @@ int main(void) {
                 test_keep_alive_from_a_refusal,
                 test_keep_alive_unanswered,
                 test_refused_keep_alive_has_aged_tokens_replaced,
-                test_nonsense,
+                test_client_nonsense,
                 test_configured_with_the_same_member,
                 test_configured_with_another,
                 test_configured_with_other_credentials,
@@ -660,7 +660,7 @@ int main(void) {
                 test_configured_while_unreachable,
                 test_all_members_fail,
                 test_configured_out_of_memory,
-                test_close,
+                test_client_close,
                 test_new_out_of_memory,
         };
 

@@ -26,7 +26,7 @@ static void assert_plan(size_t n_compares, size_t n_ops) {
 
 /* Any number of operations up to 4,096 fits with up to 64 comparisons. Beyond that, the plan
  * returns an error instead of producing what etcd would refuse. */
-START_TEST(test_plan) {
+START_TEST(test_codec_plan) {
         size_t n_groups, n_each;
 
         for (size_t n_compares = 0; n_compares <= 64; n_compares++)
@@ -96,7 +96,7 @@ START_TEST(test_nested_txn) {
 END_TEST
 
 /* A transaction over the limit is refused by the client, not by the server. */
-START_TEST(test_too_large) {
+START_TEST(test_codec_too_large) {
         _cleanup_(freep) char *value = calloc(1, STORE_REQUEST_MAX_BYTES);
         GrpcCall call = { 0 };
         StoreOp op = { .kind = STORE_OP_PUT,
@@ -111,7 +111,7 @@ START_TEST(test_too_large) {
 END_TEST
 
 /* Any bytes that are not a valid message cause an error and leak nothing. */
-START_TEST(test_nonsense) {
+START_TEST(test_codec_nonsense) {
         static const char *const nonsense[] = { "\x0a", "\x12\x7f", "\x0a\x05xx",
                                                 "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff",
                                                 "\x12\x02\x0a\x50" };
@@ -348,7 +348,7 @@ static int decode_one(void *context) {
 }
 
 /* Every failed allocation is reported as out of memory, without a leak. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_codec_out_of_memory) {
         static const char range[] = "\x12\x06\x0a\x01k\x2a\x01v";
         _cleanup_(freep) GrpcMessage *message = malloc(sizeof *message + sizeof range);
         _cleanup_(freep) GrpcMessage *status = status_message(0);
@@ -363,17 +363,12 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_plan,
-                test_nested_txn,
-                test_too_large,
-                test_nonsense,
-                test_decode_range,
-                test_numbers,
-                test_event_numbers,
-                test_decode_status,
-                test_decode_served_status,
-                test_txn_answers_stay_undecoded,
-                test_out_of_memory,
+                test_codec_plan,           test_nested_txn,
+                test_codec_too_large,      test_codec_nonsense,
+                test_decode_range,         test_numbers,
+                test_event_numbers,        test_decode_status,
+                test_decode_served_status, test_txn_answers_stay_undecoded,
+                test_codec_out_of_memory,
         };
 
         return tests_run("store-etcd-codec", tests, ELEMENTSOF(tests));

@@ -161,7 +161,7 @@ static const Row rows[] = {
 
 /* Every result of a call means what the table says; if it is uncertain whether a write was made,
  * it is UNKNOWN. */
-START_TEST(test_rows) {
+START_TEST(test_outcome_rows) {
         const Row *row = &rows[_i];
 
         ck_assert_int_eq(etcd_outcome(&row->status, false, 1000), row->read_outcome);
@@ -182,7 +182,7 @@ END_TEST
 
 /* If a call with a short timeout runs out of time, the member is not blamed; for a lost
  * connection it is. */
-START_TEST(test_patience) {
+START_TEST(test_outcome_patience) {
         GrpcStatus late = { GRPC_DEADLINE_EXCEEDED, "no answer in time", true, true };
         GrpcStatus lost = { GRPC_UNAVAILABLE, "the connection broke", true, true };
 
@@ -198,9 +198,9 @@ int main(void) {
         SRunner *runner = srunner_create(suite);
         int n_failed;
 
-        tcase_add_loop_test(cases, test_rows, 0, ELEMENTSOF(rows));
+        tcase_add_loop_test(cases, test_outcome_rows, 0, ELEMENTSOF(rows));
         tcase_add_test(cases, test_late_no_leader);
-        tcase_add_test(cases, test_patience);
+        tcase_add_test(cases, test_outcome_patience);
         suite_add_tcase(suite, cases);
         srunner_run_all(runner, CK_ENV);
         n_failed = srunner_ntests_failed(runner);

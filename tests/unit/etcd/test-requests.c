@@ -88,7 +88,7 @@ START_TEST(test_writes) {
 }
 END_TEST
 
-START_TEST(test_leases) {
+START_TEST(test_requests_leases) {
         Etcd__LeaseGrantRequest *grant = asked(&etcd__lease_grant_request__descriptor,
                                                etcd_encode_lease_grant(&call, 8, 15));
         Etcd__LeaseRequest *revoke = asked(&etcd__lease_request__descriptor,
@@ -138,7 +138,7 @@ START_TEST(test_users) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_reads, test_writes, test_leases, test_watches,
+        const TTest *const tests[] = { test_reads, test_writes, test_requests_leases, test_watches,
                                        test_users };
 
         return tests_run("etcd requests", tests, ELEMENTSOF(tests));

@@ -9,7 +9,7 @@
 #include "tests/unit/fault.h"
 
 /* The fragments of a revision are reported together, each event once. */
-START_TEST(test_fragments) {
+START_TEST(test_watches_fragments) {
         Fixture f;
         Watch w;
         const Seen *seen;
@@ -193,7 +193,7 @@ START_TEST(test_refused_watch_has_aged_tokens_replaced) {
 END_TEST
 
 /* A compaction ends the watch and reports the compacted revision. */
-START_TEST(test_compacted) {
+START_TEST(test_watches_compacted) {
         Fixture f;
         Watch w;
         Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
@@ -314,14 +314,14 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_fragments,
+                test_watches_fragments,
                 test_long_reassembly,
                 test_empty_fragments,
                 test_refused_watch,
                 test_refused_watch_reauthenticates,
                 test_confirmed_watch_forgets_its_refusal,
                 test_refused_watch_has_aged_tokens_replaced,
-                test_compacted,
+                test_watches_compacted,
                 test_resume,
                 test_last_revision,
                 test_unconfirmed_watch,

@@ -121,7 +121,7 @@ static void check_unchanged(Round *round, bool failed) {
 }
 
 /* A range that runs out of memory ends with -ENOMEM. */
-START_TEST(test_range) {
+START_TEST(test_store_memory_range) {
         sweep(use_range, check_unchanged);
 }
 END_TEST
@@ -132,7 +132,7 @@ static int use_grant(Round *round) {
 }
 
 /* A lease that cannot be kept is not granted. */
-START_TEST(test_grant) {
+START_TEST(test_store_memory_grant) {
         sweep(use_grant, check_unchanged);
 }
 END_TEST
@@ -186,7 +186,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_txn, test_range, test_grant, test_write, test_watch,
+                test_txn, test_store_memory_range, test_store_memory_grant, test_write, test_watch,
         };
 
         return tests_run("store-memory-oom", tests, ELEMENTSOF(tests));

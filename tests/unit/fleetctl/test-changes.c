@@ -85,7 +85,7 @@ static const Case cases[] = {
           0 },
 };
 
-START_TEST(test_kinds) {
+START_TEST(test_changes_kinds) {
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
                 const Wanted wanted[] = { { "a.service", cases[i].wanted, cases[i].desired },
                                           { 0 } };
@@ -188,7 +188,7 @@ START_TEST(test_other_sets) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_kinds, test_prune, test_other_sets };
+        const TTest *const tests[] = { test_changes_kinds, test_prune, test_other_sets };
 
         return tests_run("changes", tests, ELEMENTSOF(tests));
 }

@@ -72,7 +72,7 @@ END_TEST
 
 /* The message for an unknown command names it and suggests similar ones: by prefix or typing
  * error. */
-START_TEST(test_unknown_command) {
+START_TEST(test_cli_unknown_command) {
         static const struct {
                 const char *word;
                 const char *message;
@@ -122,8 +122,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_place_of_flags,  test_arguments,         test_no_command,
-                test_unknown_command, test_rows_are_complete,
+                test_place_of_flags,      test_arguments,         test_no_command,
+                test_cli_unknown_command, test_rows_are_complete,
         };
 
         return tests_run("cli", tests, ELEMENTSOF(tests));

@@ -111,7 +111,7 @@ static int run_parse(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_endpoint_survives_oom) {
         ck_assert_uint_ge(fault_sweep(run_parse, (void *)"unix:///x"), 3);
         ck_assert_uint_ge(fault_sweep(run_parse, (void *)"https://x"), 2);
 }
@@ -138,7 +138,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_good, test_bad, test_long_path, test_list, test_survives_oom, test_target,
+                test_good,   test_bad, test_long_path, test_list, test_endpoint_survives_oom,
+                test_target,
         };
 
         return tests_run("endpoint", tests, ELEMENTSOF(tests));

@@ -181,18 +181,20 @@ static int run_pattern(void *context) {
 }
 
 /* Without memory they fail and leak nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_expand_survives_oom) {
         ck_assert_uint_ge(fault_sweep(run_braces, (char[]){ "{a,b}{1..2}" }), 8);
         ck_assert_uint_ge(fault_sweep(run_pattern, (char[]){ "d/web@*" }), 3);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = {
-                test_braces,      test_braces_are_limited, test_limit_is_for_the_command,
-                test_long_words,  test_patterns,           test_what_is_a_pattern,
-                test_survives_oom
-        };
+        const TTest *const tests[] = { test_braces,
+                                       test_braces_are_limited,
+                                       test_limit_is_for_the_command,
+                                       test_long_words,
+                                       test_patterns,
+                                       test_what_is_a_pattern,
+                                       test_expand_survives_oom };
 
         return tests_run("expand", tests, ELEMENTSOF(tests));
 }

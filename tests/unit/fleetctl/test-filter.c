@@ -102,7 +102,7 @@ START_TEST(test_without_state) {
 END_TEST
 
 /* Machines are selected by ID prefix, and must have all of the metadata. */
-START_TEST(test_machines) {
+START_TEST(test_filter_machines) {
         static const struct {
                 const char *words[2];
                 const char *metadata;
@@ -154,7 +154,7 @@ static int run_units(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_filter_survives_oom) {
         Options options = { .state = "a,b", .dstate = "loaded", .machine = "0c,1d" };
 
         ck_assert_uint_ge(fault_sweep(run_units, &options), 10);
@@ -162,8 +162,8 @@ START_TEST(test_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_units, test_without_state, test_machines,
-                                       test_survives_oom };
+        const TTest *const tests[] = { test_units, test_without_state, test_filter_machines,
+                                       test_filter_survives_oom };
 
         return tests_run("filter", tests, ELEMENTSOF(tests));
 }

@@ -101,7 +101,7 @@ START_TEST(test_end_of_flags) {
 END_TEST
 
 /* Messages say what is wrong and suggest similar flags, except those that help hides. */
-START_TEST(test_messages) {
+START_TEST(test_flags_messages) {
         static const struct {
                 const char *words[3];
                 const char *message;
@@ -141,7 +141,7 @@ START_TEST(test_messages) {
 END_TEST
 
 /* The environment sets a value, unless it is empty or invalid; then the default stays. */
-START_TEST(test_environment) {
+START_TEST(test_flags_environment) {
         Options options = { 0 };
 
         ck_assert_int_eq(setenv("FLEETCTL_ENDPOINT", "", 1), 0);
@@ -268,16 +268,16 @@ static int run_parse(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_flags_survives_oom) {
         ck_assert_uint_ge(fault_sweep(run_parse, NULL), 3);
 }
 END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_spellings_of_values, test_letters, test_end_of_flags, test_messages,
-                test_environment,         test_seconds, test_global_flags, test_global_values,
-                test_survives_oom,
+                test_spellings_of_values, test_letters,           test_end_of_flags,
+                test_flags_messages,      test_flags_environment, test_seconds,
+                test_global_flags,        test_global_values,     test_flags_survives_oom,
         };
 
         return tests_run("flags", tests, ELEMENTSOF(tests));

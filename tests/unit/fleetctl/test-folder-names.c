@@ -21,7 +21,7 @@ static void check_list(const StrList *list, const char *expected) {
         ck_assert_str_eq(joined.data, expected);
 }
 
-START_TEST(test_kinds) {
+START_TEST(test_folder_names_kinds) {
         static const struct {
                 const char *name;
                 EntryKind file, folder;
@@ -109,7 +109,7 @@ START_TEST(test_instances_option) {
 }
 END_TEST
 
-START_TEST(test_set) {
+START_TEST(test_folder_names_set) {
         static const char *const rows[][2] = {
                 { "shop", "shop" }, { "\xef\xbb\xbf# ours\r\n\r\n shop-1.eu \r\n", "shop-1.eu" },
                 { "", NULL },       { "a\nb\n", NULL },
@@ -126,7 +126,8 @@ START_TEST(test_set) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_kinds, test_owners, test_instances_option, test_set };
+        const TTest *const tests[] = { test_folder_names_kinds, test_owners, test_instances_option,
+                                       test_folder_names_set };
 
         return tests_run("folder names", tests, ELEMENTSOF(tests));
 }

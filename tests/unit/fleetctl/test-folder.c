@@ -307,7 +307,7 @@ static int run_read(void *context) {
 
 /* Without memory the reading fails, and leaks nothing; nothing is taken for a fault of the
  * folder. */
-START_TEST(test_survives_oom) {
+START_TEST(test_folder_survives_oom) {
         static const ScratchEntry entries[] = {
                 { "fleet.set", "shop" },
                 { "a@.service", SERVICE "[X-Fleet]\nInstances=2\n" },
@@ -328,7 +328,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_what_folders_mean, test_content, test_too_many_units,
-                                       test_too_deep, test_survives_oom };
+                                       test_too_deep, test_folder_survives_oom };
 
         return tests_run("folder", tests, ELEMENTSOF(tests));
 }

@@ -67,7 +67,7 @@ static const struct {
 
 /* Every failure yields whether it may be temporary, a cause and a remedy. Messages are compared
  * only as far as the cases differ. An unforeseen failure is reported in libcurl's words. */
-START_TEST(test_failures) {
+START_TEST(test_http_explain_failures) {
         for (size_t i = 0; i < ELEMENTSOF(failures); i++) {
                 const HttpFailure failure = {
                         .endpoint = failures[i].endpoint,
@@ -97,7 +97,7 @@ END_TEST
 
 /* After a silence, the message says how far the request got and, for a change, that it may have
  * been made. */
-START_TEST(test_silence) {
+START_TEST(test_http_explain_silence) {
         static const struct {
                 bool is_connected, is_sent, is_change;
                 const char *cause, *remedy;
@@ -152,7 +152,8 @@ START_TEST(test_broken_changes) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_failures, test_silence, test_broken_changes };
+        const TTest *const tests[] = { test_http_explain_failures, test_http_explain_silence,
+                                       test_broken_changes };
 
         return tests_run("http-explain", tests, ELEMENTSOF(tests));
 }

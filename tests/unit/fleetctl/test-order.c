@@ -187,7 +187,7 @@ static int run_all(const World *world) {
 
 /* Each allocation fails once. That is an error, but for files that cannot be compared then and count
  * as different. Nothing leaks. */
-START_TEST(test_without_memory) {
+START_TEST(test_order_without_memory) {
         for (size_t i = 0; i < ELEMENTSOF(stories); i++) {
                 _cleanup_(world_done) World world = { 0 };
                 size_t n = 0, n_errors = 0;
@@ -209,7 +209,7 @@ START_TEST(test_without_memory) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_turns, test_outcome, test_without_memory };
+        const TTest *const tests[] = { test_turns, test_outcome, test_order_without_memory };
 
         return tests_run("order", tests, ELEMENTSOF(tests));
 }

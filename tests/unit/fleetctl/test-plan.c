@@ -310,7 +310,7 @@ static bool plan_with_fault(const Case *c, size_t n) {
 }
 
 /* Without memory it fails and leaks nothing, in every case. */
-START_TEST(test_survives_oom) {
+START_TEST(test_plan_survives_oom) {
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
                 size_t n = 0;
 
@@ -327,7 +327,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_cases, test_two_rounds_of_requests,
-                                       test_options_are_checked, test_survives_oom };
+                                       test_options_are_checked, test_plan_survives_oom };
         char sub[sizeof(directory) + 4];
         int failed;
 

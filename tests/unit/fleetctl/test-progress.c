@@ -36,7 +36,7 @@ static void show(uint64_t age_s, bool is_terminal, char *ret_text, size_t n_byte
 
 /* On a terminal the line is redrawn and cleared; a log gets one line, and only if the wait is
  * long. */
-START_TEST(test_progress) {
+START_TEST(test_fleetctl_progress) {
         static const struct {
                 uint64_t age_s;
                 bool is_terminal;
@@ -59,7 +59,7 @@ START_TEST(test_progress) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_progress };
+        const TTest *const tests[] = { test_fleetctl_progress };
 
         return tests_run("progress", tests, ELEMENTSOF(tests));
 }

@@ -81,7 +81,7 @@ START_TEST(test_beside) {
 END_TEST
 
 /* A faulty drop-in is named. */
-START_TEST(test_faulty_drop_in) {
+START_TEST(test_source_faulty_drop_in) {
         static const ScratchEntry entries[] = {
                 { "d/a.service", "[Service]\nExecStart=a\n" },
                 { "d/a.service.d/x.conf", "[Service]\n[X\n" },
@@ -122,7 +122,8 @@ START_TEST(test_add_own) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_unit, test_beside, test_faulty_drop_in, test_add_own };
+        const TTest *const tests[] = { test_unit, test_beside, test_source_faulty_drop_in,
+                                       test_add_own };
 
         return tests_run("source", tests, ELEMENTSOF(tests));
 }

@@ -209,7 +209,7 @@ END_TEST
 
 /* The tunnel gets the same user, key check and time limit. Connections through it never connect or
  * ask questions themselves. */
-START_TEST(test_tunnel) {
+START_TEST(test_ssh_argv_tunnel) {
         SshCall calls[4];
         static const char *const expected[ELEMENTSOF(calls)] = {
                 "ssh|" CHECKED "|-o|ConnectTimeout=10|-l|root|-p2222|-N|-o|"
@@ -279,7 +279,7 @@ static int build(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_ssh_argv_survives_oom) {
         ck_assert_uint_ge(fault_sweep(build, NULL), 20);
 }
 END_TEST
@@ -287,8 +287,8 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_host,    test_host_refused,
                                        test_quoting, test_quoting_by_shell,
-                                       test_session, test_tunnel,
-                                       test_config,  test_survives_oom };
+                                       test_session, test_ssh_argv_tunnel,
+                                       test_config,  test_ssh_argv_survives_oom };
 
         return tests_run("ssh-argv", tests, ELEMENTSOF(tests));
 }

@@ -133,7 +133,7 @@ static int run_fill(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_table_survives_oom) {
         ck_assert_uint_ge(fault_sweep(run_fill, NULL), 200);
 }
 END_TEST
@@ -141,7 +141,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_contract_example, test_width_at_the_stop, test_cell_texts,
-                test_empty_and_order,  test_bad_fields,        test_survives_oom,
+                test_empty_and_order,  test_bad_fields,        test_table_survives_oom,
         };
 
         return tests_run("table", tests, ELEMENTSOF(tests));

@@ -48,7 +48,7 @@ static int run_read(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_unit_args_survives_oom) {
         const char *words[] = { "a", "b", "a" };
         StrList list = { (char **)words, ELEMENTSOF(words) };
 
@@ -58,7 +58,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_names_and_paths, test_template_path,
-                                       test_survives_oom };
+                                       test_unit_args_survives_oom };
 
         return tests_run("unit-args", tests, ELEMENTSOF(tests));
 }

@@ -17,7 +17,7 @@ static UnitFile *parse(const char *text) {
 }
 
 /* Each file yields exactly these findings. */
-START_TEST(test_findings) {
+START_TEST(test_unit_check_findings) {
         static const struct {
                 const char *text;
                 const char *findings[3];
@@ -120,7 +120,7 @@ static int run_check(void *context) {
 }
 
 /* Without memory it fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_unit_check_survives_oom) {
         _cleanup_(unit_file_freep) UnitFile *file = parse(
                 "[X-Flet]\na=b\n[X-Fleet]\nBogus=1\nGlobal=maybe\nMachineOf=a\n");
 
@@ -129,8 +129,8 @@ START_TEST(test_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_findings, test_name, test_findings_are_limited,
-                                       test_survives_oom };
+        const TTest *const tests[] = { test_unit_check_findings, test_name,
+                                       test_findings_are_limited, test_unit_check_survives_oom };
 
         return tests_run("unit-check", tests, ELEMENTSOF(tests));
 }

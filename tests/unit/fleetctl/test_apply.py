@@ -39,7 +39,7 @@ class ApplyTest(CommandTest):
 
 
 class Plan(ApplyTest):
-    def test_plan(self):
+    def test_apply_plan(self):
         """It changes nothing, and shows values only when asked."""
         self.apply_first()
         n_writes = len(self.writes())
@@ -131,7 +131,7 @@ class Apply(ApplyTest):
             "1 of 5 units are as infra says.\n" % (bad, version(1), version(1)))))
         self.assertEqual(self.versions(), {"db.service": 2, **{"web@%s.service" % i: 1 for i in ("", 1, 2, 3)}})
 
-    def test_global(self):
+    def test_apply_global(self):
         """A running global unit is replaced machine by machine, and an interrupted replacement goes on."""
         text = "[X-Fleet]\nGlobal=true\n"
         self.file("infra/dns.service", PROGRAM % 1 + text)
@@ -186,7 +186,7 @@ class Apply(ApplyTest):
         self.assertIn("Stopped: somebody else has changed web@1.service meanwhile, and goes on with its service\n", done.stderr)
         self.assertEqual(self.versions()["web@3.service"], 1)
 
-    def test_sets(self):
+    def test_apply_sets(self):
         """Only units of the folder's set are destroyed, at the end, and not too many."""
         self.file("infra/fleet.set", "infra\n")
         self.check("plan --set=a/b infra", code=1, err='--set: "a/b" cannot be the name of a set: it takes 1 to 128 letters, digits, "-", "_" and ".", and does not begin with a dot\n')

@@ -155,7 +155,7 @@ class Submit(CommandTest):
                                    "Add --replace to override.\n")
         self.assertEqual(self.content("a.service"), PLAIN)
 
-    def test_faulty_drop_in(self):
+    def test_submit_faulty_drop_in(self):
         self.file("a.service", PLAIN)
         self.file("a.service.d/x.conf", "[Service\n")
         self.check("submit a", code=1, err="Error creating units: failed getting Unit(a.service) from file: "
@@ -183,7 +183,7 @@ class Submit(CommandTest):
         self.check("submit a", err="WARNING: Unit a.service in registry differs from local unit file a.service. "
                                    "Add --replace to override.\n")
 
-    def test_replace(self):
+    def test_submit_replace(self):
         self.cluster.add("a.service", PLAIN)
         self.file("a.service", "[Service]\nExecStart=/bin/false\n")
         self.check("submit --replace a", out="Unit a.service inactive\n")
@@ -775,7 +775,7 @@ class ReplaceGlobal(CommandTest):
 
 
 class Load(CommandTest):
-    def test_load(self):
+    def test_load_command(self):
         self.file("a.service", PLAIN)
         self.check("load a", out="Unit a.service inactive\nUnit a.service loaded on %s\n" % M1)
 
@@ -822,7 +822,7 @@ class Load(CommandTest):
 
 
 class Stop(CommandTest):
-    def test_stop(self):
+    def test_stop_command(self):
         self.cluster.add("a.service", PLAIN, "launched")
         self.cluster.add("b.service", PLAIN, "launched")
         self.check("stop a unknown b", out="Unit a.service loaded on %s\nUnit b.service loaded on %s\n" % (M1, M1),
@@ -1078,7 +1078,7 @@ class Verify(CommandTest):
         self.check("verify d/a", **env)
         self.assertEqual(self.cluster.requests, [])
 
-    def test_findings(self):
+    def test_verify_findings(self):
         """All findings in all files are printed, each with the name of its file."""
         env = self.analyze('echo "/x/${5##*/}:2: systemd does not like it" >&2\n')
         self.file("a.service", PLAIN + "[X-Fleet]\nConflict=x\nGlobal=1\nMachineID=abc\n")
@@ -1108,7 +1108,7 @@ class Verify(CommandTest):
         self.file("a.service", PLAIN)
         self.check("verify a", **env)
 
-    def test_without_systemd(self):
+    def test_verify_without_systemd(self):
         self.file("a.service", PLAIN)
         self.file("b.service", PLAIN + "[X-Fleet]\nBogus=1\n")
         note = "systemd-analyze is not installed here: what systemd would say of these files was not checked\n"
@@ -1198,7 +1198,7 @@ class Lists(CommandTest):
         self.check("list-units --full --fields=active,hash,load,machine,sub,unit,why --no-legend",
                    out="active\t8bde%s\tloaded\t%s/10.77.0.11\trunning\ta.service\t-\n" % ("0" * 36, stub_api.MACHINES[0]["id"]))
 
-    def test_list_machines(self):
+    def test_list_machines_prints_a_table(self):
         self.cluster.machines.reverse()  # they are sorted by ID
         self.check("list-machines", out="MACHINE\t\tIP\t\tMETADATA\n0c1f1a2b...\t10.77.0.11\tdisk=ssd,zone=z1\n"
                                         "1d2e3f4a...\t10.77.0.12\t-\n2e3f4a5b...\t-\t\t-\n")
@@ -1273,7 +1273,7 @@ class Lists(CommandTest):
         self.check("list-units --no-legend --fields=machine -l",
                    out="%s/10.77.0.11\n%s/10.77.0.12\n%s\n%s\n" % tuple(ids))
 
-    def test_empty(self):
+    def test_lists_of_an_empty_cluster(self):
         self.check("list-units", out="UNIT\tMACHINE\tACTIVE\tSUB\n")
         self.check("list-unit-files", out="UNIT\tHASH\tDSTATE\tSTATE\tTARGET\n")
 
@@ -1332,7 +1332,7 @@ class Usage(CommandTest):
         for hidden in ("etcd-cafile", "etcd-key-prefix", "experimental-api"):
             self.assertNotIn(hidden, out)
 
-    def test_bad_values(self):
+    def test_usage_bad_values(self):
         for words, err in (
             ("list-units --full=maybe", 'invalid value "maybe" for flag --full: expected true or false'),
             ("list-units --request-timeout 0", 'invalid value "0" for flag --request-timeout: expected seconds, from 0.001 to a day'),
@@ -1365,7 +1365,7 @@ class Usage(CommandTest):
         for command in ("submit", "load", "start", "stop", "unload", "destroy"):
             self.check(command, err="No units given\n")
 
-    def test_unknown_command(self):
+    def test_usage_unknown_command(self):
         self.check("strat x", code=2,
                    err='Error: unknown command "strat" for "fleetctl"\nDid you mean this?\n\tstart\n'
                        "Run 'fleetctl --help' for usage.\n")

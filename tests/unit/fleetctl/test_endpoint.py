@@ -93,7 +93,7 @@ class Unreachable(EndpointTest):
         self.assertEqual((done.stderr, done.returncode), (TALK % self.stub.endpoint + (
             "Permission denied; run fleetctl as root, or as a member of the socket's group\n"), 1))
 
-    def test_refused(self):
+    def test_unreachable_refused(self):
         holder, port = stub_api.closed_port()
         with holder:
             endpoint = "http://127.0.0.1:%d" % port
@@ -118,7 +118,7 @@ class Unreachable(EndpointTest):
                 s.close()
         self.assertIn("there was no connection within 0.9 s; " + CHECK, message)
 
-    def test_silence(self):
+    def test_unreachable_silence(self):
         """A server that accepts connections but sends nothing, over each kind of connection."""
         with socket.socket() as tcp, socket.socket(socket.AF_UNIX) as unix:
             tcp.bind(("127.0.0.1", 0))

@@ -404,7 +404,7 @@ class Flags(RemoteTest):
         self.assertEqual(done.returncode, 0, done.stderr)
         return self.calls()[-1]
 
-    def test_defaults(self):
+    def test_flags_defaults(self):
         """The user is core unless configured, the limit 10 s, and the folder of ~/.fleetctl/known_hosts is created."""
         call = self.options_of()
         self.assertEqual(call["user"], "core")
@@ -641,7 +641,7 @@ class FdForward(RemoteTest):
         self.assertEqual((done.stderr, done.returncode), ("", 0))
         self.assertTrue(done.stdout.endswith("{}"), done.stdout)
 
-    def test_reader_goes(self):
+    def test_fd_forward_reader_goes(self):
         """It ends when stdout has no reader, even if the socket stays open."""
         process = subprocess.Popen([test_commands.FLEETCTL, "fd-forward", self.stub.endpoint.removeprefix("unix://")],
                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=self.environment())

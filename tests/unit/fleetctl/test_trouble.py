@@ -44,7 +44,7 @@ class Missing(CommandTest):
         self.cluster.replies[EVICTIONS] = {"limit": 2, "since": 1771000000, "machines": [
             {"id": LOST, "missingSince": 1771000000, "primaryIP": "10.0.0.9"}, {"id": ALSO_LOST, "missingSince": 1771000001}]}
 
-    def test_list_machines(self):
+    def test_list_machines_shows_missing_ones(self):
         done = self.run_raw("list-machines")
         self.assertEqual((done.stdout.count("\n"), done.returncode), (4, 0))
         self.assertEqual(done.stderr, "\nMissing, 2, and keep their units, since more than 2 vanished at once (eviction_limit):\n"
@@ -60,7 +60,7 @@ class Missing(CommandTest):
                    out="0c1f1a2b...\t-\n1d2e3f4a...\tleaving\n2e3f4a5b...\t-\n9a8b0000...\tmissing since 2026-02-13 16:26:41\n"
                        "9a8b7c6d...\tmissing since 2026-02-13 16:26:40\n")
 
-    def test_evict(self):
+    def test_evict_a_missing_machine(self):
         """The machine is named by the beginning of its ID; the command waits for the units that it had, by their state."""
         self.cluster.replies[("PUT", "/fleet/v1/evictions/" + LOST)] = None
         self.cluster.add("a.service", PLAIN, "launched")

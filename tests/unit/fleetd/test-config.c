@@ -27,7 +27,7 @@ static int load(Config *config, const char *text, StrList *notices, Diag *diag) 
 }
 
 /* An empty file gives the defaults. */
-START_TEST(test_defaults) {
+START_TEST(test_config_defaults) {
         _cleanup_(config_done) Config config = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
 
@@ -221,7 +221,7 @@ static const struct {
 };
 
 /* Each invalid value gives an error that begins with file, line and key, and changes nothing. */
-START_TEST(test_bad_values) {
+START_TEST(test_config_bad_values) {
         for (size_t i = 0; i < ELEMENTSOF(bad_values); i++) {
                 _cleanup_(strlist_done) StrList notices = { 0 };
                 char text[128], expected[256];
@@ -364,7 +364,7 @@ START_TEST(test_set_twice) {
 END_TEST
 
 /* The environment overrides the file; unrelated variables are ignored. */
-START_TEST(test_environment) {
+START_TEST(test_config_environment) {
         static char ttl[] = "FLEET_AGENT_TTL=3s", ip[] = "FLEET_PUBLIC_IP=",
                     servers[] = "FLEET_ETCD_SERVERS=", other[] = "FLEETCTL_ENDPOINT=http://x",
                     lower[] = "agent_ttl=9s";
@@ -587,7 +587,7 @@ static int load_all(void *context) {
 }
 
 /* Without memory, loading fails with -ENOMEM and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_config_survives_oom) {
         write_config("etcd_servers=http://a:1,http://"
                      "b:2\nmetadata=a=1,b=2\nenable_grpc=1\nmetadata=c=3\n");
         ck_assert_uint_gt(fault_sweep(load_all, NULL), 30);
@@ -596,15 +596,24 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_defaults,     test_every_key,
-                test_server_lists, test_ipv6_server,
-                test_booleans,     test_bad_values,
-                test_shortest_ttl, test_unused_keys,
-                test_reload,       test_set_twice,
-                test_environment,  test_bad_variables,
-                test_missing_file, test_password_needs_name,
-                test_tls_keys,     test_listen_keys,
-                test_survives_oom, test_sample_is_the_defaults,
+                test_config_defaults,
+                test_every_key,
+                test_server_lists,
+                test_ipv6_server,
+                test_booleans,
+                test_config_bad_values,
+                test_shortest_ttl,
+                test_unused_keys,
+                test_reload,
+                test_set_twice,
+                test_config_environment,
+                test_bad_variables,
+                test_missing_file,
+                test_password_needs_name,
+                test_tls_keys,
+                test_listen_keys,
+                test_config_survives_oom,
+                test_sample_is_the_defaults,
         };
         int fd, code;
 

@@ -46,7 +46,7 @@ START_TEST(test_durations) {
 END_TEST
 
 /* Invalid durations are rejected, and the result is not written. */
-START_TEST(test_refused) {
+START_TEST(test_duration_refused) {
         static const struct {
                 const char *text;
                 int error;
@@ -83,7 +83,7 @@ START_TEST(test_refused) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_durations, test_refused };
+        const TTest *const tests[] = { test_durations, test_duration_refused };
 
         return tests_run("duration", tests, ELEMENTSOF(tests));
 }

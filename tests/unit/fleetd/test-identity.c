@@ -84,7 +84,7 @@ static int read_once(void *context) {
 }
 
 /* Without memory, reading fails and leaks nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_identity_survives_oom) {
         if (access("/etc/machine-id", R_OK) == 0)
                 ck_assert_uint_gt(fault_sweep(read_once, NULL), 2);
 }
@@ -108,7 +108,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_machine_id_is_trimmed,
                 test_bad_machine_ids,
-                test_survives_oom,
+                test_identity_survives_oom,
                 test_boot_id,
         };
         char etc[sizeof(root) + 8];

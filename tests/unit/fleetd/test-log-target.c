@@ -213,7 +213,7 @@ static void stderr_back(int old) {
 }
 
 /* A service that cannot reach the journal's socket uses the stream. */
-START_TEST(test_stream) {
+START_TEST(test_log_target_stream) {
         int fds[2], old;
         char text[128];
         ssize_t n;
@@ -266,8 +266,8 @@ START_TEST(test_pipe) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_entry,          test_journal_hangs, test_burst,
-                                       test_told_by_itself, test_stream,        test_pipe };
+        const TTest *const tests[] = { test_entry,          test_journal_hangs,     test_burst,
+                                       test_told_by_itself, test_log_target_stream, test_pipe };
 
         return tests_run("log-target", tests, ELEMENTSOF(tests));
 }

@@ -69,7 +69,7 @@ static size_t drain(Fixture *f) {
 }
 
 /* A slow reader receives everything, and the descriptor remains blocking. */
-START_TEST(test_slow_reader) {
+START_TEST(test_output_slow_reader) {
         for (int is_socket = 0; is_socket < 2; is_socket++) {
                 size_t n_bytes = 0;
                 Fixture f;
@@ -111,7 +111,7 @@ START_TEST(test_nobody_reads) {
 END_TEST
 
 /* A reader that closes its end during the write, or before it. */
-START_TEST(test_reader_goes) {
+START_TEST(test_output_reader_goes) {
         for (int is_socket = 0; is_socket < 2; is_socket++) {
                 Fixture f;
 
@@ -150,8 +150,8 @@ START_TEST(test_file_and_nothing) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_slow_reader, test_nobody_reads, test_reader_goes,
-                                       test_file_and_nothing };
+        const TTest *const tests[] = { test_output_slow_reader, test_nobody_reads,
+                                       test_output_reader_goes, test_file_and_nothing };
 
         return tests_run("output", tests, ELEMENTSOF(tests));
 }

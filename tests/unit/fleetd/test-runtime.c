@@ -70,7 +70,7 @@ static int open_once(void *context) {
 }
 
 /* Without memory, it fails and keeps no lock. */
-START_TEST(test_survives_oom) {
+START_TEST(test_runtime_survives_oom) {
         (void)fault_sweep(open_once, NULL);
         ck_assert_int_eq(open_once(NULL), 0);
 }
@@ -78,7 +78,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_makes_the_directory, test_second_is_refused,
-                                       test_unwritable, test_survives_oom };
+                                       test_unwritable, test_runtime_survives_oom };
         static const char *const left[] = { "a/lock", "a", "lock" };
         char path[sizeof(root) + 32];
         int code;

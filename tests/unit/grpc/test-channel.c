@@ -124,7 +124,7 @@ static void wait_for_request(Fixture *f) {
 
 /* A unary call sends the headers that gRPC requires, receives its one answer and the server's
  * status, and is idle afterwards. */
-START_TEST(test_unary) {
+START_TEST(test_channel_unary) {
         Fixture f;
         Call call;
 
@@ -172,7 +172,7 @@ START_TEST(test_trailers_only) {
 END_TEST
 
 /* A deadline ends a call on this side, and resets it at the server. */
-START_TEST(test_deadline) {
+START_TEST(test_channel_deadline) {
         Fixture f;
         Call call;
 
@@ -195,7 +195,7 @@ START_TEST(test_deadline) {
 END_TEST
 
 /* If the server refuses a stream, the call was certainly not processed and can be started again. */
-START_TEST(test_refused) {
+START_TEST(test_channel_refused) {
         Fixture f;
         Call call;
 
@@ -221,7 +221,7 @@ END_TEST
 
 /* A lost connection ends every call once, and is then reported once; no further call can be
  * started. */
-START_TEST(test_connection_lost) {
+START_TEST(test_channel_connection_lost) {
         Fixture f;
         Call sent, late;
 
@@ -426,7 +426,7 @@ START_TEST(test_reset_in_callback) {
 END_TEST
 
 /* A silent connection is sent a PING: with an answer it stays, without one it is lost. */
-START_TEST(test_silence) {
+START_TEST(test_channel_silence) {
         Fixture f;
         Call call;
 
@@ -456,7 +456,7 @@ END_TEST
 
 /* If a server breaks the rules of HTTP/2, the channel fails at once, even if the server stays
  * connected and sends more. */
-START_TEST(test_broken_rules) {
+START_TEST(test_channel_meets_broken_rules) {
         static const char frames[] = "\0\0\0\4\0\0\0\0\0"  /* SETTINGS, which is fine */
                                      "\0\0\0\0\0\0\0\0\0"; /* DATA on the connection itself */
         Fixture f = { 0 };
@@ -580,15 +580,24 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_unary,           test_trailers_only,
-                test_deadline,        test_refused,
-                test_connection_lost, test_max_concurrent_streams,
-                test_going_away,      test_going_away_in_silence,
-                test_bad_messages,    test_cut_off,
-                test_streaming,       test_reset_in_callback,
-                test_silence,         test_broken_rules,
-                test_plain_http,      test_connection_refused,
-                test_abort,           test_long_request_to_a_silent_server,
+                test_channel_unary,
+                test_trailers_only,
+                test_channel_deadline,
+                test_channel_refused,
+                test_channel_connection_lost,
+                test_max_concurrent_streams,
+                test_going_away,
+                test_going_away_in_silence,
+                test_bad_messages,
+                test_cut_off,
+                test_streaming,
+                test_reset_in_callback,
+                test_channel_silence,
+                test_channel_meets_broken_rules,
+                test_plain_http,
+                test_connection_refused,
+                test_abort,
+                test_long_request_to_a_silent_server,
         };
 
         return tests_run("grpc-channel", tests, ELEMENTSOF(tests));

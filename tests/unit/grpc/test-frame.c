@@ -56,7 +56,7 @@ START_TEST(test_midway) {
 END_TEST
 
 /* A length above the limit is refused as soon as it is read, and so is compression. */
-START_TEST(test_refused) {
+START_TEST(test_frame_refused) {
         GrpcFrameReader reader = { 0 };
 
         ck_assert_int_eq(grpc_frame_reader_feed(&reader, (const uint8_t *)"\0\4\0\0\1", 5),
@@ -81,13 +81,13 @@ static int feed_one(void *context) {
 }
 
 /* Out of memory is an error without a leak. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_frame_out_of_memory) {
         ck_assert_uint_eq(fault_sweep(feed_one, NULL), 1);
 }
 END_TEST
 
 /* A message that is framed for sending reads back unchanged. */
-START_TEST(test_round_trip) {
+START_TEST(test_frame_round_trip) {
         GrpcFrameReader reader = { 0 };
         GrpcMessage *message;
 
@@ -106,7 +106,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_any_cut, test_midway, test_refused, test_out_of_memory, test_round_trip,
+                test_any_cut,          test_midway, test_frame_refused, test_frame_out_of_memory,
+                test_frame_round_trip,
         };
 
         return tests_run("grpc-frame", tests, ELEMENTSOF(tests));

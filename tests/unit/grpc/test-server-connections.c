@@ -33,7 +33,7 @@ START_TEST(test_no_hello) {
 END_TEST
 
 /* A silent client is sent a PING. Any answer will do; without one, its calls are gone. */
-START_TEST(test_silence) {
+START_TEST(test_server_connections_silence) {
         Hostile h;
 
         set_up(&h);
@@ -217,7 +217,7 @@ static bool converse(size_t n_good) {
 }
 
 /* Whichever allocation fails, the server continues, and nothing leaks. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_server_connections_out_of_memory) {
         size_t n = 0;
 
         while (converse(n))
@@ -229,12 +229,12 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_no_hello,
-                test_silence,
+                test_server_connections_silence,
                 test_pings,
                 test_many_connections,
                 test_accepting_without_descriptors,
                 test_troubles_are_counted,
-                test_out_of_memory,
+                test_server_connections_out_of_memory,
         };
 
         return tests_run("grpc-server-connections", tests, ELEMENTSOF(tests));

@@ -122,7 +122,7 @@ START_TEST(test_no_http2) {
 END_TEST
 
 /* A client that breaks the rules later on gets a GOAWAY, and is disconnected. */
-START_TEST(test_broken_rules) {
+START_TEST(test_server_meets_broken_rules) {
         static const struct {
                 uint8_t type, flags;
                 uint32_t stream;
@@ -153,8 +153,11 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_no_grpc,  test_wrong_bodies, test_finished_stream,
-                test_no_http2, test_broken_rules,
+                test_no_grpc,
+                test_wrong_bodies,
+                test_finished_stream,
+                test_no_http2,
+                test_server_meets_broken_rules,
         };
 
         return tests_run("grpc-server-rules", tests, ELEMENTSOF(tests));

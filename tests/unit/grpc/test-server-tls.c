@@ -217,7 +217,7 @@ static const struct {
 };
 
 /* A refusal is explained on both sides, and reaches no service. */
-START_TEST(test_refused) {
+START_TEST(test_server_tls_refused) {
         char said[512];
         Pair p;
 
@@ -328,7 +328,7 @@ static int run_all(void) {
 
         tcase_add_loop_test(cases, test_served, 0, 2);
         tcase_add_test(cases, test_renewed);
-        tcase_add_loop_test(cases, test_refused, 0, (int)ELEMENTSOF(refusals));
+        tcase_add_loop_test(cases, test_server_tls_refused, 0, (int)ELEMENTSOF(refusals));
         tcase_add_test(cases, test_wrong_files);
         tcase_add_test(cases, test_silent_client);
         tcase_add_test(cases, test_no_memory_for_a_client);

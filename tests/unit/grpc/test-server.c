@@ -97,7 +97,7 @@ static void finish(ServerFixture *f, Client *client) {
 
 /* The service hears once of a unary call, with its one message, and answers with a message and a
  * status. */
-START_TEST(test_unary) {
+START_TEST(test_server_unary) {
         ServerFixture f;
         Client client;
         Call call;
@@ -147,7 +147,7 @@ END_TEST
 
 /* A stream carries messages both ways, in order, until the service ends it; queued messages arrive
  * before the end. */
-START_TEST(test_stream) {
+START_TEST(test_server_stream) {
         ServerFixture f;
         Client client;
         Call call;
@@ -294,7 +294,7 @@ START_TEST(test_ends_in_callbacks) {
 END_TEST
 
 /* The client's deadline ends the call on the server, too. */
-START_TEST(test_deadline) {
+START_TEST(test_server_deadline) {
         ServerFixture f;
         RawClient client;
         RawFrame frame;
@@ -403,7 +403,7 @@ END_TEST
 
 /* Closing ends streams at once, and waits for requests, whose answers still arrive. Then the
  * connections are closed, and the owner is told once. */
-START_TEST(test_close) {
+START_TEST(test_server_close) {
         ServerFixture f;
         Client client;
         Call stream, unary;
@@ -461,7 +461,7 @@ START_TEST(test_close_is_bounded) {
 END_TEST
 
 /* When the server is freed, the service hears that each of its calls is gone. */
-START_TEST(test_free) {
+START_TEST(test_grpc_server_free) {
         ServerFixture f;
         Client client;
         Call call;
@@ -514,20 +514,13 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_unary,
-                test_error,
-                test_stream,
-                test_many_calls,
-                test_large_answer,
-                test_deadline,
-                test_gone_clients,
-                test_ends_in_callbacks,
-                test_unknown_method,
-                test_pause,
-                test_large_requests,
-                test_close,
-                test_close_is_bounded,
-                test_free,
+                test_server_unary,     test_error,
+                test_server_stream,    test_many_calls,
+                test_large_answer,     test_server_deadline,
+                test_gone_clients,     test_ends_in_callbacks,
+                test_unknown_method,   test_pause,
+                test_large_requests,   test_server_close,
+                test_close_is_bounded, test_grpc_server_free,
                 test_listening,
         };
 

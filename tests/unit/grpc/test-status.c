@@ -41,7 +41,7 @@ static void assert_decodes(const char *text, const char *wanted) {
 
 /* Percent-encoding is decoded and broken encoding kept. No message can break a line of a log, and
  * its length is limited. */
-START_TEST(test_messages) {
+START_TEST(test_status_messages) {
         char text[3 * GRPC_STATUS_MESSAGE_MAX + 1], wanted[GRPC_STATUS_MESSAGE_MAX + 1];
 
         assert_decodes("", "");
@@ -123,7 +123,7 @@ START_TEST(test_encoded_messages) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_codes,    test_http_statuses,   test_messages,
+        const TTest *const tests[] = { test_codes,    test_http_statuses,   test_status_messages,
                                        test_timeouts, test_parsed_timeouts, test_encoded_messages };
 
         return tests_run("grpc-status", tests, ELEMENTSOF(tests));

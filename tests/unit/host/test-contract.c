@@ -418,7 +418,7 @@ START_TEST(test_jobs_end) {
 }
 END_TEST
 
-START_TEST(test_restarts) {
+START_TEST(test_host_restarts) {
         on_both(restarts);
 }
 END_TEST
@@ -474,7 +474,7 @@ int main(void) {
                 test_unit_lives,
                 test_unknown_units,
                 test_jobs_end,
-                test_restarts,
+                test_host_restarts,
                 test_restart_ends_a_hanging_start,
                 test_bad_file_harms_no_other,
                 test_requests_keep_order,

@@ -158,7 +158,7 @@ static int attached_content(const Harness *harness) {
 }
 
 /* A file that a unit brings along follows the unit's own file: in, back, on, and out. */
-START_TEST(test_attached_file) {
+START_TEST(test_systemd_files_attached_file) {
         static const char first[] = "[Service]\nExecStart=/bin/a\n\n[X-Fleet]\nFile=env " OLD "\n";
         static const char refused[] = "[X-Fleet]\nFile=env " NEW "\n\n[X-Fake]\nRefuseLink=yes\n";
         static const char second[] = "[X-Fleet]\nFile=env " NEW "\n";
@@ -195,7 +195,7 @@ int main(void) {
                 test_masked,
                 test_names_that_systemd_cannot_load,
                 test_guard_time_survives,
-                test_attached_file,
+                test_systemd_files_attached_file,
         };
 
         return tests_run("host systemd files", tests, ELEMENTSOF(tests));

@@ -182,7 +182,7 @@ END_TEST
 
 /* Without free descriptors, nothing can be written: the load fails with that reason, leaves nothing
  * behind, keeps existing files, and succeeds when retried. */
-START_TEST(test_out_of_descriptors) {
+START_TEST(test_systemd_load_out_of_descriptors) {
         Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
         struct rlimit limit, none;
 
@@ -303,7 +303,7 @@ int main(void) {
                 test_unloads_are_gathered,
                 test_dropped_install_is_disabled,
                 test_same_file_again,
-                test_out_of_descriptors,
+                test_systemd_load_out_of_descriptors,
                 test_bad_names,
                 test_binding_follows_the_file,
                 test_unload_for_lack_of_memory,

@@ -195,7 +195,7 @@ START_TEST(test_deadlines) {
 END_TEST
 
 /* A client that takes a whole reply too slowly is cut off, even if it reads now and then. */
-START_TEST(test_slow_reader) {
+START_TEST(test_limits_slow_reader) {
         static const HttpLimits brief = { .max_header_bytes = 4096,
                                           .max_body_bytes = 4096,
                                           .max_connections = 8,
@@ -433,8 +433,8 @@ END_TEST
 
 int main(void) {
         const TTest *const once[] = {
-                test_pieces_bound, test_no_descriptors, test_idle,
-                test_deadlines,    test_slow_reader,    test_memory,
+                test_pieces_bound, test_no_descriptors,     test_idle,
+                test_deadlines,    test_limits_slow_reader, test_memory,
         };
         const TTest *const by_family[] = { test_max_connections, test_room, test_output_bound,
                                            test_input_bound };

@@ -12,7 +12,7 @@
 
 /* Every method reaches the handler, with path, query, repeated headers and body, and gets headers
  * and body back. */
-START_TEST(test_requests) {
+START_TEST(test_server_requests) {
         static const struct {
                 const char *method, *line;
         } rows[] = {
@@ -298,7 +298,7 @@ END_TEST
 
 /* Freeing the server ends every exchange that the handler has, once, in every state of a
  * connection. */
-START_TEST(test_free) {
+START_TEST(test_http_server_free) {
         static const char text[] = "GET / HTTP/1.1\r\n\r\nGET",
                           half[] = "PUT / HTTP/1.1\r\nContent-Length: 4\r\n\r\nb";
         Peer held, reading, fresh;
@@ -356,10 +356,10 @@ END_TEST
 
 int main(void) {
         const TTest *const once[] = {
-                test_head,        test_refusals,        test_continue, test_absolute_target,
-                test_client_gone, test_client_gone_tcp, test_free,     test_bad_socket,
+                test_head,        test_refusals,        test_continue,         test_absolute_target,
+                test_client_gone, test_client_gone_tcp, test_http_server_free, test_bad_socket,
         };
-        const TTest *const by_family[] = { test_requests, test_pipeline, test_pieces };
+        const TTest *const by_family[] = { test_server_requests, test_pipeline, test_pieces };
 
         return http_tests_run("http-server", once, ELEMENTSOF(once), by_family,
                               ELEMENTSOF(by_family));

@@ -191,7 +191,7 @@ START_TEST(test_has_nothing) {
 END_TEST
 
 /* Its owner hears no more of it, and the loop reaps it. */
-START_TEST(test_freed) {
+START_TEST(test_child_freed) {
         Fixture f;
 
         set_up(&f);
@@ -236,7 +236,7 @@ static int run_once(void *context) {
         return r;
 }
 
-START_TEST(test_out_of_memory) {
+START_TEST(test_child_out_of_memory) {
         Fixture f;
 
         set_up(&f);
@@ -248,8 +248,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_answer_in_parts, test_long_answer, test_crash,         test_has_nothing,
-                test_freed,           test_parent_dies, test_out_of_memory,
+                test_answer_in_parts,     test_long_answer, test_crash,
+                test_has_nothing,         test_child_freed, test_parent_dies,
+                test_child_out_of_memory,
         };
 
         tests_ignore_leaks();

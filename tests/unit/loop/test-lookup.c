@@ -161,7 +161,7 @@ END_TEST
 
 /* The errors differ for a wrong name, for name servers that do not answer, and for none
  * configured. */
-START_TEST(test_errors) {
+START_TEST(test_lookup_errors) {
         pid_t servers[] = { name_server_start("127.0.0.1", "broken.lan=", NULL),
                             name_server_start("127.0.0.2", NULL, NULL) };
         char label[300];
@@ -192,7 +192,7 @@ START_TEST(test_errors) {
 END_TEST
 
 /* A lookup that is cancelled reports nothing. */
-START_TEST(test_freed) {
+START_TEST(test_lookup_freed) {
         pid_t server = name_server_start("127.0.0.2", NULL, NULL);
         _cleanup_(loop_freep) Loop *loop = NULL;
         Outcome outcome = { 0 };
@@ -241,8 +241,8 @@ int main(void) {
         const TTest *const tests[] = {
                 test_addresses,
                 test_dead_name_server,
-                test_errors,
-                test_freed,
+                test_lookup_errors,
+                test_lookup_freed,
         };
 
         if (!isolate())

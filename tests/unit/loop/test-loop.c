@@ -272,7 +272,7 @@ static void free_itself(Thing *thing) {
 }
 
 /* A timer's callback, and a deferred call's, may free the object that embeds it. */
-START_TEST(test_freed_in_callback) {
+START_TEST(test_loop_freed_in_callback) {
         VirtualEnv env;
         _cleanup_(loop_freep) Loop *loop = make_loop(&env);
         Notes notes = { 0 };
@@ -703,7 +703,7 @@ static int make_and_free(void *context) {
 }
 
 /* Without memory, making a loop fails, and leaves nothing behind. */
-START_TEST(test_survives_oom) {
+START_TEST(test_loop_survives_oom) {
         ck_assert_uint_ge(fault_sweep(make_and_free, NULL), 1);
 }
 END_TEST
@@ -739,7 +739,7 @@ int main(void) {
                 test_timer_is_replaced,
                 test_timer_cleared_in_callback,
                 test_timer_sets_itself,
-                test_freed_in_callback,
+                test_loop_freed_in_callback,
                 test_many_timers,
                 test_timer_never,
                 test_next_due,
@@ -755,7 +755,7 @@ int main(void) {
                 test_io_stopped_in_callback,
                 test_nothing_starves,
                 test_signal,
-                test_survives_oom,
+                test_loop_survives_oom,
                 test_timers_need_no_memory,
         };
 

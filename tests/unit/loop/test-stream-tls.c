@@ -187,7 +187,7 @@ END_TEST
 
 /* Bytes arrive intact both ways, over TLS 1.3 and 1.2, by address and by name, in many small writes
  * and in large ones; the server learns when nothing follows. */
-START_TEST(test_both_ways) {
+START_TEST(test_stream_tls_both_ways) {
         static const TlsServerKind kinds[] = { TLS_SERVER_ECHO, TLS_SERVER_TLS_1_2,
                                                TLS_SERVER_WANTS_CLIENT };
         const Use use = { .ca = "ca.pem",
@@ -324,7 +324,7 @@ static const struct {
 
 /* Each failure has its own explanation, and comes before STREAM_CONNECTED. (TLS 1.3 refuses a
  * client only after that.) */
-START_TEST(test_failures) {
+START_TEST(test_stream_tls_failures) {
         Client client;
 
         client_start(&client, failures[_i].kind, failures[_i].certificate, &failures[_i].use,
@@ -366,7 +366,7 @@ END_TEST
 
 /* Without descriptors the files cannot be read: the stream says so, and the next connection
  * works. */
-START_TEST(test_out_of_descriptors) {
+START_TEST(test_stream_tls_out_of_descriptors) {
         const Use use = { .ca = "ca.pem" };
         struct rlimit limit, none;
         Client client;
@@ -440,7 +440,7 @@ END_TEST
 
 /* The server's last words arrive even if we were still sending, and the stream ends when the
  * connection does. */
-START_TEST(test_input_before_a_broken_end) {
+START_TEST(test_stream_tls_input_before_a_broken_end) {
         const Use use = { .ca = "ca.pem" };
         Client client;
 
@@ -461,7 +461,7 @@ START_TEST(test_input_before_a_broken_end) {
 END_TEST
 
 /* The owner may free the stream in any callback, and before any. */
-START_TEST(test_freed_in_callback) {
+START_TEST(test_stream_tls_freed_in_callback) {
         static const char letters[] = { 'C', 'R', 'W', 'E', '\0' };
         const Use use = { .ca = "ca.pem" };
         Client client;
@@ -504,7 +504,7 @@ static int make_and_free(void *context) {
 }
 
 /* Without memory, a stream is not made. */
-START_TEST(test_survives_oom) {
+START_TEST(test_stream_tls_survives_oom) {
         Loop *loop = NULL;
 
         ck_assert_int_eq(loop_new(&loop, env_system()), 0);
@@ -531,16 +531,16 @@ static int run_all(void) {
         int n_failed;
 
         tcase_add_test(cases, test_wrong_modules);
-        tcase_add_loop_test(cases, test_both_ways, 0, 3);
-        tcase_add_loop_test(cases, test_failures, 0, (int)ELEMENTSOF(failures));
+        tcase_add_loop_test(cases, test_stream_tls_both_ways, 0, 3);
+        tcase_add_loop_test(cases, test_stream_tls_failures, 0, (int)ELEMENTSOF(failures));
         tcase_add_loop_test(cases, test_client_refused, 0, 3);
         tcase_add_test(cases, test_silent_server);
-        tcase_add_test(cases, test_out_of_descriptors);
+        tcase_add_test(cases, test_stream_tls_out_of_descriptors);
         tcase_add_test(cases, test_answers_not_taken);
-        tcase_add_test(cases, test_input_before_a_broken_end);
-        tcase_add_loop_test(cases, test_freed_in_callback, 0, 5);
+        tcase_add_test(cases, test_stream_tls_input_before_a_broken_end);
+        tcase_add_loop_test(cases, test_stream_tls_freed_in_callback, 0, 5);
         tcase_add_test(cases, test_without_an_address);
-        tcase_add_test(cases, test_survives_oom);
+        tcase_add_test(cases, test_stream_tls_survives_oom);
         suite_add_tcase(suite, cases);
         runner = srunner_create(suite);
         srunner_set_fork_status(runner, CK_NOFORK);

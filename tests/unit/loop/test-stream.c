@@ -130,7 +130,7 @@ static char *make_pattern(size_t n_bytes) {
 
 /* Bytes go both ways, and STREAM_CONNECTED comes first. When one end is freed, the other one ends
  * without error. */
-START_TEST(test_both_ways) {
+START_TEST(test_stream_both_ways) {
         _cleanup_(loop_freep) Loop *loop = make_loop();
         _cleanup_(peer_done) Peer a = peer_make(loop), b = peer_make(loop);
         Address peer;
@@ -200,7 +200,7 @@ END_TEST
 
 /* The same while output is queued that the peer will never take: its final answer is not lost
  * because we were still sending. */
-START_TEST(test_input_before_a_broken_end) {
+START_TEST(test_stream_input_before_a_broken_end) {
         _cleanup_(loop_freep) Loop *loop = make_loop();
         _cleanup_(peer_done) Peer a = peer_make(loop);
         _cleanup_(freep) char *pattern = make_pattern(LARGE_BYTES);
@@ -323,7 +323,7 @@ START_TEST(test_bulk_input_takes_few_turns) {
 END_TEST
 
 /* A stream may be freed from each of its callbacks. */
-START_TEST(test_freed_in_callback) {
+START_TEST(test_stream_freed_in_callback) {
         static const char letters[] = "CRWE";
 
         for (size_t i = 0; letters[i]; i++) {
@@ -439,7 +439,7 @@ START_TEST(test_tcp_refused) {
 END_TEST
 
 /* Without a free descriptor, connecting fails with an error; the next attempt works. */
-START_TEST(test_out_of_descriptors) {
+START_TEST(test_stream_out_of_descriptors) {
         _cleanup_(loop_freep) Loop *loop = make_loop();
         _cleanup_(peer_done) Peer a = peer_make(loop);
         _cleanup_(peer_done) Peer b = peer_make(loop);
@@ -636,7 +636,7 @@ static int make_and_free(void *context) {
 }
 
 /* Without memory no stream is made, but the descriptor is still closed. */
-START_TEST(test_survives_oom) {
+START_TEST(test_stream_survives_oom) {
         _cleanup_(loop_freep) Loop *loop = make_loop();
 
         ck_assert_uint_ge(fault_sweep(make_and_free, loop), 1);
@@ -645,26 +645,26 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_both_ways,
+                test_stream_both_ways,
                 test_partial_consumption,
                 test_input_before_the_end,
-                test_input_before_a_broken_end,
+                test_stream_input_before_a_broken_end,
                 test_connected_comes_first,
                 test_connected_comes_before_writable,
                 test_back_pressure,
                 test_bulk_input_takes_few_turns,
-                test_freed_in_callback,
+                test_stream_freed_in_callback,
                 test_freed_at_once,
                 test_tcp,
                 test_tcp_refused,
-                test_out_of_descriptors,
+                test_stream_out_of_descriptors,
                 test_tcp_time_out,
                 test_freed_while_connecting,
                 test_tcp_dead_addresses,
                 test_tcp_all_addresses_dead,
                 test_bad_arguments,
                 test_unix,
-                test_survives_oom,
+                test_stream_survives_oom,
         };
 
         /* As the programs do: writing to a peer that has gone is an error, not a signal. */

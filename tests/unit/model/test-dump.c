@@ -68,7 +68,7 @@ START_TEST(test_members) {
 END_TEST
 
 /* An empty dump also has all members and is valid JSON. */
-START_TEST(test_empty) {
+START_TEST(test_dump_empty) {
         _cleanup_(buf_done) Buf text = buf_make(MAX_BYTES);
         json_auto_t *json = NULL;
 
@@ -96,14 +96,14 @@ static int encode(void *context) {
         return dump_encode(&dump, &text);
 }
 
-START_TEST(test_out_of_memory) {
+START_TEST(test_dump_out_of_memory) {
         ck_assert_uint_gt(fault_sweep(encode, NULL), 1);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_members, test_empty, test_too_long,
-                                       test_out_of_memory };
+        const TTest *const tests[] = { test_members, test_dump_empty, test_too_long,
+                                       test_dump_out_of_memory };
 
         return tests_run("dump", tests, ELEMENTSOF(tests));
 }

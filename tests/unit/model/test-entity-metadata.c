@@ -90,13 +90,13 @@ static int run_decode(void *context) {
 }
 
 /* Without memory, decoding fails and returns nothing. */
-START_TEST(test_survives_oom) {
+START_TEST(test_entity_metadata_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_decode, (void *)rows[4].json), 10);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_decode, test_survives_oom };
+        const TTest *const tests[] = { test_decode, test_entity_metadata_survives_oom };
 
         return tests_run("entity-metadata", tests, ELEMENTSOF(tests));
 }

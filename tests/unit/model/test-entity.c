@@ -148,7 +148,7 @@ static const Row rows[] = {
 
 /* Every entity survives decoding and encoding, and wrong types are refused, naming the member and
  * the reason. */
-START_TEST(test_recode) {
+START_TEST(test_entity_recode) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 const Row *row = &rows[i];
                 _cleanup_(buf_done) Buf out = buf_make(10000);
@@ -225,7 +225,7 @@ static int run_recode(void *context) {
 }
 
 /* Without memory, neither decoding nor encoding leaves anything behind. */
-START_TEST(test_survives_oom) {
+START_TEST(test_entity_survives_oom) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 if (!rows[i].message)
                         ck_assert_uint_gt(fault_sweep(run_recode, (void *)&rows[i]), 2);
@@ -233,9 +233,9 @@ START_TEST(test_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_recode, test_error_decode_refuses,
+        const TTest *const tests[] = { test_entity_recode, test_error_decode_refuses,
                                        test_options_keep_the_hash, test_encode_respects_the_limit,
-                                       test_survives_oom };
+                                       test_entity_survives_oom };
 
         return tests_run("entity", tests, ELEMENTSOF(tests));
 }

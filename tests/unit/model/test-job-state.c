@@ -6,7 +6,7 @@
 #include "tests/unit/fault.h"
 
 /* Every state converts to its name and back. */
-START_TEST(test_round_trip) {
+START_TEST(test_job_state_round_trip) {
         ck_assert_str_eq(job_state_to_string(JOB_STATE_INACTIVE), "inactive");
         ck_assert_str_eq(job_state_to_string(JOB_STATE_LOADED), "loaded");
         ck_assert_str_eq(job_state_to_string(JOB_STATE_LAUNCHED), "launched");
@@ -24,7 +24,7 @@ START_TEST(test_others) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_round_trip, test_others };
+        const TTest *const tests[] = { test_job_state_round_trip, test_others };
 
         return tests_run("job-state", tests, ELEMENTSOF(tests));
 }

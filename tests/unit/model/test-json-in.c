@@ -64,7 +64,7 @@ END_TEST
 
 /* Members are found by their exact name, or else regardless of case; null counts as absent; the
  * last of equal keys wins. */
-START_TEST(test_get) {
+START_TEST(test_json_in_get) {
         json_auto_t *root = parse(
                 "{\"Name\":\"a\",\"name\":\"b\",\"NAME\":\"c\",\"State\":\"d\",\"x\":null,"
                 "\"y\":1,\"y\":2}");
@@ -175,7 +175,7 @@ static int run_parse(void *context) {
 }
 
 /* Without memory, parsing fails; above all, it never returns a shortened string. */
-START_TEST(test_survives_oom) {
+START_TEST(test_json_in_survives_oom) {
         static char json[] = "{\"a\":\"0123456789012345678901234567890123456789\",\"b\":[1,2,{}]}";
 
         ck_assert_uint_gt(fault_sweep(run_parse, json), 10);
@@ -184,9 +184,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = { test_parse_errors, test_deep_nesting,
-                                       test_get,          test_get_string,
+                                       test_json_in_get,  test_get_string,
                                        test_get_number,   test_get_hash_and_state,
-                                       test_get_metadata, test_survives_oom };
+                                       test_get_metadata, test_json_in_survives_oom };
 
         return tests_run("json-in", tests, ELEMENTSOF(tests));
 }

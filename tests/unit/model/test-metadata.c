@@ -32,7 +32,7 @@ static Metadata parse(const char *text) {
 }
 
 /* Entries are sorted whatever the order of insertion, and the last value of a key wins. */
-START_TEST(test_set_and_get) {
+START_TEST(test_metadata_set_and_get) {
         _cleanup_(metadata_done) Metadata metadata = { 0 };
         static const char *const keys[] = { "m", "a", "z", "m", "b", "aa", "", "z" };
 
@@ -68,7 +68,7 @@ static const ParseRow parse_rows[] = {
 };
 
 /* Pairs are trimmed, the last of duplicate keys wins, and a value may contain '='. */
-START_TEST(test_parse) {
+START_TEST(test_metadata_parse) {
         for (size_t i = 0; i < ELEMENTSOF(parse_rows); i++) {
                 _cleanup_(metadata_done) Metadata metadata = parse(parse_rows[i].text);
 
@@ -118,7 +118,7 @@ START_TEST(test_merge) {
 END_TEST
 
 /* A copy has the same entries and is independent. */
-START_TEST(test_copy) {
+START_TEST(test_metadata_copy) {
         _cleanup_(metadata_done) Metadata metadata = parse("a=1,b=2,c=3");
         _cleanup_(metadata_done) Metadata copy = { 0 };
 
@@ -207,20 +207,20 @@ START_TEST(test_failed_set_changes_nothing) {
 END_TEST
 
 /* Without memory, each function fails and leaves nothing half done. */
-START_TEST(test_survives_oom) {
+START_TEST(test_metadata_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_all, NULL), 20);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_set_and_get,
-                                       test_parse,
+        const TTest *const tests[] = { test_metadata_set_and_get,
+                                       test_metadata_parse,
                                        test_parse_error,
                                        test_merge,
-                                       test_copy,
+                                       test_metadata_copy,
                                        test_satisfies,
                                        test_failed_set_changes_nothing,
-                                       test_survives_oom };
+                                       test_metadata_survives_oom };
 
         return tests_run("metadata", tests, ELEMENTSOF(tests));
 }

@@ -286,7 +286,7 @@ static const Row rows[] = {
 };
 
 /* Every record survives decoding and encoding, and invalid ones are refused with a reason. */
-START_TEST(test_recode) {
+START_TEST(test_record_recode) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 const Row *row = &rows[i];
                 _cleanup_(freep) char *json = NULL;
@@ -413,7 +413,7 @@ static int run_recode(void *context) {
 }
 
 /* Without memory, neither decoding nor encoding leaves anything behind. */
-START_TEST(test_survives_oom) {
+START_TEST(test_record_survives_oom) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 if (!rows[i].message)
                         ck_assert_uint_gt(fault_sweep(run_recode, (void *)&rows[i]), 2);
@@ -421,10 +421,10 @@ START_TEST(test_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_recode,         test_state_fields,
-                                       test_encode_refuses, test_generations,
-                                       test_two_contents,   test_failed_decode_changes_nothing,
-                                       test_survives_oom };
+        const TTest *const tests[] = { test_record_recode,      test_state_fields,
+                                       test_encode_refuses,     test_generations,
+                                       test_two_contents,       test_failed_decode_changes_nothing,
+                                       test_record_survives_oom };
 
         return tests_run("record", tests, ELEMENTSOF(tests));
 }

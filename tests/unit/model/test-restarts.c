@@ -9,7 +9,7 @@
 #include "tests/unit/fault.h"
 
 /* Entries are found by machine, whatever the order of insertion, and the last value wins. */
-START_TEST(test_set_and_get) {
+START_TEST(test_restarts_set_and_get) {
         _cleanup_(restarts_done) Restarts restarts = { 0 };
 
         ck_assert_uint_eq(restarts_get(&restarts, "a"), 0);
@@ -27,7 +27,7 @@ START_TEST(test_set_and_get) {
 END_TEST
 
 /* The list does not grow beyond its limit: the oldest request is dropped. */
-START_TEST(test_limit) {
+START_TEST(test_restarts_limit) {
         _cleanup_(restarts_done) Restarts restarts = { 0 };
         char machine[16];
 
@@ -61,13 +61,14 @@ static int run_copy(void *context) {
 }
 
 /* Without memory, nothing is left behind. */
-START_TEST(test_survives_oom) {
+START_TEST(test_restarts_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_copy, NULL), 4);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_set_and_get, test_limit, test_survives_oom };
+        const TTest *const tests[] = { test_restarts_set_and_get, test_restarts_limit,
+                                       test_restarts_survives_oom };
 
         return tests_run("restarts", tests, ELEMENTSOF(tests));
 }

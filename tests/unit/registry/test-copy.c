@@ -145,7 +145,7 @@ static int64_t fill(Fixture *f, int side) {
 
 /* All lasting records are copied, with a note of where they came from; nothing else is. The source
  * stays open and keeps its records. */
-START_TEST(test_copy) {
+START_TEST(test_registry_copy) {
         int64_t lease, n;
         Fixture f;
 
@@ -406,7 +406,7 @@ START_TEST(test_short_outage) {
 END_TEST
 
 /* More than one page, and more than one transaction can hold. */
-START_TEST(test_many) {
+START_TEST(test_copy_many) {
         Fixture f;
 
         set_up(&f);
@@ -513,9 +513,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_copy,           test_copy_to_move,           test_copy_is_refused,
+                test_registry_copy,  test_copy_to_move,           test_copy_is_refused,
                 test_breaking_off,   test_changes_meanwhile,      test_short_outage,
-                test_many,           test_no_lease_in_the_middle, test_others_write,
+                test_copy_many,      test_no_lease_in_the_middle, test_others_write,
                 test_several_leases, test_source_out_of_reach,
         };
 

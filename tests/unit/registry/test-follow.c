@@ -334,7 +334,7 @@ END_TEST
 
 /* After a short cut, the watch resumes: changes made meanwhile are reported once, without
  * a new list. */
-START_TEST(test_cut_and_healed) {
+START_TEST(test_follow_cut_and_healed) {
         Fixture f;
 
         set_up(&f);
@@ -561,7 +561,7 @@ START_TEST(test_restart_while_listing) {
 END_TEST
 
 /* Whichever allocation fails, the watcher ends up with the complete list and all later changes. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_follow_out_of_memory) {
         bool has_failed = true;
 
         for (size_t n = 0; has_failed; n++) {
@@ -623,7 +623,7 @@ int main(void) {
                 test_compaction_between_pages,
                 test_unreachable_store,
                 test_lost_requests,
-                test_cut_and_healed,
+                test_follow_cut_and_healed,
                 test_stop_and_free_inside,
                 test_stop_from_outside,
                 test_denied_watch,
@@ -631,7 +631,7 @@ int main(void) {
                 test_refresh_after_a_reconnection,
                 test_polling,
                 test_restart_while_listing,
-                test_out_of_memory,
+                test_follow_out_of_memory,
                 test_long_list_gets_more_time,
         };
 

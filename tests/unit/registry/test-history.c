@@ -403,7 +403,7 @@ START_TEST(test_the_question_is_lost) {
 }
 END_TEST
 
-START_TEST(test_out_of_memory) {
+START_TEST(test_history_out_of_memory) {
         bool has_failed = true;
 
         for (size_t n = 0; has_failed; n++) {
@@ -441,7 +441,7 @@ int main(void) {
                 test_compacted_to_the_removal,
                 test_the_right_store_comes_back,
                 test_the_question_is_lost,
-                test_out_of_memory,
+                test_history_out_of_memory,
         };
 
         return tests_run("registry history", tests, ELEMENTSOF(tests));

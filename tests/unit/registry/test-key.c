@@ -224,7 +224,7 @@ END_TEST
 
 /* An invalid value is reported once per revision, with the reason, and is returned as
  * a bad record. */
-START_TEST(test_bad_values) {
+START_TEST(test_key_bad_values) {
         static const struct {
                 const char *key;
                 const char *value;
@@ -356,7 +356,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_keys_of_every_kind, test_key_end,
                 test_bad_keys,           test_keys_that_are_no_text,
-                test_bad_values,         test_many_bad_values,
+                test_key_bad_values,     test_many_bad_values,
                 test_deletion,           test_decode_out_of_memory,
         };
 

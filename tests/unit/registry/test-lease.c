@@ -83,7 +83,7 @@ static bool is_there(Fixture *f, int64_t lease) {
 }
 
 /* A granted lease exists, and is valid for its full TTL from when it was requested. */
-START_TEST(test_grant) {
+START_TEST(test_registry_lease_grant) {
         Fixture f;
 
         set_up(&f);
@@ -409,7 +409,7 @@ END_TEST
 
 /* A cut that ends before the lease has expired has no effect. After a longer one the lease is lost,
  * which is reported on reconnection. */
-START_TEST(test_cut_and_healed) {
+START_TEST(test_lease_cut_and_healed) {
         static const struct {
                 uint64_t cut_ms;
                 bool is_lost;
@@ -461,7 +461,7 @@ START_TEST(test_one_request_in_ten_is_lost) {
 END_TEST
 
 /* A stopped lease reports nothing more and expires by itself. Its own callback may stop it. */
-START_TEST(test_stop) {
+START_TEST(test_lease_stop) {
         for (int late = 0; late < 3; late++) {
                 int64_t id;
                 Fixture f;
@@ -489,7 +489,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_grant,
+                test_registry_lease_grant,
                 test_slow_store,
                 test_short_lease,
                 test_an_hour,
@@ -503,9 +503,9 @@ int main(void) {
                 test_set_ttl_refused,
                 test_renounce,
                 test_renounce_while_granting,
-                test_cut_and_healed,
+                test_lease_cut_and_healed,
                 test_one_request_in_ten_is_lost,
-                test_stop,
+                test_lease_stop,
         };
 
         return tests_run("registry lease", tests, ELEMENTSOF(tests));

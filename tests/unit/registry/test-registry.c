@@ -187,7 +187,7 @@ END_TEST
 
 /* A compacted revision, an unreachable store and a cancelled read each end the read once, with
  * their own status. */
-START_TEST(test_ends) {
+START_TEST(test_registry_ends) {
         Fixture f;
 
         set_up(&f);
@@ -266,7 +266,7 @@ START_TEST(test_call_timeout) {
 END_TEST
 
 /* Every outcome has a text. */
-START_TEST(test_outcomes_have_words) {
+START_TEST(test_registry_outcomes_have_words) {
         for (int i = 0; i < _REGISTRY_E_MAX; i++)
                 ck_assert_ptr_nonnull(registry_outcome_to_string(i));
         ck_assert_str_ne(registry_outcome_to_string(REGISTRY_E_UNKNOWN),
@@ -278,8 +278,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_ranges,       test_bad_ones_stop_no_others, test_pages_at_one_revision,
-                test_ends,         test_read_out_of_memory,      test_outcomes_have_words,
+                test_ranges,        test_bad_ones_stop_no_others, test_pages_at_one_revision,
+                test_registry_ends, test_read_out_of_memory,      test_registry_outcomes_have_words,
                 test_call_timeout,
         };
 

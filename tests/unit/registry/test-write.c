@@ -78,7 +78,7 @@ static void compare(Fixture *f, Condition comparison, RecordKey key, int64_t rev
 
 /* Each comparison of a single key, for a record created at 2 and changed at 3, one created at 4,
  * and one that does not exist. */
-START_TEST(test_comparisons) {
+START_TEST(test_write_comparisons) {
         static const struct {
                 Condition comparison;
                 const char *unit;
@@ -281,7 +281,7 @@ END_TEST
 
 /* If the transaction has more bytes than a request may have, it is refused and nothing is written.
  * If it has too many comparisons, it is not started. */
-START_TEST(test_too_large) {
+START_TEST(test_write_too_large) {
         static char text[STORE_REQUEST_MAX_BYTES / 2 + 1];
         Fixture f;
 
@@ -309,7 +309,7 @@ END_TEST
 
 /* An expired lease, an unreachable store and cancelling each end the write once, with
  * their own status. */
-START_TEST(test_ends) {
+START_TEST(test_write_ends) {
         Fixture f;
 
         set_up(&f);
@@ -396,15 +396,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_comparisons,
-                test_unchanged_since,
-                test_removals,
-                test_all_or_nothing,
-                test_no_record_twice,
-                test_error_is_kept_while_building,
-                test_too_large,
-                test_ends,
-                test_late_copy_is_refused,
+                test_write_comparisons,   test_unchanged_since, test_removals,
+                test_all_or_nothing,      test_no_record_twice, test_error_is_kept_while_building,
+                test_write_too_large,     test_write_ends,      test_late_copy_is_refused,
                 test_write_out_of_memory,
         };
 

@@ -35,7 +35,7 @@ static const struct {
         { "1111111111111111111111111111111111111111111111111111111111111111111:1", NULL, 0, false },
 };
 
-START_TEST(test_parse) {
+START_TEST(test_address_parse) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 ServeAddress address = { 0 };
                 Diag diag = { 0 };
@@ -54,7 +54,7 @@ START_TEST(test_parse) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_parse };
+        const TTest *const tests[] = { test_address_parse };
 
         return tests_run("serve-address", tests, ELEMENTSOF(tests));
 }

@@ -161,7 +161,7 @@ START_TEST(test_refused_start) {
 END_TEST
 
 /* Every outcome has its own text, and there is one for unknown outcomes. */
-START_TEST(test_outcomes_have_words) {
+START_TEST(test_store_outcomes_have_words) {
         for (int a = 0; a < _STORE_E_MAX; a++)
                 for (int b = 0; b < a; b++)
                         ck_assert_str_ne(store_outcome_to_string(a), store_outcome_to_string(b));
@@ -175,7 +175,7 @@ int main(void) {
                 test_repeated_events_are_dropped,
                 test_ended_watch_is_off,
                 test_refused_start,
-                test_outcomes_have_words,
+                test_store_outcomes_have_words,
         };
 
         return tests_run("store", tests, ELEMENTSOF(tests));

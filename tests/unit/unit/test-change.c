@@ -52,7 +52,7 @@ static UnitFile *parse(const char *text) {
         return file;
 }
 
-START_TEST(test_rows) {
+START_TEST(test_change_rows) {
         _cleanup_(unit_file_freep) UnitFile *old_file = parse(old_text);
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
@@ -78,7 +78,7 @@ START_TEST(test_may_move) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_rows, test_may_move };
+        const TTest *const tests[] = { test_change_rows, test_may_move };
 
         return tests_run("change", tests, ELEMENTSOF(tests));
 }

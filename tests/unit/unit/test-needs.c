@@ -58,7 +58,7 @@ static void check_row(const Row *row) {
         unit_needs_done(&needs);
 }
 
-START_TEST(test_rows) {
+START_TEST(test_needs_rows) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 check_row(&rows[i]);
 }
@@ -88,7 +88,7 @@ static int run_needs(void *context) {
         return r;
 }
 
-START_TEST(test_without_memory) {
+START_TEST(test_needs_without_memory) {
         static const char text[] = "[Unit]\nBindsTo=app@%i.service b.service\n[Timer]\nA=b\n";
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -124,9 +124,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_rows,
+                test_needs_rows,
                 test_after,
-                test_without_memory,
+                test_needs_without_memory,
                 test_stop_with,
         };
 

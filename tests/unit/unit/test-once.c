@@ -19,7 +19,7 @@ static const struct {
         { "[Timer]\nType=oneshot\n", false },
 };
 
-START_TEST(test_rows) {
+START_TEST(test_once_rows) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
@@ -31,7 +31,7 @@ START_TEST(test_rows) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_rows };
+        const TTest *const tests[] = { test_once_rows };
 
         return tests_run("unit once", tests, ELEMENTSOF(tests));
 }

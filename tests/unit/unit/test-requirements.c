@@ -213,7 +213,7 @@ static const CheckRow check_rows[] = {
 };
 
 /* Combinations that make no sense are refused with the messages of fleet 1.0, in its order. */
-START_TEST(test_check) {
+START_TEST(test_requirements_check) {
         for (size_t i = 0; i < ELEMENTSOF(check_rows); i++) {
                 const CheckRow *row = &check_rows[i];
                 _cleanup_(unit_file_freep) UnitFile *file = parse_options(row->options);
@@ -287,7 +287,7 @@ START_TEST(test_unknown_keys) {
 END_TEST
 
 /* A conflict holds in both directions, and never between a unit and itself. */
-START_TEST(test_conflict) {
+START_TEST(test_requirements_conflict) {
         _cleanup_(requirements_freep)
                 Requirements *web = read_options("Conflicts=web@*.service", NULL);
         _cleanup_(requirements_freep) Requirements *none = read_options("", NULL);
@@ -357,7 +357,7 @@ static int run_unknown_keys(void *context) {
 }
 
 /* Without memory there is an error, and no partial result. */
-START_TEST(test_survives_oom) {
+START_TEST(test_requirements_survives_oom) {
         static const char text[] =
                 "[X-Fleet]\nX-ConditionMachineID=b\nMachineID=a\nMachineOf=\"a\" \"b%i\"\n"
                 "Conflicts=c d\nReplaces=%n\nMachineMetadata=a=b\n"
@@ -390,7 +390,7 @@ START_TEST(test_check_bounds_every_list) {
 END_TEST
 
 /* A unit replaces what any of its patterns matches, but not itself. */
-START_TEST(test_replace) {
+START_TEST(test_requirements_replace) {
         _cleanup_(requirements_freep)
                 Requirements *web = read_options("Replaces=x\nReplaces=web*", NULL);
 
@@ -419,16 +419,16 @@ int main(void) {
                 test_read,
                 test_other_sections,
                 test_specifiers_need_a_name,
-                test_check,
+                test_requirements_check,
                 test_check_bounds_the_work,
                 test_check_bounds_the_length,
                 test_unknown_keys,
-                test_conflict,
+                test_requirements_conflict,
                 test_allow_machine,
                 test_spell_out,
-                test_survives_oom,
+                test_requirements_survives_oom,
                 test_check_bounds_every_list,
-                test_replace,
+                test_requirements_replace,
                 test_single_keys,
         };
 

@@ -47,7 +47,7 @@ START_TEST(test_known_values) {
 END_TEST
 
 /* An empty message needs no pointer. */
-START_TEST(test_nothing) {
+START_TEST(test_sha1_nothing) {
         uint8_t digest[SHA1_DIGEST_BYTES];
 
         sha1_digest(NULL, 0, digest);
@@ -57,7 +57,7 @@ START_TEST(test_nothing) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_known_values, test_nothing };
+        const TTest *const tests[] = { test_known_values, test_sha1_nothing };
 
         return tests_run("sha1", tests, ELEMENTSOF(tests));
 }

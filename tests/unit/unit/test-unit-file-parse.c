@@ -89,7 +89,7 @@ static char *print_file(const UnitFile *file) {
 }
 
 /* Every construct has the right canonical form, and that form parses to itself. */
-START_TEST(test_parse) {
+START_TEST(test_unit_file_parses) {
         for (size_t i = 0; i < ELEMENTSOF(parse_rows); i++) {
                 const ParseRow *row = &parse_rows[i];
                 _cleanup_(unit_file_freep) UnitFile *file = NULL, *again = NULL;
@@ -143,7 +143,7 @@ static const ErrorRow error_rows[] = {
 };
 
 /* Errors name the line and the fault, and no file is returned. */
-START_TEST(test_errors) {
+START_TEST(test_unit_file_parse_errors) {
         for (size_t i = 0; i < ELEMENTSOF(error_rows); i++) {
                 const ErrorRow *row = &error_rows[i];
                 size_t n_bytes = strlen(row->text);
@@ -217,7 +217,7 @@ START_TEST(test_size_limit) {
 END_TEST
 
 /* An empty text gives a file without options. */
-START_TEST(test_nothing) {
+START_TEST(test_unit_file_parse_nothing) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
         ck_assert_int_eq(unit_file_parse(NULL, 0, &file, NULL), 0);
@@ -238,16 +238,20 @@ static int run_parse(void *context) {
 }
 
 /* Without memory there is an error, no file, and nothing left behind. */
-START_TEST(test_survives_oom) {
+START_TEST(test_unit_file_parse_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_parse, NULL), 20);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_parse,   test_options_in_file_order,
-                                       test_errors,  test_lines,
-                                       test_nul,     test_size_limit,
-                                       test_nothing, test_survives_oom };
+        const TTest *const tests[] = { test_unit_file_parses,
+                                       test_options_in_file_order,
+                                       test_unit_file_parse_errors,
+                                       test_lines,
+                                       test_nul,
+                                       test_size_limit,
+                                       test_unit_file_parse_nothing,
+                                       test_unit_file_parse_survives_oom };
 
         return tests_run("unit-file-parse", tests, ELEMENTSOF(tests));
 }

@@ -91,7 +91,7 @@ START_TEST(test_print_respects_the_limit) {
 END_TEST
 
 /* The first option of a name counts, and only in its section. */
-START_TEST(test_get) {
+START_TEST(test_unit_file_get) {
         _cleanup_(unit_file_freep) UnitFile *file = parse("[S]\nA=1\nA=2\n[Install]\nB=3\n[E]\n");
 
         ck_assert_str_eq(unit_file_get(file, "S", "A"), "1");
@@ -113,7 +113,7 @@ START_TEST(test_get_last) {
 END_TEST
 
 /* All options of the name go, in this section only; others can be added afterwards. */
-START_TEST(test_remove) {
+START_TEST(test_unit_file_remove) {
         _cleanup_(unit_file_freep) UnitFile *file = parse("[S]\nA=1\nB=2\nA=3\n[T]\nA=4\n");
         _cleanup_(buf_done) Buf out = buf_make(1000);
 
@@ -127,7 +127,7 @@ START_TEST(test_remove) {
 END_TEST
 
 /* A copy has its own strings, and the lines of the original. */
-START_TEST(test_copy) {
+START_TEST(test_unit_file_copy) {
         UnitFile *file = parse("x\n[S]\nA=1\n\nB=2\n");
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
 
@@ -194,7 +194,7 @@ static int run_build(void *context) {
 }
 
 /* Without memory there is an error, the file stays as it was, and no hash is written. */
-START_TEST(test_survives_oom) {
+START_TEST(test_unit_file_survives_oom) {
         ck_assert_uint_gt(fault_sweep(run_build, NULL), 20);
 }
 END_TEST
@@ -249,20 +249,13 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_hash_of_the_contract,
-                test_equality_is_that_of_hashes,
-                test_add_and_print,
-                test_print_respects_the_limit,
-                test_get,
-                test_get_last,
-                test_remove,
-                test_copy,
-                test_hash_is_valid,
-                test_many_sections,
-                test_survives_oom,
-                test_equality_without_memory,
-                test_small_differences,
-                test_copy_keeps_lines,
+                test_hash_of_the_contract,   test_equality_is_that_of_hashes,
+                test_add_and_print,          test_print_respects_the_limit,
+                test_unit_file_get,          test_get_last,
+                test_unit_file_remove,       test_unit_file_copy,
+                test_hash_is_valid,          test_many_sections,
+                test_unit_file_survives_oom, test_equality_without_memory,
+                test_small_differences,      test_copy_keeps_lines,
         };
 
         return tests_run("unit-file", tests, ELEMENTSOF(tests));

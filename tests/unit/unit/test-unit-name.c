@@ -44,7 +44,7 @@ static const CheckRow check_rows[] = {
 };
 
 /* Each rule has its message, and the first broken one decides. */
-START_TEST(test_check) {
+START_TEST(test_unit_name_check) {
         for (size_t i = 0; i < ELEMENTSOF(check_rows); i++) {
                 const CheckRow *row = &check_rows[i];
                 Diag diag = { 0 };
@@ -186,7 +186,7 @@ static int run_names(void *context) {
 }
 
 /* Without memory there is an error and no name. */
-START_TEST(test_survives_oom) {
+START_TEST(test_unit_name_survives_oom) {
         ck_assert_uint_eq(fault_sweep(run_names, NULL), 2);
 }
 END_TEST
@@ -208,8 +208,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_check,  test_check_length, test_split,        test_split_without_dot,
-                test_mangle, test_suffixes,     test_survives_oom, test_every_byte,
+                test_unit_name_check,        test_check_length, test_split,
+                test_split_without_dot,      test_mangle,       test_suffixes,
+                test_unit_name_survives_oom, test_every_byte,
         };
 
         return tests_run("unit-name", tests, ELEMENTSOF(tests));
