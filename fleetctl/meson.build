@@ -2,7 +2,7 @@
 fleetctl_parts = static_library('fleetctl-parts',
   'cli.c', 'commands.c', 'help.c',
   'options/flags.c', 'options/suggest.c',
-  'print/label.c', 'print/output.c', 'print/progress.c', 'print/table.c',
+  'print/label.c', 'print/output.c', 'print/progress.c', 'print/table.c', 'print/text.c',
   'client/api.c', 'client/attached.c', 'client/author.c', 'client/client.c', 'client/endpoint.c', 'client/http-curl.c', 'client/http-explain.c', 'client/http-tls.c',
   'client/lists.c', 'client/order.c', 'client/surplus.c', 'client/wait.c',
   'ssh/argv.c', 'ssh/ask.c', 'ssh/child.c', 'ssh/scratch.c', 'ssh/ssh.c', 'ssh/unix-socket.c', 'ssh/user.c',

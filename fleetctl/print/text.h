@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Text from units and machines, made safe to show. */
+
+#include <stddef.h>
+
+#include "lib/base/buf.h"
+
+/* Append the bytes as they are, except for those that could steer a terminal or mislead its reader:
+ * control characters, characters that reverse the direction of writing, and invalid UTF-8 appear as
+ * \x1b and the like. The ASCII characters in `kept`, such as "\t\n", stay. Errors as buf_append(). */
+int text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept);
+
+/* Append a string likewise, padded or cut to exactly `n_columns` of a terminal; "~" marks a cut. What
+ * the locale's LC_CTYPE cannot show appears as "?". Errors as buf_append(). */
+int text_append_cell(Buf *out, const char *text, size_t n_columns);
