@@ -19,12 +19,13 @@ typedef struct ApiCall ApiCall;
 typedef struct ApiFetchSlot ApiFetchSlot;
 
 enum {
-        API_FETCH_MAX = 16,        /* reads that one call may have in flight */
-        API_ATTEMPTS_MAX = 8,      /* attempts at a change; then the client must try again */
-        API_WAITS_MAX = 64,        /* waits at a time */
-        API_WAIT_UNITS_MAX = 4096, /* units of one wait */
-        API_WAIT_NARROW_MAX = 16,  /* units of a wait that watches each by itself */
-        API_WAIT_SPARE_MAX = 256,  /* units of all larger waits that do so, in a large cluster */
+        API_FETCH_MAX = 16,         /* reads that one call may have in flight */
+        API_ATTEMPTS_MAX = 8,       /* attempts at a change; then the client must try again */
+        API_WAITS_MAX = 64,         /* waits at a time */
+        API_WAIT_UNITS_MAX = 4096,  /* units of one wait */
+        API_WAIT_NARROW_MAX = 16,   /* units of a wait that watches each by itself */
+        API_WAIT_SPARE_MAX = 256,   /* units of all larger waits that do so, in a large cluster */
+        API_EVENT_STREAMS_MAX = 16, /* clients that read events at a time */
         API_BATCH_MAX = 4096, /* units of one batch: as many operations as a transaction can hold */
 
         /* Not enough for a page at the largest token_limit, of the largest files: that must fail,
@@ -37,6 +38,7 @@ typedef enum ApiClass {
         API_CLASS_OTHER, /* no route, or refused before routing */
         API_CLASS_DISCOVERY,
         API_CLASS_CHECKUP,
+        API_CLASS_EVENTS,
         API_CLASS_EVICTIONS,
         API_CLASS_FILES,
         API_CLASS_MACHINES,
@@ -61,6 +63,7 @@ struct Api {
         bool is_closing;
         List calls; /* ApiCall.node */
         unsigned n_waits;
+        unsigned n_event_streams;
         size_t n_spare;   /* in use of API_WAIT_SPARE_MAX */
         bool has_checkup; /* a checkup is under way */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
@@ -199,6 +202,7 @@ bool api_page_token(Api *api, HttpExchange *exchange, PageToken *ret_token);
 
 /* Handlers */
 void api_checkup(Api *api, HttpExchange *exchange, const char *name);
+void api_events(Api *api, HttpExchange *exchange, const char *name);
 void api_evictions_list(Api *api, HttpExchange *exchange, const char *name);
 void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
 void api_discovery(Api *api, HttpExchange *exchange, const char *name);

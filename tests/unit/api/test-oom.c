@@ -33,6 +33,7 @@ static const struct {
         { "GET /fleet/v1/state/a.service", "" },
         { "GET /fleet/v1/machines", "" },
         { "GET /fleet//v1/machines", "" },
+        { "GET /fleet/v1/events?back=3&list=true", "" },
         { "GET /metrics", "" },
         { "PATCH /fleet/v1/machines",
           "[{\"op\":\"add\",\"path\":\"/m/metadata/a\",\"value\":\"b\"}]" },

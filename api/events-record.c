@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Turns records into events. An event depends on its record alone, so the daemon remembers nothing,
+ * and every machine tells the same. */
+
+#include "api/events.h"
+
+static Event of_unit(const UnitRecord *unit) {
+        return (Event){ .kind = EVENT_REQUESTED,
+                        .desired = job_state_to_string(unit->desired),
+                        .hash = unit->file,
+                        .generation = unit->generation,
+                        .is_restart = unit->restart == unit->generation ||
+                                      unit_record_last_generation(unit) > unit->generation };
+}
+
+static Event of_state(const StateRecord *state) {
+        return (Event){ .kind = EVENT_STATE,
+                        .active = *state->active ? state->active : "unknown",
+                        .sub = *state->sub ? state->sub : "unknown",
+                        .generation = state->generation,
+                        .why = state->why,
+                        .waits = state->waits,
+                        .fell = state->fell };
+}
+
+static Event of_value(const Record *record) {
+        switch (record->key.kind) {
+        case RECORD_UNIT:
+                return of_unit(&record->unit);
+        case RECORD_PLACEMENT:
+                return (Event){ .kind = record->placement.machine ? EVENT_PLACED : EVENT_UNPLACED,
+                                .machine = record->placement.machine,
+                                .why = record->placement.why };
+        case RECORD_STATE:
+                return of_state(&record->state);
+        case RECORD_MACHINE:
+                return (Event){ .kind = record->machine.is_leaving ? EVENT_LEAVING : EVENT_MEMBER,
+                                .hostname = record->machine.hostname,
+                                .address = record->machine.address };
+        case RECORD_EVICT:
+                return (Event){ .kind = EVENT_EVICTED };
+        case RECORD_LEADER:
+                return (Event){ .kind = EVENT_LEADER, .machine = record->leader.machine };
+        case RECORD_BRAKE:
+                return (Event){ .kind = EVENT_RETAINED,
+                                .n_machines = record->brake.n_machines + record->brake.n_more };
+        default:
+                return (Event){ .kind = EVENT_UNKNOWN };
+        }
+}
+
+Event event_of_record(const Record *record) {
+        static const EventKind deletions[_RECORD_KIND_MAX] = {
+                [RECORD_UNIT] = EVENT_DESTROYED, [RECORD_PLACEMENT] = EVENT_UNPLACED,
+                [RECORD_STATE] = EVENT_REMOVED,  [RECORD_MACHINE] = EVENT_GONE,
+                [RECORD_LEADER] = EVENT_LEADER,  [RECORD_BRAKE] = EVENT_RETAINED,
+        };
+        Event event = { .kind = EVENT_UNKNOWN };
+
+        if (record->is_deleted)
+                event.kind = deletions[record->key.kind];
+        else if (!record->is_bad)
+                event = of_value(record);
+
+        event.revision = (uint64_t)record->mod_revision;
+        event.unit = record->key.unit;
+        if (record->key.machine)
+                event.machine = record->key.machine;
+        return event;
+}

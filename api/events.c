@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET events (docs/api.md): the store's history as lines of JSON.
+ *
+ *       SEEKING -> [LISTING] -> PAUSED <-> WATCHING
+ *                      \__________\___________\______-> ENDING
+ *
+ * SEEKING finds the revision to begin at, before the reply begins. After that, lines are gathered in
+ * `lines`, and on_turn() sends them. Only when the connection has taken all does it read the next
+ * page, or resume the watch: what a slow client has not read yet stays in the store.
+ *
+ * Any trouble with the store ends the reply. The client knows its revision, and asks again, here or
+ * on another machine. */
+
+#include "api/events.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "api/api-private.h"
+#include "lib/registry/changes.h"
+
+enum {
+        EVENTS_PAGE_KEYS = 2000,
+        EVENTS_PIECE_BYTES = 64 * 1024,
+        EVENTS_PAUSE_BYTES = 256 * 1024, /* of `lines`: the watch stops at the end of this commit */
+        EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* more than a commit or a page makes */
+        EVENTS_FULL_US = 50 * US_PER_MS,           /* until a full connection is tried again */
+};
+
+static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER,    RECORD_BRAKE,
+                                           RECORD_UNIT,    RECORD_PLACEMENT, RECORD_STATE };
+
+typedef struct EventsCall {
+        ApiCall call;
+        EventsQuery query;
+        enum {
+                EVENTS_SEEKING,
+                EVENTS_LISTING,
+                EVENTS_PAUSED,
+                EVENTS_WATCHING,
+                EVENTS_ENDING
+        } state;
+        int64_t asked_at; /* the store's revision when the request came */
+        int64_t revision; /* the lines reach up to this one; SEEKING: the oldest known to exist */
+        int64_t too_old;  /* SEEKING: the newest revision that is compacted or not wanted */
+        int64_t probed;   /* SEEKING: the revision being read */
+        bool is_present;  /* EVENT_PRESENT has been told */
+        uint64_t n_connections; /* that the store had made when the request came */
+        size_t i_kind;          /* LISTING: in listed_kinds */
+        Buf last_key;           /* LISTING: of the page before */
+        Buf lines;
+        size_t n_sent_bytes; /* of `lines` */
+        RegistryChanges changes;
+        LoopTimer turn;
+        LoopTimer heartbeat;
+} EventsCall;
+
+static Loop *events_loop(const EventsCall *events) {
+        return registry_loop(events->call.api->registry);
+}
+
+/* Ends the reply after the lines that are gathered. */
+static void events_end(EventsCall *events) {
+        events->state = EVENTS_ENDING;
+        timer_set_in(events_loop(events), &events->turn, 0);
+}
+
+static void events_add(EventsCall *events, const Event *event) {
+        if (event->kind == EVENT_UNKNOWN || events->state == EVENTS_ENDING)
+                return;
+        if (event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
+                events_end(events);
+        else if (!timer_is_set(&events->turn))
+                timer_set_in(events_loop(events), &events->turn, 0);
+}
+
+static void events_mark(EventsCall *events, EventKind kind) {
+        events_add(events, &(Event){ .kind = kind, .revision = (uint64_t)events->revision });
+}
+
+static void events_reach_present(EventsCall *events) {
+        if (events->is_present)
+                return;
+        events->is_present = true;
+        events_mark(events, EVENT_PRESENT);
+        if (!events->query.follows)
+                events_end(events);
+}
+
+/* Watching */
+
+static void on_record(RegistryChanges *changes, const Record *record) {
+        EventsCall *events = container_of(changes, EventsCall, changes);
+        Event event = event_of_record(record);
+
+        if (record->mod_revision > events->asked_at)
+                event.at_ms = env_wall_us(loop_env(events_loop(events))) / US_PER_MS;
+        events_add(events, &event);
+}
+
+static void on_commit(RegistryChanges *changes, int64_t revision) {
+        EventsCall *events = container_of(changes, EventsCall, changes);
+
+        events->revision = revision;
+        if (revision >= events->asked_at)
+                events_reach_present(events);
+        if (events->state == EVENTS_WATCHING && events->lines.n_bytes > EVENTS_PAUSE_BYTES)
+                events->state = EVENTS_PAUSED;
+        if (events->state != EVENTS_WATCHING)
+                registry_changes_stop(changes);
+}
+
+static void on_end(RegistryChanges *changes) {
+        events_end(container_of(changes, EventsCall, changes));
+}
+
+static void events_watch(EventsCall *events) {
+        static const RegistryChangesFns fns = { on_record, on_commit, on_end };
+
+        events->state = EVENTS_WATCHING;
+        events_mark(events, EVENT_MARK);
+        if (events->revision >= events->asked_at)
+                events_reach_present(events);
+        if (registry_changes_start(events->call.api->registry, &events->changes, events->revision,
+                                   &fns) < 0)
+                events_end(events);
+}
+
+static uint64_t count_connections(const Api *api) {
+        return store_stats(registry_store(api->registry)).n_connections;
+}
+
+/* Nothing was sent for a while. Tells the client that nothing has happened, if that is known: a watch
+ * may stay silent after a reconnection (REGISTRY_REFRESH_US). */
+static void on_heartbeat(LoopTimer *timer) {
+        EventsCall *events = container_of(timer, EventsCall, heartbeat);
+        const Api *api = events->call.api;
+
+        if (!api->is_available || count_connections(api) != events->n_connections) {
+                events_end(events);
+        } else if (events->state == EVENTS_WATCHING) {
+                /* The last revisions may be those of other users of etcd, which we never see. */
+                events_reach_present(events);
+                events_mark(events, EVENT_MARK);
+        }
+}
+
+/* Listing */
+
+static int remember_key(Buf *text, const RecordKey *key) {
+        if (key->machine && key->unit)
+                return buf_printf(text, "%s/%s", key->machine, key->unit);
+        return buf_append_string(text, key->machine ? key->machine : key->unit);
+}
+
+static void on_page(ApiCall *call, const RegistryPage *page) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        for (size_t i = 0; i < page->n_records; i++) {
+                Event event = event_of_record(&page->records[i]);
+
+                event.is_listed = true;
+                events_add(events, &event);
+        }
+
+        buf_done(&events->last_key);
+        if (!page->more)
+                events->i_kind++;
+        else if (remember_key(&events->last_key, &page->records[page->n_records - 1].key) < 0)
+                events_end(events);
+        timer_set_in(events_loop(events), &events->turn, 0);
+}
+
+static void events_list(EventsCall *events) {
+        const RegistryRange range = { .key = { .kind = listed_kinds[events->i_kind] },
+                                      .after = events->last_key.data,
+                                      .revision = events->revision,
+                                      .limit = EVENTS_PAGE_KEYS };
+
+        api_call_read(&events->call, &range, on_page);
+}
+
+/* Sending */
+
+/* Returns whether the connection has taken all lines. */
+static bool events_send(EventsCall *events) {
+        while (events->n_sent_bytes < events->lines.n_bytes) {
+                size_t n_left = events->lines.n_bytes - events->n_sent_bytes;
+                size_t n_bytes = n_left < EVENTS_PIECE_BYTES ? n_left : EVENTS_PIECE_BYTES;
+
+                if (http_reply_piece(events->call.exchange,
+                                     events->lines.data + events->n_sent_bytes, n_bytes) < 0)
+                        return false;
+                events->n_sent_bytes += n_bytes;
+        }
+        buf_done(&events->lines);
+        events->n_sent_bytes = 0;
+        return true;
+}
+
+static void on_turn(LoopTimer *timer) {
+        EventsCall *events = container_of(timer, EventsCall, turn);
+
+        timer_set_in(events_loop(events), &events->heartbeat,
+                     (uint64_t)EVENTS_HEARTBEAT_S * US_PER_S);
+        if (!events_send(events)) {
+                timer_set_in(events_loop(events), timer, EVENTS_FULL_US);
+        } else if (events->state == EVENTS_ENDING) {
+                http_reply_end(TAKE(events->call.exchange));
+                api_call_cancel(&events->call);
+        } else if (events->state == EVENTS_LISTING && events->i_kind < ELEMENTSOF(listed_kinds)) {
+                events_list(events);
+        } else if (events->state != EVENTS_WATCHING) {
+                events_watch(events);
+        }
+}
+
+/* Seeking */
+
+static void events_begin(EventsCall *events) {
+        ApiCall *call = &events->call;
+
+        if (events->query.after > 0 && events->query.after != events->revision) {
+                api_call_error(call, 410,
+                               "revision %" PRId64
+                               " is not in the store's history, which reaches from %" PRId64
+                               " to %" PRId64,
+                               events->query.after, events->revision, events->asked_at);
+                return;
+        }
+        api_count_reply(call->api, call->exchange, 200);
+        http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
+        timer_set_in(events_loop(events), &events->turn, 0);
+}
+
+/* Reads any one key at this revision; 0 = now. */
+static void events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
+        const RegistryRange range = { .key = { .kind = RECORD_LEADER },
+                                      .revision = revision,
+                                      .keys_only = true };
+
+        events->probed = revision;
+        api_call_read(&events->call, &range, then);
+}
+
+static void on_probed(ApiCall *call, const RegistryPage *page);
+
+/* The store does not say how far back it reaches, so that is found by bisection. */
+static void events_seek(EventsCall *events) {
+        int64_t distance = events->revision - events->too_old;
+
+        if (distance > 1)
+                events_probe(events, events->too_old + distance / 2, on_probed);
+        else
+                events_begin(events);
+}
+
+static void on_probed(ApiCall *call, const RegistryPage *page) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        events->revision = page->revision;
+        events_seek(events);
+}
+
+static void on_now(ApiCall *call, const RegistryPage *page) {
+        EventsCall *events = container_of(call, EventsCall, call);
+        int64_t wanted = events->query.after > 0 ? events->query.after
+                                                 : page->revision - events->query.back;
+
+        if (wanted < 1 || wanted > page->revision)
+                wanted = 1;
+        events->asked_at = events->revision = page->revision;
+        events->too_old = wanted - 1;
+        events->n_connections = count_connections(call->api);
+        events_probe(events, wanted, on_probed);
+}
+
+/* Life */
+
+static void events_fail(ApiCall *call, int status) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        if (events->state != EVENTS_SEEKING) {
+                events_end(events);
+        } else if (status == REGISTRY_E_COMPACTED) {
+                events->too_old = events->probed;
+                events_seek(events);
+        } else {
+                api_call_give_up(call, status);
+        }
+}
+
+static void events_stop(ApiCall *call) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        registry_changes_stop(&events->changes);
+        timer_clear(&events->turn);
+        timer_clear(&events->heartbeat);
+}
+
+static void events_free(ApiCall *call) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        buf_done(&events->last_key);
+        buf_done(&events->lines);
+        call->api->n_event_streams--;
+        free(events);
+}
+
+void api_events(Api *api, HttpExchange *exchange, const char *name) {
+        static const ApiCallVtable vtable = { events_stop, events_free, events_fail };
+        Diag diag = { 0 };
+        EventsCall *events;
+        EventsQuery query;
+
+        (void)name;
+        if (events_query_parse(http_exchange_query(exchange), &query, &diag) < 0) {
+                api_reply_error(api, exchange, 400, "%s", diag.message);
+                return;
+        }
+        if (api->n_event_streams >= API_EVENT_STREAMS_MAX) {
+                api_reply_error(api, exchange, 503,
+                                "%d clients read events here already: ask another machine",
+                                API_EVENT_STREAMS_MAX);
+                return;
+        }
+
+        events = api_call_new(sizeof(*events), api, exchange, &vtable);
+        if (!events)
+                return;
+        api->n_event_streams++;
+        events->query = query;
+        events->last_key = events->lines = buf_make(EVENTS_LINES_MAX_BYTES);
+        events->turn.fn = on_turn;
+        events->heartbeat.fn = on_heartbeat;
+        events_probe(events, 0, on_now);
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* A line of the reply to GET events (docs/api.md). Encoder and decoder behave as those of entity.h. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/diag.h"
+
+enum { EVENTS_HEARTBEAT_S = 5 /* the longest time without a line, while all is well */ };
+
+/* What has happened. */
+typedef enum EventKind {
+        EVENT_UNKNOWN,   /* of a later version */
+        EVENT_MARK,      /* all up to this revision has been sent */
+        EVENT_PRESENT,   /* the same, and the past is over */
+        EVENT_REQUESTED, /* a user wants the unit in the state `desired` */
+        EVENT_DESTROYED,
+        EVENT_PLACED,
+        EVENT_UNPLACED, /* on no machine; with `why` if it should be on one */
+        EVENT_STATE,    /* of the unit on the machine */
+        EVENT_REMOVED,  /* the machine reports the unit no more */
+        EVENT_MEMBER,   /* the machine has joined, or its record has changed */
+        EVENT_LEAVING,
+        EVENT_GONE,
+        EVENT_EVICTED,
+        EVENT_LEADER,   /* the machine leads; without one, nobody does */
+        EVENT_RETAINED, /* `n_machines` missing machines keep their units */
+        _EVENT_KIND_MAX,
+} EventKind;
+
+/* An event. Strings are owned, and may be NULL unless its kind needs them. */
+typedef struct Event {
+        EventKind kind;
+        uint64_t revision;
+        uint64_t at_ms; /* when the daemon heard of it, since the epoch; 0 = before it was asked */
+        uint64_t generation; /* of the request that it makes or answers */
+        uint64_t n_machines;
+        bool is_listed; /* no change: this is how things stood at the start */
+        bool is_restart;
+        const char *unit;
+        const char *machine;
+        const char *hostname;
+        const char *address;
+        const char *desired;
+        const char *hash;
+        const char *by;     /* who made the request */
+        const char *active; /* as in StateRecord, like those below */
+        const char *sub;
+        const char *why;
+        const char *waits;
+        const char *fell;
+} Event;
+
+/* Free the members and zero them; append as JSON; read from JSON. As described in entity.h. */
+void event_done(Event *event);
+int event_encode(const Event *event, Buf *out);
+int event_decode(const char *json, size_t n_bytes, Event *ret_event, Diag *diag);

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* One watch on the whole prefix: separate watches would not keep the order among kinds of records. */
+
+#include "lib/registry/changes.h"
+
+#include <errno.h>
+
+#include "lib/registry/key.h"
+
+static int changes_tell(RegistryChanges *changes, const StoreEvent *event) {
+        _cleanup_(freep) char *strings = NULL;
+        Record record;
+        int r;
+
+        r = record_decode(changes->registry, &event->kv, event->kind == STORE_EVENT_DELETE, false,
+                          &record, &strings);
+        if (r < 0)
+                return r == -EBADMSG ? 0 : r;
+        changes->fns->on_record(changes, &record);
+        record_done(&record);
+        return 0;
+}
+
+static void changes_end(RegistryChanges *changes) {
+        registry_changes_stop(changes);
+        changes->fns->on_end(changes);
+}
+
+static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
+        RegistryChanges *changes = container_of(watch, RegistryChanges, watch);
+
+        if (report->kind != STORE_WATCH_EVENTS)
+                changes_end(changes);
+
+        for (size_t i = 0; changes->registry && i < report->n_events; i++) {
+                int64_t revision = report->events[i].kv.mod_revision;
+
+                if (changes_tell(changes, &report->events[i]) < 0)
+                        changes_end(changes);
+                else if (i + 1 == report->n_events ||
+                         report->events[i + 1].kv.mod_revision != revision)
+                        changes->fns->on_commit(changes, revision);
+        }
+}
+
+int registry_changes_start(Registry *registry, RegistryChanges *changes, int64_t revision,
+                           const RegistryChangesFns *fns) {
+        _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES);
+        _cleanup_(buf_done) Buf end = buf_make(REGISTRY_KEY_MAX_BYTES);
+        int r;
+
+        r = buf_append_string(&key, registry->prefix);
+        if (r == 0)
+                r = record_key_end(&key, &end);
+        if (r == 0)
+                r = store_watch_start(registry->store, &changes->watch, store_bytes(key.data),
+                                      store_bytes(end.data), revision + 1, on_watch);
+        if (r < 0)
+                return r;
+
+        changes->registry = registry;
+        changes->fns = fns;
+        return 0;
+}
+
+void registry_changes_stop(RegistryChanges *changes) {
+        store_watch_stop(&changes->watch);
+        changes->registry = NULL;
+}
