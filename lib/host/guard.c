@@ -97,6 +97,8 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
                 (void)rmdir(folder);
                 return 0;
         }
+        /* A user's manager creates this folder only with its first link. */
+        (void)mkdir(link_directory, 0755);
         if (mkdir(folder, 0755) < 0 && errno != EEXIST)
                 return -errno;
         return write_drop_in(path, file);

@@ -160,6 +160,17 @@ static int load_mark_change(HostSystemd *host, SystemdUnit *unit) {
         return 0;
 }
 
+/* Removes what the new file's [Install] has linked, and links what that of the present file says. */
+static void load_undo_install(SystemdOp *op) {
+        const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (op->has_install && links.link_directory && strlist_add(&names, links.name) == 0)
+                (void)links_disable(links.link_directory, &names);
+        if (op->had_install)
+                unit_links_enable(&links);
+}
+
 /* Restores the file from before this load. */
 static void load_undo(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
@@ -176,6 +187,7 @@ static void load_undo(SystemdOp *op) {
                 (void)load_mark_change(host, unit);
         if (op->old_text && load_bind(op, op->old_text, op->n_old_bytes) >= 0 &&
             unit_directory_write(&host->directory, name, op->old_text, op->n_old_bytes) >= 0) {
+                load_undo_install(op);
                 unit_text_hash(op->old_text, op->n_old_bytes, unit->base.unit.hash);
                 host_entry_changed(&host->base, &unit->base);
                 /* It may have been linked again on the way. */
@@ -186,6 +198,7 @@ static void load_undo(SystemdOp *op) {
                 unit_directory_remove_link(&host->directory, host->link_directory, name);
         (void)unit_directory_remove(&host->directory, name);
         (void)load_bind(op, NULL, 0);
+        load_undo_install(op);
         host_entry_remove(&host->base, &unit->base);
 }
 

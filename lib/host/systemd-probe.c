@@ -119,6 +119,18 @@ static void refuse(SystemdOp *op, const char *where) {
                     where);
 }
 
+/* systemd has not said whose unit it is. `error` is NULL if its answer cannot be read. */
+static void give_up(SystemdOp *op, const sd_bus_error *error) {
+        if (error) {
+                systemd_op_end_by_error(op,
+                                        systemd_error_is_lack(error) ? HOST_E_LACK : HOST_E_LOAD,
+                                        "cannot check whose unit this is", error);
+                return;
+        }
+        systemd_op_abandon(&systemd_of_op(op)->base, &op->base);
+        host_op_end(&op->base, HOST_E_LACK, "cannot read systemd's answer");
+}
+
 /* Does a process in this control group, below a slice, belong to a unit of fleet? The unit is the
  * first part of the path that is not a slice. */
 static bool process_is_fleets(const HostSystemd *host, const char *group) {
@@ -157,7 +169,9 @@ static int on_processes(sd_bus_message *reply, void *userdata, sd_bus_error *ret
                (r = sd_bus_message_read(reply, "(sus)", &group, NULL, NULL)) > 0)
                 is_fleets = process_is_fleets(systemd_of_op(op), group);
 
-        if (r < 0 || !is_fleets)
+        if (r < 0)
+                give_up(op, sd_bus_message_get_error(reply));
+        else if (!is_fleets)
                 refuse(op, "a slice with services of the machine");
         else
                 systemd_load_probed(op);

@@ -223,6 +223,11 @@ static void do_reset_failed(FakeSystemd *systemd, sd_bus_message *call) {
 
 /* The caller, and properties */
 
+/* In the part of a message bus. */
+static void do_hello(FakeSystemd *systemd, sd_bus_message *call) {
+        fake_answer(systemd, call, "s", ":1.1");
+}
+
 static void do_subscribe(FakeSystemd *systemd, sd_bus_message *call) {
         fake_answer(systemd, call, "");
 }
@@ -365,6 +370,8 @@ static const struct {
         const char *member;
         void (*fn)(FakeSystemd *systemd, sd_bus_message *call);
 } members[] = {
+        { "Hello", do_hello },
+        { "AddMatch", do_subscribe },
         { "Subscribe", do_subscribe },
         { "GetUnit", do_get_unit },
         { "GetUnitByPID", do_get_by_pid },

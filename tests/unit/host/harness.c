@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The harness: real clock, real sockets, one loop for both sides. To wait, it runs the loop until a
+/* The harness: real sockets, one loop for both sides. To wait, it runs the loop until a
  * condition is true. */
 
 #include "tests/unit/host/harness.h"
 
 #include <check.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/host/systemd.h"
+#include "lib/host/systemd-types.h"
 
 enum { PATIENCE_US = 10 * US_PER_S, LOOK_US = 20 * US_PER_MS };
 
@@ -41,13 +42,26 @@ static void on_done(HostRequest *request, int status, const char *why) {
         (void)snprintf(ask->why, sizeof(ask->why), "%s", why ? why : "");
 }
 
+static size_t count_descriptors(void) {
+        size_t n = 0;
+
+        for (int fd = 0; fd < 128; fd++)
+                n += fcntl(fd, F_GETFD) >= 0;
+        return n;
+}
+
 Harness *harness_new(HarnessKind kind) {
         Harness *harness = calloc(1, sizeof(Harness));
 
         ck_assert_ptr_nonnull(harness);
         harness->kind = kind;
-        ck_assert_int_eq(loop_new(&harness->loop, env_system()), 0);
-        (void)snprintf(harness->directory, sizeof(harness->directory), "/tmp/fleet-host-XXXXXX");
+        harness->n_descriptors = count_descriptors();
+        virtual_env_init(&harness->env, 1);
+        ck_assert_int_eq(loop_new(&harness->loop,
+                                  kind == HARNESS_VIRTUAL ? &harness->env.env : env_system()),
+                         0);
+        (void)snprintf(harness->directory, sizeof(harness->directory), "%s/fleet-host-XXXXXX",
+                       access("/dev/shm", W_OK) >= 0 ? "/dev/shm" : "/tmp");
         ck_assert_ptr_nonnull(mkdtemp(harness->directory));
 
         if (kind == HARNESS_FAKE) {
@@ -55,7 +69,7 @@ Harness *harness_new(HarnessKind kind) {
                 return harness;
         }
         harness->systemd = fake_systemd_new(harness->loop);
-        if (kind == HARNESS_SYSTEMD)
+        if (kind != HARNESS_SYSTEMD_PAIR)
                 fake_systemd_listen(harness->systemd, harness->directory);
         return harness;
 }
@@ -93,12 +107,52 @@ Harness *harness_open(HarnessKind kind) {
         return harness;
 }
 
+void harness_pass(Harness *harness, unsigned n_ms) {
+        for (unsigned i = 0; i < n_ms; i++) {
+                if (loop_turn(harness->loop, 0) < 0)
+                        ck_abort();
+                harness->env.now_us += US_PER_MS;
+        }
+}
+
+void harness_check_idle(const Harness *harness) {
+        const HostSystemd *host = container_of(harness->host, HostSystemd, base);
+
+        ck_assert_uint_eq(host->n_calls, 0);
+        ck_assert_uint_eq(host->n_probing, 0);
+        ck_assert_uint_eq(host->n_jobs, 0);
+        ck_assert_uint_eq(host->jobs.n_nodes, 0);
+        ck_assert_uint_eq(host->base.queues.n_nodes, 0);
+        ck_assert(list_is_empty(&host->calls) && list_is_empty(&host->job_waiters));
+        ck_assert(list_is_empty(&host->refresh_wanted) && list_is_empty(&host->refresh_running));
+        ck_assert(!host->link_slot && !host->refresh_slot && !host->timer_slot && !host->end_slot);
+        ck_assert(!host->is_end_asked && !timer_is_set(&host->retry));
+        for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
+                ck_assert(!host->stages[i].slot && list_is_empty(&host->stages[i].pending));
+}
+
+const char *harness_path(const Harness *harness, const char *name) {
+        static char path[512];
+
+        (void)snprintf(path, sizeof(path), "%s/%s", harness->directory, name);
+        return path;
+}
+
+bool harness_has(const Harness *harness, const char *name) {
+        struct stat status;
+
+        return lstat(harness_path(harness, name), &status) == 0;
+}
+
 void harness_until(Harness *harness, bool (*is_done)(void *userdata), void *userdata) {
         uint64_t limit_us = env_now_us(env_system()) + PATIENCE_US;
 
         while (!is_done(userdata)) {
                 ck_assert_uint_lt(env_now_us(env_system()), limit_us);
-                ck_assert_int_eq(loop_turn(harness->loop, LOOK_US), 0);
+                if (harness->kind == HARNESS_VIRTUAL)
+                        harness_pass(harness, 1);
+                else
+                        ck_assert_int_eq(loop_turn(harness->loop, LOOK_US), 0);
         }
 }
 
@@ -141,6 +195,8 @@ void harness_stop(Harness *harness) {
         host_close(harness->host, on_closed, harness);
         ck_assert(!harness->is_closed);
         harness_until(harness, is_closed, harness);
+        if (harness->kind != HARNESS_FAKE)
+                harness_check_idle(harness);
         harness->host = host_free(harness->host);
 }
 
@@ -160,7 +216,9 @@ void harness_close(Harness *harness) {
                 harness_stop(harness);
         (void)fake_machine_free(harness->machine);
         (void)fake_systemd_free(harness->systemd);
+        ck_assert_uint_eq(loop_next_due_us(harness->loop), UINT64_MAX);
         (void)loop_free(harness->loop);
+        ck_assert_uint_eq(count_descriptors(), harness->n_descriptors);
         harness_remove_directory(harness->directory);
         free(harness);
 }

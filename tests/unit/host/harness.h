@@ -6,6 +6,7 @@
 
 #include "lib/host/host.h"
 #include "tests/fakes/host-fake.h"
+#include "tests/sim/virtual-env.h"
 #include "tests/unit/host/fake-systemd.h"
 
 enum { HARNESS_TEXT_BYTES = 2048 };
@@ -15,11 +16,14 @@ typedef enum HarnessKind {
         HARNESS_FAKE,         /* host-fake */
         HARNESS_SYSTEMD,      /* host-systemd, connecting to a listening fake systemd */
         HARNESS_SYSTEMD_PAIR, /* host-systemd, given one end of a socket pair */
+        HARNESS_VIRTUAL,      /* HARNESS_SYSTEMD on a clock that moves a millisecond per turn */
 } HarnessKind;
 
 /* The host under test. */
 typedef struct Harness {
         HarnessKind kind;
+        VirtualEnv env;       /* of HARNESS_VIRTUAL */
+        size_t n_descriptors; /* that were open before */
         Loop *loop;
         Host *host;           /* NULL while closed */
         FakeMachine *machine; /* of HARNESS_FAKE */
@@ -54,7 +58,7 @@ void harness_start(Harness *harness);
 /* Close the host, as an exiting daemon does; the machine stays. */
 void harness_stop(Harness *harness);
 
-/* Close and free everything. */
+/* Close and free everything. Fails the test if a descriptor or work for the loop is left. */
 void harness_close(Harness *harness);
 
 /* Disconnect or reconnect the service manager. */
@@ -62,6 +66,18 @@ void harness_set_connected(Harness *harness, bool is_connected);
 
 /* Run the loop until `is_done` returns true; fails the test after ten seconds. */
 void harness_until(Harness *harness, bool (*is_done)(void *userdata), void *userdata);
+
+/* Let time pass. Only for HARNESS_VIRTUAL. */
+void harness_pass(Harness *harness, unsigned n_ms);
+
+/* Fail the test if the host still counts a call, a probe or a job. Only for host-systemd. */
+void harness_check_idle(const Harness *harness);
+
+/* Returns the path of something in the machine's folder. Valid until the next call. */
+const char *harness_path(const Harness *harness, const char *name);
+
+/* Is there something at this path in the machine's folder, even a link that leads nowhere? */
+bool harness_has(const Harness *harness, const char *name);
 
 /* Run the loop until the host is ready. */
 void harness_until_ready(Harness *harness);

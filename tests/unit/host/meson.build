@@ -1,9 +1,9 @@
 host_harness = static_library('host_harness', 'fake-systemd.c', 'fake-calls.c', 'fake-manager.c', 'fake-units.c', 'harness.c',
   dependencies: [check, libsystemd],
-  link_with: [fakes, host, unit, loop, base],
+  link_with: [fakes, virtual_env, host, unit, loop, base],
   include_directories: root)
 
-foreach name : ['attached-files', 'guard', 'contract', 'host-fake', 'systemd', 'systemd-files', 'systemd-load', 'systemd-probe', 'systemd-timer', 'systemd-reload', 'systemd-job', 'isolation', 'links', 'unit-directory', 'bus-glue']
+foreach name : ['attached-files', 'guard', 'contract', 'host-fake', 'systemd', 'systemd-answers', 'systemd-link', 'systemd-files', 'systemd-load', 'systemd-probe', 'systemd-timer', 'systemd-reload', 'systemd-job', 'isolation', 'links', 'unit-directory', 'bus-glue']
   test('host ' + name,
     executable('test-host-' + name, 'test-' + name + '.c', dependencies: [unit_test, libsystemd],
       link_with: [host_harness, virtual_env, host, unit, loop, base]),
@@ -20,8 +20,10 @@ stories = executable('stories', 'stories.c', 'story.c', 'story-hand.c', 'story-t
   link_with: [host_harness, virtual_env, host, unit, loop, base], include_directories: root)
 test('host stories', stories, args: ['--seeds', '100'], suite: 'unit', timeout: 120)
 
-# What fleet asks systemd for each request.
-test('host transcript',
-  executable('transcript', 'transcript.c', '../expected.c', dependencies: [unit_test, libsystemd],
-    link_with: [host_harness, virtual_env, host, unit, loop, base], include_directories: root),
-  args: files('transcript.txt'), suite: 'unit', env: ['CK_FORK=no'])
+# What fleet asks systemd for each request, and what it does if one of these calls goes wrong.
+foreach name : ['transcript', 'mishaps']
+  test('host ' + name,
+    executable(name, name + '.c', '../expected.c', dependencies: [unit_test, libsystemd],
+      link_with: [host_harness, virtual_env, host, unit, loop, base], include_directories: root),
+    args: files(name + '.txt'), suite: 'unit', env: ['CK_FORK=no'])
+endforeach

@@ -158,9 +158,42 @@ START_TEST(test_units_without) {
 }
 END_TEST
 
+static void leave_temporary(void) {
+        char path[256];
+
+        (void)snprintf(path, sizeof(path), "%s/" UNIT "/.new", directory);
+        ck_assert_int_eq(file_write(path, "left by a crash", 15, 0600), 0);
+}
+
+/* Neither a crash in the middle of a write nor a missing content harms the files of a unit. */
+START_TEST(test_attached_files_after_trouble) {
+        UnitFile *file, *lacking = UNIT_WITH(false, "b missing", "c 1");
+
+        set_up();
+        unit_file_free(UNIT_WITH(true, "a 0"));
+        leave_temporary();
+        file = UNIT_WITH(true, "a 1");
+        leave_temporary();
+        for (int i = 0; i < 2; i++)
+                ck_assert_int_eq(attached_files_set(directory, UNIT, file), 0);
+        expect_file(".new", NULL);
+        ck_assert_int_eq(attached_files_set(directory, UNIT, lacking), -ENOENT);
+        expect_file("a", "1");
+
+        ck_assert_int_eq(attached_files_set(directory, UNIT, NULL), 0);
+        ck_assert_int_eq(rmdir(directory), 0);
+        unit_file_free(file);
+        unit_file_free(lacking);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_there_and_back, test_same_content_twice,
-                                       test_units_without };
+        const TTest *const tests[] = {
+                test_there_and_back,
+                test_same_content_twice,
+                test_units_without,
+                test_attached_files_after_trouble,
+        };
 
         return tests_run("host attached-files", tests, ELEMENTSOF(tests));
 }

@@ -35,7 +35,7 @@ static void write_text(const char *path, const char *text) {
 
 /* A written time can be read back; anything else is refused. */
 START_TEST(test_time) {
-        static const char *const broken[] = { "", "\n", "soon\n", "12", "-\n" };
+        static const char *const broken[] = { "", "\n", "soon\n", "12", "12 s\n", "-\n" };
         char path[64];
         uint64_t us = 7;
 

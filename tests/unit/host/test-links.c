@@ -30,7 +30,7 @@ static void place_done(Place *place) {
 
 static UnitLinks install(const Place *place, const char *name, const char *lines) {
         const UnitLinks links = { &place->directory, place->links, name };
-        char text[256];
+        char text[1024];
 
         (void)snprintf(text, sizeof(text), "[Unit]\nWants=x.service\n[Install]\n%s\n", lines);
         ck_assert_int_eq(unit_directory_write(&place->directory, name, text, strlen(text)), 0);
@@ -114,8 +114,46 @@ START_TEST(test_links_of_others_stay) {
 }
 END_TEST
 
+START_TEST(test_links_of_several_units_are_removed) {
+        char *names[] = { (char *)"a.service", (char *)"b.service" };
+        Place place;
+
+        place_init(&place);
+        (void)install(&place, "a.service", "WantedBy=s.target\tt.target");
+        (void)install(&place, "b.service", "WantedBy=t.target u.target\nAlias=x.service");
+        (void)install(&place, "c.service", "Alias=y.service\tz.service");
+        ck_assert_int_eq(links_disable(place.links, &(StrList){ names, 2 }), 0);
+        assert_has(&place, "a.service b.service c.service y.service z.service");
+        place_done(&place);
+}
+END_TEST
+
+/* More than 64 links are left to systemd, and so is a name that leads to another unit's file. */
+START_TEST(test_links_beyond_fleet) {
+        _cleanup_(buf_done) Buf lines = buf_make(1000);
+        UnitLinks links;
+        Place place;
+
+        place_init(&place);
+        ck_assert_int_eq(buf_append_string(&lines, "Alias="), 0);
+        for (unsigned n = 1; n <= 65; n++) {
+                ck_assert_int_eq(buf_printf(&lines, " x%u.service", n), 0);
+                links = install(&place, "a.service", lines.data);
+                ck_assert_int_eq(unit_links_can_disable(&links), n <= 64);
+        }
+        links = install(&place, "x1.service", "");
+        ck_assert(!unit_links_can_disable(&links));
+        place_done(&place);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_install_sections, test_links_of_others_stay };
+        const TTest *const tests[] = {
+                test_install_sections,
+                test_links_of_others_stay,
+                test_links_of_several_units_are_removed,
+                test_links_beyond_fleet,
+        };
 
         return tests_run("host links", tests, ELEMENTSOF(tests));
 }

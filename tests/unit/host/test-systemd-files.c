@@ -26,12 +26,6 @@ static Path path_of(const Harness *harness, const char *name) {
         return path;
 }
 
-static bool exists(const Harness *harness, const char *name) {
-        struct stat status;
-
-        return lstat(path_of(harness, name).text, &status) == 0;
-}
-
 static void move(const Harness *harness, const char *from, const char *to) {
         ck_assert_int_eq(rename(path_of(harness, from).text, path_of(harness, to).text), 0);
 }
@@ -72,7 +66,7 @@ START_TEST(test_folder_taken_away) {
         ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
         move(harness, "deep/units", "away");
         harness_until(harness, a_has_no_file, harness);
-        ck_assert(exists(harness, "deep/units"));
+        ck_assert(harness_has(harness, "deep/units"));
         harness_write_file(harness, "a.service", plain);
         harness_until(harness, a_has_its_file, harness);
         harness_close(harness);
@@ -87,14 +81,15 @@ START_TEST(test_what_is_no_file) {
         ck_assert_int_eq(symlink("notes", path_of(harness, "deep/units/l.service").text), 0);
         harness_start(harness);
         harness_until_ready(harness);
-        ck_assert(!exists(harness, "deep/units/l.service"));
+        ck_assert(!harness_has(harness, "deep/units/l.service"));
 
         ck_assert_int_eq(mkfifo(path_of(harness, "deep/units/f.service").text, 0600), 0);
         ck_assert_int_eq(mkdir(path_of(harness, "deep/units/d.service").text, 0700), 0);
         harness_write_file(harness, "a.service", plain);
         harness_until(harness, a_has_its_file, harness);
-        ck_assert(!exists(harness, "deep/units/f.service"));
-        ck_assert(exists(harness, "deep/units/d.service") && exists(harness, "deep/units/notes"));
+        ck_assert(!harness_has(harness, "deep/units/f.service"));
+        ck_assert(harness_has(harness, "deep/units/d.service") &&
+                  harness_has(harness, "deep/units/notes"));
         ck_assert_uint_eq(host_units(harness->host)->n_nodes, 1);
         harness_close(harness);
 }
@@ -113,7 +108,7 @@ START_TEST(test_masked) {
         ck_assert_ptr_nonnull(strstr(ask.why, "systemctl unmask --runtime a.service"));
         ck_assert(!harness_has_file(harness, "a.service"));
         ck_assert_int_eq(do_unload(harness, "a.service"), 0);
-        ck_assert(exists(harness, "systemd/user/a.service"));
+        ck_assert(harness_has(harness, "systemd/user/a.service"));
         ck_assert_int_eq(do_load(harness, "b.service", plain), 0);
         harness_close(harness);
 }
@@ -170,19 +165,82 @@ START_TEST(test_systemd_files_attached_file) {
         ck_assert_int_eq(host_attach(harness->host, "a.service", NEW, "2", 1), 0);
         ck_assert_int_eq(do_load(harness, "a.service", refused), HOST_E_LOAD);
         ck_assert_int_eq(attached_content(harness), '1');
-        ck_assert(exists(harness, "files/a.service/." OLD));
+        ck_assert(harness_has(harness, "files/a.service/." OLD));
 
         ck_assert_int_eq(do_load(harness, "a.service", second), 0);
         ck_assert_int_eq(attached_content(harness), '2');
-        ck_assert(!exists(harness, "files/a.service/." OLD));
+        ck_assert(!harness_has(harness, "files/a.service/." OLD));
 
         /* The same if systemd has the unit loaded, and must reload. */
         fake_systemd_pin(harness->systemd, "a.service");
         ck_assert_int_eq(host_attach(harness->host, "a.service", OLD, "1", 1), 0);
         ck_assert_int_eq(do_load(harness, "a.service", first), 0);
-        ck_assert(!exists(harness, "files/a.service/." NEW));
+        ck_assert(!harness_has(harness, "files/a.service/." NEW));
         ck_assert_int_eq(do_unload(harness, "a.service"), 0);
-        ck_assert(!exists(harness, "files/a.service"));
+        ck_assert(!harness_has(harness, "files/a.service"));
+        harness_close(harness);
+}
+END_TEST
+
+/* Files that others write are reported once, even those of templates, which have no state. */
+START_TEST(test_foreign_files_are_reported_once) {
+        static const char *const texts[] = { plain, plain, "[Unit]\n" };
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        ck_assert_int_eq(do_load(harness, "loaded@.service", plain), 0);
+        ck_assert_uint_eq(harness->n_told, 1);
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
+                harness->n_told = 0;
+                harness_write_file(harness, "a@.service", texts[i]);
+                harness_pass(harness, 10);
+                ck_assert_uint_eq(harness->n_told, i != 1);
+        }
+        harness_close(harness);
+}
+END_TEST
+
+START_TEST(test_folder_is_exchanged) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        move(harness, "deep/units", "away");
+        harness_write_file(harness, "a.service", plain);
+        harness_until(harness, a_has_its_file, harness);
+        harness_close(harness);
+}
+END_TEST
+
+/* No file is replaced unless a crash would leave the mark, and no unload hides a file that stays. */
+START_TEST(test_folders_in_the_way) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        fake_systemd_pin(harness->systemd, "a.service");
+        ck_assert_int_eq(mkdir(harness_path(harness, "deep/units/.reload"), 0700), 0);
+        ck_assert_int_eq(do_load(harness, "a.service", "[Unit]\n"), HOST_E_LOAD);
+        ck_assert(a_has_its_file(harness));
+
+        move(harness, "deep/units/a.service", "away");
+        move(harness, "deep/units/.reload", "deep/units/a.service");
+        ck_assert_int_eq(do_unload(harness, "a.service"), HOST_E_LOAD);
+        ck_assert_ptr_nonnull(host_find(harness->host, "a.service"));
+
+        /* A unit can do without the drop-in of isolation, but not without that of the guard. */
+        harness_write_path(harness_path(harness, "systemd/user/x.service.d"), "");
+        ck_assert_int_eq(do_load(harness, "x.service", "[X-Fleet]\nExclusive=true\n"), HOST_E_LOAD);
+        ck_assert_int_eq(do_load(harness, "x.service", plain), 0);
+        harness_close(harness);
+}
+END_TEST
+
+/* A unit that sets IgnoreOnIsolate= itself never has the drop-in, and that is no reason to reload. */
+START_TEST(test_adoption_without_a_drop_in) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        ck_assert_int_eq(do_load(harness, "a.service", "[Unit]\nIgnoreOnIsolate=no\n"), 0);
+        harness_stop(harness);
+        harness_start(harness);
+        harness_until_ready(harness);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 0);
         harness_close(harness);
 }
 END_TEST
@@ -196,6 +254,10 @@ int main(void) {
                 test_names_that_systemd_cannot_load,
                 test_guard_time_survives,
                 test_systemd_files_attached_file,
+                test_foreign_files_are_reported_once,
+                test_folder_is_exchanged,
+                test_folders_in_the_way,
+                test_adoption_without_a_drop_in,
         };
 
         return tests_run("host systemd files", tests, ELEMENTSOF(tests));

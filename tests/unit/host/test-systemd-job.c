@@ -224,6 +224,7 @@ START_TEST(test_jobs_on_a_bus_are_limited) {
         ck_assert_int_eq(harness_wait(harness, &a), 0);
         ck_assert_int_eq(harness_wait(harness, &b), 0);
         ck_assert_uint_eq(host->n_jobs, SYSTEMD_BUS_JOBS_MAX - 1);
+        host->n_jobs = 0;
         harness_close(harness);
 }
 END_TEST
