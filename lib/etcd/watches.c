@@ -264,7 +264,9 @@ static int watch_flush_whole_revisions(EtcdWatch *w) {
         while (n_whole > 0 && whole.events[n_whole - 1].kv.mod_revision == last)
                 n_whole--;
         if (n_whole == 0 && w->n_fragment_bytes > GRPC_MESSAGE_MAX_BYTES) {
-                watch_end_with(w, STORE_WATCH_COMPACTED, last);
+                /* etcd has not ended this watch, so it stays on until the report cancels it. */
+                store_watch_report(w->watch, &(StoreWatchReport){ .kind = STORE_WATCH_COMPACTED,
+                                                                  .revision = last });
                 return 0;
         }
 
@@ -396,7 +398,8 @@ static int watches_take(EtcdStore *etcd, GrpcMessage **message) {
 static void watches_on_message(GrpcCall *call, GrpcMessage *message) {
         EtcdStore *etcd = container_of(call, EtcdStore, watches.stream);
 
-        if (watches_take(etcd, &message) < 0)
+        /* After a message was lost, later events would move a watch past those that it had. */
+        if (etcd_link_is_ready(etcd) && watches_take(etcd, &message) < 0)
                 etcd_link_suspect(etcd, "it sent a watch message that cannot be read");
         free(message);
 }

@@ -5,6 +5,8 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "lib/etcd/private.h"
+
 void send_message(Fixture *f, int32_t stream, const ProtobufCMessage *message) {
         size_t n_bytes = protobuf_c_message_get_packed_size(message);
         uint8_t *bytes = malloc(n_bytes + 1);
@@ -66,11 +68,13 @@ static void on_proof(Fixture *f, FakeServer *server, int32_t stream) {
 
 static void see_request(Fixture *f, int32_t stream, const char *method,
                         const GrpcMessage *message) {
+        const char *token = fake_server_header(f->server, "token");
         Seen *seen;
 
         ck_assert_uint_lt(f->n_seen, SEEN_MAX);
         seen = &f->seen[f->n_seen++];
         seen->stream = stream;
+        (void)snprintf(seen->token, sizeof seen->token, "%s", token ? token : "");
         (void)snprintf(seen->method, sizeof seen->method, "%s", method);
         if (streq(method, "Watch"))
                 seen->watch = etcd__watch_request__unpack(NULL, message->n_bytes, message->bytes);
@@ -89,11 +93,12 @@ void on_request(FakeServer *server, int32_t stream, const char *path, const Grpc
         const char *method = strrchr(path, '/') + 1;
         Fixture *f = userdata;
 
-        if (streq(method, "Status"))
+        ck_assert_pstr_eq(fake_server_header(server, "hasleader"), "true");
+        if (streq(method, "Status") && !f->holds_all)
                 on_proof(f, server, stream);
         else if (streq(method, "Authenticate") && !f->holds_logins)
                 answer_login(f, stream);
-        else if (streq(method, "MemberList"))
+        else if (streq(method, "MemberList") && !f->holds_all)
                 on_member_list(f, stream);
         else
                 see_request(f, stream, method, message);
@@ -126,10 +131,18 @@ static void on_closed(Store *store, void *userdata) {
 }
 
 void tear_down(Fixture *f) {
+        const EtcdStore *etcd = etcd_of(f->store);
+
         store_close(f->store, on_closed, f);
         turn_until(f->loop, &f->is_closed);
+        ck_assert_uint_eq(etcd->calls.n_waiting, 0);
+        ck_assert_uint_eq(etcd->leases.n_waiting, 0);
+        ck_assert_uint_eq(etcd->leases.n_sent, 0);
+        ck_assert_uint_eq(etcd->watches.n_items, 0);
+        ck_assert(!etcd->link.channel && !timer_is_set(&etcd->login.pause));
         f->store = store_free(f->store);
         f->server = fake_server_free(f->server);
+        ck_assert_uint_eq(loop_next_due_us(f->loop), UINT64_MAX);
         f->loop = loop_free(f->loop);
         for (size_t i = 0; i < f->n_seen; i++)
                 if (f->seen[i].watch)
@@ -184,6 +197,12 @@ void answer_keep_alive(Fixture *f, int32_t stream, int64_t lease, int64_t ttl_s)
         response.id = lease;
         response.ttl = ttl_s;
         send_message(f, stream, &response.base);
+}
+
+void pass_ms(Fixture *f, unsigned n_ms) {
+        turn_until_idle(f->loop);
+        f->env.now_us += (uint64_t)n_ms * US_PER_MS;
+        turn_until_idle(f->loop);
 }
 
 void pass_backoff(Fixture *f) {

@@ -15,6 +15,7 @@ enum { SEEN_MAX = 32 };
 typedef struct Seen {
         int32_t stream;
         char method[32];           /* the last part of the path */
+        char token[16];            /* of the latest call; empty = none */
         Etcd__WatchRequest *watch; /* owned; for "Watch" */
         int64_t lease;             /* for "LeaseKeepAlive" */
 } Seen;
@@ -30,6 +31,7 @@ typedef struct Fixture {
         bool is_learner;    /* its status says so */
         bool hides_status;  /* it tells its status only to root */
         bool holds_logins;  /* logins are Seen, for the test to answer */
+        bool holds_all;     /* so are proofs and member lists */
         bool denies_user;   /* it refuses the user name and the password */
         char *peer_urls[2]; /* the peer URLs in its member list; NULL = it refuses that call */
         unsigned n_proofs;
@@ -62,7 +64,8 @@ typedef struct Watch {
 /* Create a store that has not connected yet, with this user (NULL = none). */
 void set_up(Fixture *f, const char *username);
 
-/* Close and free everything. */
+/* Close and free everything. Fails the test if the client still counts something, or has left work
+ * for the loop. */
 void tear_down(Fixture *f);
 
 /* Handles a request to the member; `userdata` is the fixture. */
@@ -89,6 +92,9 @@ void start_put(Fixture *f, Request *r);
 void start_range(Fixture *f, Request *r);
 void start_keep_alive(Fixture *f, Request *r, int64_t lease);
 void start_watch(Fixture *f, Watch *w, const char *key, int64_t revision);
+
+/* Let both sides do what they can, advance the clock, and let them do so again. */
+void pass_ms(Fixture *f, unsigned n_ms);
 
 /* Advance the clock past the back-off after a failed member. */
 void pass_backoff(Fixture *f);

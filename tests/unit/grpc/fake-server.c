@@ -80,7 +80,7 @@ void test_env_init(TestEnv *env) {
 /* nghttp2's callbacks. */
 
 static FakeStream *fake_stream(FakeServer *server, int32_t id) {
-        return nghttp2_session_get_stream_user_data(server->session, id);
+        return server->session ? nghttp2_session_get_stream_user_data(server->session, id) : NULL;
 }
 
 static int fake_on_begin(nghttp2_session *session, const nghttp2_frame *frame, void *userdata) {
