@@ -17,6 +17,7 @@
 #include "fleetctl/apply/outcome.h"
 #include "fleetctl/apply/rivals.h"
 #include "fleetctl/apply/versions.h"
+#include "fleetctl/units/found.h"
 #include "fleetctl/units/remove.h"
 #include "fleetctl/units/replace-global.h"
 #include "fleetctl/units/wait.h"
@@ -142,7 +143,9 @@ static int board(Work *work, size_t i_step, Diag *diag) {
         if (!change->is_global)
                 return 0;
         r = wait_find_machines(work->cli->client, &spec, change->name, &flight->machines, diag);
-        if (r >= 0 && flight->machines.n_items == 0)
+        if (r == WAIT_E_UNITS)
+                order_move(&work->order, i_step, STEP_FAILED);
+        else if (r == 0 && flight->machines.n_items == 0)
                 order_move(&work->order, i_step, STEP_DONE);
         return r < 0 ? r : 0;
 }
@@ -161,10 +164,12 @@ static int replace_copies(Work *work, size_t i_step, Diag *diag) {
 
         if (r == REPLACE_GLOBAL_E_FAILED)
                 (void)cli_fail("Unit %s: %s", change->name, diag->message);
-        order_move(&work->order, i_step, r == 0 ? STEP_DONE : r > 0 ? STEP_FAILED : STEP_LEFT);
+        if (r >= 0)
+                order_move(&work->order, i_step, r == 0 ? STEP_DONE : STEP_FAILED);
         return r < 0 ? r : 0;
 }
 
+/* Returns as roll_out(): after a refused request, the units that are under way are still awaited. */
 static int begin(Work *work, size_t n_due, Diag *diag) {
         int r;
 
@@ -177,7 +182,8 @@ static int begin(Work *work, size_t n_due, Diag *diag) {
         if (r < 0) {
                 for (size_t i = 0; i < n_due; i++)
                         order_move(&work->order, work->due[i], STEP_LEFT);
-                return r;
+                stop(work, r, diag);
+                return 0;
         }
         for (size_t i = 0; r == 0 && i < n_due; i++)
                 r = board(work, work->due[i], diag);
@@ -222,12 +228,15 @@ static int revert(Work *work, size_t i_step, Diag *diag) {
                 .replaces = change->becomes,
                 .by = work->how->by,
         };
+        bool was_global;
         int r = former.options ? unit_file_hash(former.options, step->former) : 0;
 
         if (r == 0 && former.options)
                 r = client_set_units(work->cli->client, &former, 1, diag);
         order_move(&work->order, i_step, r == 0 && former.options ? STEP_REVERTING : STEP_FAILED);
         work->flights[i_step].i_machine = 0;
+        if (found_is_global(&former, &was_global) == 0 && !was_global)
+                strlist_done(&work->flights[i_step].machines);
         if (r == 0 && former.options)
                 (void)printf("Unit %s gets its former content back\n", change->name);
         (void)fflush(stdout);
@@ -357,12 +366,10 @@ static int roll_out(Work *work, Diag *diag) {
 
                 if (n_due == 0 && work->order.n_under_way == 0)
                         return 0;
-                if (n_due > 0) {
+                if (n_due > 0)
                         r = begin(work, n_due, diag);
-                        if (r < 0)
-                                stop(work, r, diag);
-                }
-                r = await(work, JOB_STATE_LOADED, diag);
+                if (r == 0)
+                        r = await(work, JOB_STATE_LOADED, diag);
                 if (r == 0)
                         r = await(work, JOB_STATE_LAUNCHED, diag);
         }

@@ -156,11 +156,20 @@ static size_t count_shown(const UnitOption *option) {
 }
 
 int difference_print_names(const Difference *difference, const char *indent, Buf *out) {
+        _cleanup_(freep)
+                const UnitOption **options = calloc(difference->n_lines + 1, sizeof(*options));
         const UnitOption *last = NULL;
         int r = 0;
 
+        if (!options)
+                return -ENOMEM;
+        /* Brings the old and the new line of each variable together. */
+        for (size_t i = 0; i < difference->n_lines; i++)
+                options[i] = difference->lines[i].option;
+        qsort(options, difference->n_lines, sizeof(*options), compare_options);
+
         for (size_t i = 0; r == 0 && i < difference->n_lines; i++) {
-                const UnitOption *option = difference->lines[i].option;
+                const UnitOption *option = options[i];
                 size_t n_shown = count_shown(option);
 
                 if (last && compare_names(last, option) == 0 && count_shown(last) == n_shown &&

@@ -56,6 +56,9 @@ static int describe(const Step *step, size_t n_units, Buf *out) {
                                   "%s not up; 'fleetctl status' and 'fleetctl journal' show why",
                                   n_units == 1 ? "is" : "are");
         default:
+                if (change->is_by_machine)
+                        return buf_printf(out, "may have the new version %.*s on some machines",
+                                          UNIT_HASH_SHORT, change->becomes);
                 return buf_printf(out, "%s still on %s way", n_units == 1 ? "is" : "are",
                                   n_units == 1 ? "its" : "their");
         }

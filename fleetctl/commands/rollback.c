@@ -64,8 +64,9 @@ static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag
                 return r;
 
         qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
-        return changes_find(folder, &intent->cluster, &(ChangesOptions){ 0 }, &intent->changes,
-                            &faults);
+        r = changes_find(folder, &intent->cluster, &(ChangesOptions){ 0 }, &intent->changes,
+                         &faults);
+        return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
 }
 
 static int run(Cli *cli) {

@@ -28,3 +28,9 @@ foreach name : ['changes', 'order', 'show']
       link_with: [fleetctl_parts, model, unit, base]),
     suite: 'unit', env: ['CK_FORK=no'])
 endforeach
+
+# What the commands do if a request goes wrong, and at the edges of what they meet.
+foreach name : ['edges', 'mishaps']
+  test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
+    suite: 'unit', timeout: 120)
+endforeach

@@ -241,7 +241,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if (self.command, path) in cluster.replies:
             body = cluster.replies[(self.command, path)]
             return self.reply(204 if body is None else 200, body)
-        query = urllib.parse.parse_qs(url.query)
+        return self.answer(cluster, url, body, trouble)
+
+    def answer(self, cluster, url, body, trouble):
+        path, query = urllib.parse.unquote(url.path), urllib.parse.parse_qs(url.query)
         parts = path.split("/")
         if path == "/fleet/v1/wait":
             return self.wait(cluster, body, trouble)
