@@ -124,14 +124,23 @@ static bool call_may_go_again(const EtcdCall *call, const GrpcStatus *status, bo
         return !call->method->is_write && call->n_attempts < READ_ATTEMPTS_MAX && blames_member;
 }
 
+static bool call_excuses_member(const EtcdCall *call, const GrpcStatus *status) {
+        EtcdStore *etcd = call->etcd;
+
+        /* A login has its own deadline; leaving a busy member would waste it. */
+        if (etcd_link_is_logging_in(etcd))
+                return true;
+        return status->code == GRPC_DEADLINE_EXCEEDED &&
+               etcd_link_bears_delay(etcd, &etcd->link.calls_late_since_us, call->sent_us);
+}
+
 static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         EtcdStore *etcd = call->etcd;
         uint64_t elapsed_us = loop_now_us(etcd->store.loop) - call->sent_us;
         bool blames = etcd_status_blames_member(status, call->deadline_us - call->sent_us);
         bool goes_again = call_may_go_again(call, status, blames);
 
-        /* A login has its own deadline; leaving a busy member would waste it. */
-        if (blames && !etcd_link_is_logging_in(etcd))
+        if (blames && !call_excuses_member(call, status))
                 etcd_link_suspect(etcd, status->message);
 
         if (etcd_status_wants_token(status) && etcd->access.username &&
@@ -164,6 +173,7 @@ static void call_on_answer(EtcdCall *call) {
         EtcdReply reply;
         int r;
 
+        etcd->link.calls_late_since_us = 0;
         if (is_write || call->method == &method_range)
                 etcd_login_on_token_works(&etcd->login); /* other reads may ignore it */
 

@@ -77,10 +77,12 @@ static StoreRequest *entry_detach(EtcdKeepAlive *entry) {
 static void leases_on_deadline(LoopTimer *timer) {
         StoreRequest *request = container_of(timer, StoreRequest, deadline);
         EtcdKeepAlive *entry = request->backend;
+        EtcdStore *etcd = entry->etcd;
 
-        if (entry->is_sent && !etcd_link_is_logging_in(entry->etcd) &&
-            loop_now_us(entry->etcd->store.loop) - entry->sent_us >= ETCD_PATIENCE_US)
-                etcd_link_suspect(entry->etcd, "it did not answer a keep-alive in time");
+        if (entry->is_sent && !etcd_link_is_logging_in(etcd) &&
+            loop_now_us(etcd->store.loop) - entry->sent_us >= ETCD_PATIENCE_US &&
+            !etcd_link_bears_delay(etcd, &etcd->link.renewals_late_since_us, entry->sent_us))
+                etcd_link_suspect(etcd, "it did not answer a keep-alive in time");
         store_request_finish(entry_detach(entry), STORE_E_UNREACHABLE, NULL);
 }
 
@@ -143,6 +145,7 @@ static int leases_answer(EtcdLeases *leases, const GrpcMessage *message) {
                 return 0;
         }
 
+        entry->etcd->link.renewals_late_since_us = 0;
         request = entry_detach(entry);
         if (reply.reply.lease_ttl_s > 0)
                 store_request_finish(request, 0, &reply.reply);

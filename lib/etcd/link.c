@@ -119,6 +119,7 @@ static void link_tear_down(EtcdStore *etcd) {
 
         link_note_steadiness(etcd);
         link->ready_since_us = 0;
+        link->calls_late_since_us = link->renewals_late_since_us = 0;
         is_new_trouble = etcd_endpoints_note_trouble(&etcd->access.endpoints, link->reason);
         delay_us = etcd_endpoints_fail(&etcd->access.endpoints, env);
 
@@ -147,6 +148,19 @@ void etcd_link_suspect(EtcdStore *etcd, const char *reason) {
         if (reason != link->reason)
                 (void)snprintf(link->reason, sizeof link->reason, "%s", reason);
         loop_defer(etcd->store.loop, &link->teardown);
+}
+
+/* With a single endpoint, a new connection most likely leads to the same member. If that is merely
+ * busy, thousands of clients that connect and list again keep it so. But the connection itself may be
+ * dead, so the last third of a lease is left for a new one. */
+bool etcd_link_bears_delay(EtcdStore *etcd, uint64_t *io_late_since_us, uint64_t sent_us) {
+        uint64_t now_us = loop_now_us(etcd->store.loop);
+        uint64_t next_deadline_us = now_us + (now_us - sent_us);
+
+        if (*io_late_since_us == 0)
+                *io_late_since_us = sent_us;
+        return etcd->access.endpoints.n_items == 1 &&
+               next_deadline_us - *io_late_since_us < (uint64_t)etcd->leases.ttl_s * US_PER_S / 3;
 }
 
 static void link_on_lost(GrpcChannel *channel, const char *reason, void *userdata) {

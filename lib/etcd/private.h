@@ -102,6 +102,8 @@ typedef struct EtcdLink {
         char reason[512];        /* why it is suspect */
         uint64_t ready_since_us; /* 0 until the member answers on this connection */
         uint64_t silence_us;     /* before a PING, as learnt from earlier connections; or 0 */
+        /* When the first of the requests was sent that were late since the last answer; or 0. */
+        uint64_t calls_late_since_us, renewals_late_since_us;
 } EtcdLink;
 
 /* All unary calls. */
@@ -181,6 +183,8 @@ bool etcd_link_is_ready(const EtcdStore *etcd);
 bool etcd_link_is_logging_in(const EtcdStore *etcd);
 void etcd_link_suspect(EtcdStore *etcd,
                        const char *reason); /* callable from anywhere; acts in the next turn */
+/* A request sent at `sent_us` has missed its deadline: does the member get another chance? */
+bool etcd_link_bears_delay(EtcdStore *etcd, uint64_t *io_late_since_us, uint64_t sent_us);
 void etcd_link_note_denial(EtcdStore *etcd, const char *message); /* etcd denied a request */
 void etcd_link_on_admitted(EtcdStore *etcd); /* it has a token, or needs none */
 void etcd_link_reauthenticate(EtcdStore *etcd,

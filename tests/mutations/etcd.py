@@ -63,7 +63,7 @@ MUTATIONS = [
      "",
      "tests/unit/etcd/test-members", "an etcd that allows few PINGs keeps idle connections"),
     ("late-renewal-ends-the-login", "lib/etcd/leases.c",
-     " && !etcd_link_is_logging_in(entry->etcd)",
+     " && !etcd_link_is_logging_in(etcd)",
      "",
      "tests/unit/etcd/test-login", "many machines with passwords get back in together"),
     ("token-is-kept-for-ever", "lib/etcd/login.c",
