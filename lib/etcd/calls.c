@@ -190,7 +190,7 @@ static void call_on_answer(EtcdCall *call) {
                 store_request_finish(request, STORE_E_NO_LEASE, NULL);
         else
                 store_request_finish(request, 0, &reply.reply);
-        etcd_arena_done(&reply.arena);
+        arena_done(&reply.arena);
 }
 
 static void call_on_message(GrpcCall *grpc, GrpcMessage *message) {

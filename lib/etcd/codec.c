@@ -329,7 +329,7 @@ static void kv_fill(StoreKv *kv, const Etcd__KeyValue *message) {
 }
 
 int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
-        EtcdArena arena = { 0 };
+        Arena arena = { 0 };
         ProtobufCMessage *base;
         Etcd__RangeResponse *response;
         StoreKv *kvs;
@@ -340,7 +340,7 @@ int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
                 goto fail;
 
         response = (Etcd__RangeResponse *)base;
-        kvs = etcd_arena_allocate(&arena, response->n_kvs * sizeof *kvs);
+        kvs = arena_allocate(&arena, response->n_kvs * sizeof *kvs);
         if (!kvs) {
                 r = -ENOMEM;
                 goto fail;
@@ -362,12 +362,12 @@ int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
         if (r == 0)
                 return 0;
 fail:
-        etcd_arena_done(&arena);
+        arena_done(&arena);
         return r;
 }
 
 int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *base;
         const Etcd__TxnOutcome *response;
         int r;
@@ -385,7 +385,7 @@ int etcd_decode_txn(const GrpcMessage *message, EtcdReply *ret_reply) {
 }
 
 int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *base;
         const Etcd__LeaseGrantResponse *response;
         int r;
@@ -407,7 +407,7 @@ int etcd_decode_lease_grant(const GrpcMessage *message, EtcdReply *ret_reply) {
 }
 
 int etcd_decode_lease_revoke(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *base;
         int r;
 
@@ -422,7 +422,7 @@ int etcd_decode_lease_revoke(const GrpcMessage *message, EtcdReply *ret_reply) {
 }
 
 int etcd_decode_lease_look(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         const Etcd__LeaseTimeToLiveResponse *response;
         ProtobufCMessage *base;
         bool is_known;
@@ -445,7 +445,7 @@ int etcd_decode_lease_look(const GrpcMessage *message, EtcdReply *ret_reply) {
 }
 
 int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_reply) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *base;
         const Etcd__LeaseKeepAliveResponse *response;
         int r;
@@ -465,13 +465,13 @@ int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_repl
 }
 
 /* Joins `errors` into one text in the arena. Returns NULL when out of memory. */
-static const char *join_errors(EtcdArena *arena, char *const *errors, size_t n_errors) {
+static const char *join_errors(Arena *arena, char *const *errors, size_t n_errors) {
         size_t n_bytes = 1;
         char *text, *end;
 
         for (size_t i = 0; i < n_errors; i++)
                 n_bytes += strlen(errors[i]) + 2;
-        text = end = etcd_arena_allocate(arena, n_bytes);
+        text = end = arena_allocate(arena, n_bytes);
         if (!text)
                 return NULL;
 
@@ -491,7 +491,7 @@ static const char *join_errors(EtcdArena *arena, char *const *errors, size_t n_e
 }
 
 int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply) {
-        EtcdArena arena = { 0 };
+        Arena arena = { 0 };
         ProtobufCMessage *base;
         const Etcd__StatusResponse *response;
         const char *troubles = NULL;
@@ -505,7 +505,7 @@ int etcd_decode_status(const GrpcMessage *message, EtcdReply *ret_reply) {
                 r = troubles ? 0 : -ENOMEM;
         }
         if (r < 0) {
-                etcd_arena_done(&arena);
+                arena_done(&arena);
                 return r;
         }
 
@@ -544,7 +544,7 @@ static int event_fill(StoreEvent *event, const Etcd__Event *message) {
         return 0;
 }
 
-int etcd_decode_watch(const GrpcMessage *message, EtcdArena *arena, EtcdWatchReply *ret_reply) {
+int etcd_decode_watch(const GrpcMessage *message, Arena *arena, EtcdWatchReply *ret_reply) {
         ProtobufCMessage *base;
         const Etcd__WatchResponse *response;
         StoreEvent *events;
@@ -555,7 +555,7 @@ int etcd_decode_watch(const GrpcMessage *message, EtcdArena *arena, EtcdWatchRep
                 return r;
 
         response = (const Etcd__WatchResponse *)base;
-        events = etcd_arena_allocate(arena, response->n_events * sizeof *events);
+        events = arena_allocate(arena, response->n_events * sizeof *events);
         if (!events)
                 return -ENOMEM;
 
@@ -578,7 +578,7 @@ int etcd_decode_watch(const GrpcMessage *message, EtcdArena *arena, EtcdWatchRep
 }
 
 int etcd_decode_authenticate(const GrpcMessage *message, char **ret_token) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *base;
         char *token;
         int r;

@@ -12,14 +12,14 @@
 #include <stdbool.h>
 
 #include "lib/base/address.h"
-#include "lib/etcd/arena.h"
+#include "lib/base/arena.h"
 #include "lib/grpc/channel.h"
 #include "lib/store/store.h"
 #include "lib/store/watch.h"
 
-/* A decoded reply, valid until etcd_arena_done(). */
+/* A decoded reply, valid until arena_done(). */
 typedef struct EtcdReply {
-        EtcdArena arena;
+        Arena arena;
         StoreReply reply;
 } EtcdReply;
 
@@ -82,7 +82,7 @@ int etcd_decode_lease_keep_alive(const GrpcMessage *message, EtcdReply *ret_repl
 
 /* WatchResponse. The events live in `arena`, which several messages may share and which the caller
  * frees, even after an error. */
-int etcd_decode_watch(const GrpcMessage *message, EtcdArena *arena, EtcdWatchReply *ret_reply);
+int etcd_decode_watch(const GrpcMessage *message, Arena *arena, EtcdWatchReply *ret_reply);
 
 /* MemberListResponse: an address of the first member that has one other machines can reach, or ""
  * if none has. */

@@ -5,7 +5,7 @@ etcd_proto = custom_target('etcd-proto',
   output: ['etcd.pb-c.c', 'etcd.pb-c.h'],
   command: [protoc_c, '--proto_path=@CURRENT_SOURCE_DIR@', '--c_out=@OUTDIR@', '@INPUT@'])
 
-etcd = static_library('etcd', 'arena.c', 'calls.c', 'client.c', 'codec.c', 'endpoints.c', 'leases.c', 'link.c', 'login.c', 'members.c',
+etcd = static_library('etcd', 'calls.c', 'client.c', 'codec.c', 'endpoints.c', 'leases.c', 'link.c', 'login.c', 'members.c',
   'message.c', 'outcome.c', 'watches.c', etcd_proto,
   dependencies: protobuf_c,
   link_with: [base, loop, store, grpc],

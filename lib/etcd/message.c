@@ -5,10 +5,10 @@
 #include <errno.h>
 
 int etcd_message_decode(const ProtobufCMessageDescriptor *type, const GrpcMessage *message,
-                        EtcdArena *arena, ProtobufCMessage **ret_message) {
+                        Arena *arena, ProtobufCMessage **ret_message) {
         ProtobufCAllocator allocator = {
-                .alloc = etcd_arena_allocate,
-                .free = etcd_arena_release,
+                .alloc = arena_allocate,
+                .free = arena_release,
                 .allocator_data = arena,
         };
 

@@ -4,7 +4,7 @@
 /* etcd's messages (etcd.proto), for the client of etcd and for the server of the built-in store
  * (lib/serve). */
 
-#include "lib/etcd/arena.h"
+#include "lib/base/arena.h"
 #include "lib/etcd/etcd.pb-c.h"
 #include "lib/grpc/frame.h"
 #include "lib/store/store.h"
@@ -12,7 +12,7 @@
 /* Decode a message of this type into the arena. Returns 0, -ENOMEM, -EBADMSG if the bytes are not a
  * valid message, or STORE_E_TOO_LARGE if the arena has a limit and the message exceeds it. */
 int etcd_message_decode(const ProtobufCMessageDescriptor *type, const GrpcMessage *message,
-                        EtcdArena *arena, ProtobufCMessage **ret_message);
+                        Arena *arena, ProtobufCMessage **ret_message);
 
 /* Lend bytes to a message that is only encoded. protobuf-c has no const fields, because a decoded
  * message owns them. */

@@ -192,14 +192,14 @@ static void watch_report(EtcdWatch *w, const StoreEvent *events, size_t n_events
 
 /* The decoded events of all fragments. */
 typedef struct Reassembly {
-        EtcdArena arena;
+        Arena arena;
         StoreEvent *events; /* owned */
         size_t n_events;
 } Reassembly;
 
 static void reassembly_done(Reassembly *whole) {
         free(whole->events);
-        etcd_arena_done(&whole->arena);
+        arena_done(&whole->arena);
 }
 
 static int reassembly_add(Reassembly *whole, EtcdFragment *fragment) {
@@ -356,7 +356,7 @@ static void watches_on_canceled(EtcdStore *etcd, EtcdWatch *w, const EtcdWatchRe
 
 /* Takes ownership of the message if it keeps it. */
 static int watches_take(EtcdStore *etcd, GrpcMessage **message) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         EtcdWatchReply reply;
         EtcdWatch *w;
         int r;

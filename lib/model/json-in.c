@@ -8,10 +8,10 @@
  * jansson itself refuses dangerous input: NUL in strings, text that is not UTF-8, more than 2048
  * levels.
  *
- * If an allocation fails while jansson's lexer collects a string, the lexer ignores that and
- * continues with a shorter string. So a parse allocates through a hook that records failures, and
- * json_in_parse() trusts that flag rather than the result. The hook has no context pointer, so the
- * flag is process-wide, the only such state in this file, and only one thread may parse.
+ * jansson allocates several times for each member, so its trees live in an arena, which is freed with
+ * the last of them. The arena also records failures: if an allocation fails while jansson's lexer
+ * collects a string, the lexer ignores that and continues with a shorter string. jansson's hooks have
+ * no context pointer, so the arena is process-wide, and only one thread may parse.
  */
 
 #include "lib/model/json-in.h"
@@ -21,14 +21,26 @@
 #include <stdbool.h>
 #include <strings.h>
 
-static bool allocation_failed;
+#include "lib/base/arena.h"
+
+static Arena trees;
+static size_t n_pieces; /* that jansson has not released */
 
 static void *allocate(size_t n_bytes) {
-        void *memory = malloc(n_bytes);
+        void *piece = arena_allocate(&trees, n_bytes);
 
-        if (!memory)
-                allocation_failed = true;
-        return memory;
+        n_pieces += piece != NULL;
+        return piece;
+}
+
+static void release(void *piece) {
+        bool has_failed = trees.has_failed;
+
+        arena_release(&trees, piece);
+        if (--n_pieces > 0)
+                return;
+        arena_done(&trees);
+        trees.has_failed = has_failed;
 }
 
 int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret_root, Diag *diag) {
@@ -42,10 +54,10 @@ int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret
         if (n_bytes == 0)
                 return diag_set(diag, -EBADMSG, "EOF");
 
-        allocation_failed = false;
-        json_set_alloc_funcs(allocate, free);
+        trees.has_failed = false;
+        json_set_alloc_funcs(allocate, release);
         root = json_loadb(json, n_bytes, 0, &error);
-        if (allocation_failed)
+        if (trees.has_failed)
                 return -ENOMEM;
         if (!root)
                 return diag_set(diag, -EBADMSG, "invalid JSON in line %d, column %d: %s",

@@ -75,10 +75,13 @@ static size_t plain_bytes(const char *text) {
 
         for (;;) {
                 unsigned char c = (unsigned char)text[n];
-                size_t n_sequence = 0;
+                size_t n_sequence;
 
-                if (c >= 0x20 && c != '"' && c != '\\')
-                        n_sequence = utf8_sequence_bytes(text + n, 4);
+                if (c >= 0x20 && c < 0x80 && c != '"' && c != '\\') {
+                        n++;
+                        continue;
+                }
+                n_sequence = c < 0x80 ? 0 : utf8_sequence_bytes(text + n, 4);
                 if (n_sequence == 0)
                         return n;
                 n += n_sequence;

@@ -16,7 +16,7 @@ static void kv_fill(Etcd__KeyValue *message, const StoreKv *kv) {
         message->lease = kv->lease;
 }
 
-Etcd__KeyValue *serve_kv(EtcdArena *arena, const StoreKv *kv) {
+Etcd__KeyValue *serve_kv(Arena *arena, const StoreKv *kv) {
         Etcd__KeyValue *message = serve_allocate(arena, 1, sizeof(*message));
 
         if (message)
@@ -24,7 +24,7 @@ Etcd__KeyValue *serve_kv(EtcdArena *arena, const StoreKv *kv) {
         return message;
 }
 
-static Etcd__KeyValue **kvs_of(EtcdArena *arena, const StoreKv *kvs, size_t n_kvs) {
+static Etcd__KeyValue **kvs_of(Arena *arena, const StoreKv *kvs, size_t n_kvs) {
         Etcd__KeyValue *messages = serve_allocate(arena, n_kvs, sizeof(*messages));
         Etcd__KeyValue **list = serve_allocate(arena, n_kvs, sizeof(Etcd__KeyValue *));
 
@@ -83,8 +83,8 @@ static int compare_kvs(const void *left, const void *right, void *userdata) {
 
 /* Returns copies of the rows that match the request, in the requested order; `*ret_n`
  * is their number. */
-static StoreKv *range_sift(EtcdArena *arena, const Etcd__RangeRequest *request,
-                           const SqliteRows *rows, size_t *ret_n) {
+static StoreKv *range_sift(Arena *arena, const Etcd__RangeRequest *request, const SqliteRows *rows,
+                           size_t *ret_n) {
         StoreKv *kvs = serve_allocate(arena, rows->n_kvs, sizeof(*kvs));
         size_t n = 0;
 
@@ -104,7 +104,7 @@ static StoreKv *range_sift(EtcdArena *arena, const Etcd__RangeRequest *request,
         return kvs;
 }
 
-Etcd__RangeResponse *serve_range_response(EtcdArena *arena, const Etcd__RangeRequest *request,
+Etcd__RangeResponse *serve_range_response(Arena *arena, const Etcd__RangeRequest *request,
                                           const StoreAnswer *answer) {
         Etcd__RangeResponse *response = serve_allocate(arena, 1, sizeof(*response));
         size_t n = 0;
@@ -127,7 +127,7 @@ Etcd__RangeResponse *serve_range_response(EtcdArena *arena, const Etcd__RangeReq
 
 /* ---- writes */
 
-Etcd__PutResponse *serve_put_response(EtcdArena *arena, const StoreAnswer *answer) {
+Etcd__PutResponse *serve_put_response(Arena *arena, const StoreAnswer *answer) {
         Etcd__PutResponse *response = serve_allocate(arena, 1, sizeof(*response));
 
         if (!response)
@@ -142,7 +142,7 @@ Etcd__PutResponse *serve_put_response(EtcdArena *arena, const StoreAnswer *answe
         return response;
 }
 
-Etcd__DeleteRangeResponse *serve_delete_response(EtcdArena *arena, const StoreAnswer *answer) {
+Etcd__DeleteRangeResponse *serve_delete_response(Arena *arena, const StoreAnswer *answer) {
         Etcd__DeleteRangeResponse *response = serve_allocate(arena, 1, sizeof(*response));
 
         if (!response)
@@ -158,7 +158,7 @@ Etcd__DeleteRangeResponse *serve_delete_response(EtcdArena *arena, const StoreAn
 /* ---- transactions */
 
 /* Fills in the answer to one operation. Returns false when out of memory. */
-static bool op_answer(EtcdArena *arena, const Etcd__RequestOp *op, const StoreAnswer *answer,
+static bool op_answer(Arena *arena, const Etcd__RequestOp *op, const StoreAnswer *answer,
                       Etcd__Header *header, Etcd__ResponseOp *response) {
         etcd__response_op__init(response);
         switch (answer->kind) {
@@ -192,7 +192,7 @@ static bool op_answer(EtcdArena *arena, const Etcd__RequestOp *op, const StoreAn
         return false;
 }
 
-Etcd__TxnResponse *serve_txn_response(EtcdArena *arena, const Etcd__TxnRequest *request,
+Etcd__TxnResponse *serve_txn_response(Arena *arena, const Etcd__TxnRequest *request,
                                       const StoreAnswer *answer) {
         Etcd__RequestOp *const *ops = answer->succeeded ? request->success : request->failure;
         size_t n = answer->n_answers;

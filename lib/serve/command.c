@@ -6,8 +6,8 @@
 
 #include "lib/serve/codec.h"
 
-void *serve_allocate(EtcdArena *arena, size_t n, size_t n_bytes) {
-        void *bytes = etcd_arena_allocate(arena, n * n_bytes + 1);
+void *serve_allocate(Arena *arena, size_t n, size_t n_bytes) {
+        void *bytes = arena_allocate(arena, n * n_bytes + 1);
 
         return bytes ? memset(bytes, 0, n * n_bytes) : NULL;
 }
@@ -113,7 +113,7 @@ static int test_fill(StoreTest *test, const Etcd__Compare *compare) {
         return 0;
 }
 
-static int command_of_op(const Etcd__RequestOp *op, EtcdArena *arena, StoreCommand *ret_command) {
+static int command_of_op(const Etcd__RequestOp *op, Arena *arena, StoreCommand *ret_command) {
         switch (op->request_case) {
         case ETCD__REQUEST_OP__REQUEST_RANGE:
                 return serve_command_of_range(op->range, ret_command);
@@ -130,7 +130,7 @@ static int command_of_op(const Etcd__RequestOp *op, EtcdArena *arena, StoreComma
         }
 }
 
-static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, EtcdArena *arena,
+static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, Arena *arena,
                            const StoreCommand **ret_commands) {
         StoreCommand *commands = serve_allocate(arena, n_ops, sizeof(*commands));
 
@@ -147,8 +147,7 @@ static int commands_of_ops(Etcd__RequestOp *const *ops, size_t n_ops, EtcdArena 
         return 0;
 }
 
-int serve_command_of_txn(const Etcd__TxnRequest *request, EtcdArena *arena,
-                         StoreCommand *ret_command) {
+int serve_command_of_txn(const Etcd__TxnRequest *request, Arena *arena, StoreCommand *ret_command) {
         StoreTest *tests = serve_allocate(arena, request->n_compare, sizeof(*tests));
         StoreCommand command = {
                 .kind = STORE_COMMAND_TXN,

@@ -43,7 +43,7 @@ struct ServeRequest {
         ListNode node;        /* in Serve.requests */
         size_t n_bytes;       /* size of the message */
         size_t n_held_bytes;  /* its share of Serve.n_request_bytes */
-        EtcdArena arena;      /* the decoded message and the answer */
+        Arena arena;          /* the decoded message and the answer */
         ProtobufCMessage *message;
         ServeAnswerFn answer;
         void (*failed)(ServeRequest *request,

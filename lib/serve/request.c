@@ -91,7 +91,7 @@ void serve_request_free(ServeRequest *request) {
 
         list_remove(&request->node);
         serve->n_request_bytes -= request->n_held_bytes;
-        etcd_arena_done(&request->arena);
+        arena_done(&request->arena);
         free(request);
         if (serve->closed)
                 loop_defer(serve->loop, &serve->closing);

@@ -121,7 +121,7 @@ static void watch_stream_end(WatchStream *stream, int status) {
 
 /* The messages for a report. */
 typedef struct WatchEvents {
-        EtcdArena arena;
+        Arena arena;
         SqliteRows *previous; /* for each event, the previous contents; the array is in the
                                  arena, the rows are owned */
         Etcd__Event **list;
@@ -131,7 +131,7 @@ typedef struct WatchEvents {
 static void watch_events_done(WatchEvents *events) {
         for (size_t i = 0; events->previous && i < events->n; i++)
                 sqlite_rows_done(&events->previous[i]);
-        etcd_arena_done(&events->arena);
+        arena_done(&events->arena);
 }
 
 static bool watch_wants(const ServeWatch *w, const StoreEvent *event) {
@@ -485,7 +485,7 @@ static WatchStream *watch_stream_of(Serve *serve, GrpcServerCall *call) {
 
 void serve_on_watch(GrpcServerCall *call, GrpcMessage *message, void *service) {
         _cleanup_(freep) GrpcMessage *owned = message;
-        _cleanup_(etcd_arena_done) EtcdArena arena = { .max_bytes = SERVE_DECODED_MAX_BYTES };
+        _cleanup_(arena_done) Arena arena = { .max_bytes = SERVE_DECODED_MAX_BYTES };
         WatchStream *stream = grpc_server_call_data(call);
         ProtobufCMessage *request;
         int r;

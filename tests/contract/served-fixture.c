@@ -266,7 +266,7 @@ static void tear_down(void) {
         f.builtin = builtin_free(f.builtin);
         f.server = loop_free(f.server);
         f.client = loop_free(f.client);
-        etcd_arena_done(&f.arena);
+        arena_done(&f.arena);
         sqlite_test_file_done(&f.file);
 }
 

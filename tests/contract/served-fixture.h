@@ -36,8 +36,8 @@ typedef struct ServedFixture {
         GrpcChannel *channel;
         Client calls[CALLS_MAX];
         size_t n_calls;
-        EtcdArena arena; /* decoded messages */
-        bool may_lose;   /* the connection may be lost */
+        Arena arena;   /* decoded messages */
+        bool may_lose; /* the connection may be lost */
         bool is_lost;
 } ServedFixture;
 

@@ -43,7 +43,7 @@ START_TEST(test_slow_watch_goes_on) {
                                 ck_assert_int_eq(kv->mod_revision, last + (n % SLOW_KEYS == 0));
                         last = kv->mod_revision;
                 }
-                etcd_arena_done(&f.arena);
+                arena_done(&f.arena);
         }
         ck_assert_uint_eq(n, (size_t)SLOW_REVISIONS * SLOW_KEYS);
 }

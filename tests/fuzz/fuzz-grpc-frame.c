@@ -13,14 +13,14 @@
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n_bytes);
 
 static void decode_everything(const GrpcMessage *message) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         EtcdWatchReply watch_reply;
         EtcdReply reply;
         char *token;
 
         (void)etcd_decode_watch(message, &arena, &watch_reply);
         if (etcd_decode_range(message, &reply) == 0)
-                etcd_arena_done(&reply.arena);
+                arena_done(&reply.arena);
         (void)etcd_decode_txn(message, &reply);
         (void)etcd_decode_lease_grant(message, &reply);
         (void)etcd_decode_lease_keep_alive(message, &reply);

@@ -30,7 +30,7 @@ static void check_txn(const Etcd__TxnRequest *txn, size_t max_ops) {
 }
 
 static void ask_txn(const GrpcMessage *message) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *request;
         StoreCommand command;
 
@@ -44,7 +44,7 @@ static void ask_txn(const GrpcMessage *message) {
 }
 
 static void ask_range(const GrpcMessage *message) {
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *request;
         StoreCommand command;
 
@@ -64,7 +64,7 @@ static void ask_other(const GrpcMessage *message, uint8_t kind) {
                 &etcd__watch_request__descriptor,
                 &etcd__alarm_request__descriptor,
         };
-        _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+        _cleanup_(arena_done) Arena arena = { 0 };
         ProtobufCMessage *request;
 
         (void)etcd_message_decode(types[kind % ELEMENTSOF(types)], message, &arena, &request);

@@ -119,7 +119,7 @@ START_TEST(test_codec_nonsense) {
         for (size_t i = 0; i < ELEMENTSOF(nonsense); i++) {
                 size_t n = strlen(nonsense[i]);
                 _cleanup_(freep) GrpcMessage *message = malloc(sizeof *message + n);
-                _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+                _cleanup_(arena_done) Arena arena = { 0 };
                 EtcdWatchReply watch_reply;
                 EtcdReply reply;
 
@@ -173,7 +173,7 @@ START_TEST(test_decode_range) {
                 ck_assert_uint_eq(reply.reply.kvs[i].value.n_bytes, kvs[i].value.len);
                 ck_assert_int_eq(reply.reply.kvs[i].mod_revision, (int64_t)i);
         }
-        etcd_arena_done(&reply.arena);
+        arena_done(&reply.arena);
 }
 END_TEST
 
@@ -215,7 +215,7 @@ static void assert_numbers(size_t i) {
         ck_assert_int_eq(etcd_decode_lease_keep_alive(kept, &reply), numbers[i].kept);
         ck_assert_int_eq(etcd_decode_range(listed, &reply), is_good ? 0 : -EBADMSG);
         if (is_good)
-                etcd_arena_done(&reply.arena);
+                arena_done(&reply.arena);
 }
 
 START_TEST(test_numbers) {
@@ -232,7 +232,7 @@ START_TEST(test_event_numbers) {
                 Etcd__WatchResponse response = ETCD__WATCH_RESPONSE__INIT;
                 Etcd__Event event = ETCD__EVENT__INIT, *events = &event;
                 Etcd__KeyValue kv = ETCD__KEY_VALUE__INIT;
-                _cleanup_(etcd_arena_done) EtcdArena arena = { 0 };
+                _cleanup_(arena_done) Arena arena = { 0 };
                 _cleanup_(freep) GrpcMessage *message = NULL;
                 EtcdWatchReply reply;
 
@@ -292,7 +292,7 @@ START_TEST(test_decode_status) {
         ck_assert(!reply.reply.status.has_leader);
         ck_assert(reply.reply.status.is_full);
         ck_assert(!reply.reply.status.is_corrupt);
-        etcd_arena_done(&reply.arena);
+        arena_done(&reply.arena);
 }
 END_TEST
 
@@ -312,7 +312,7 @@ START_TEST(test_decode_served_status) {
         ck_assert_str_eq(reply.reply.status.troubles, "full");
         ck_assert(reply.reply.status.is_full);
         ck_assert(reply.reply.status.has_leader);
-        etcd_arena_done(&reply.arena);
+        arena_done(&reply.arena);
 }
 END_TEST
 
@@ -321,7 +321,7 @@ static int decode_one_status(void *context) {
         int r = etcd_decode_status(context, &reply);
 
         if (r == 0)
-                etcd_arena_done(&reply.arena);
+                arena_done(&reply.arena);
         return r;
 }
 
@@ -343,7 +343,7 @@ static int decode_one(void *context) {
         int r = etcd_decode_range(context, &reply);
 
         if (r == 0)
-                etcd_arena_done(&reply.arena);
+                arena_done(&reply.arena);
         return r;
 }
 

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* protobuf-c allocates every field of every key separately, so decoding uses an arena: small
- * allocations are cut from shared blocks, large ones get a block of their own. The whole arena is
- * freed at once; a large allocation can be freed earlier.
- */
+/* Small allocations are cut from shared blocks, large ones get a block of their own. The whole arena
+ * is freed at once; a large allocation can be freed earlier. */
 
-#include "lib/etcd/arena.h"
+#include "lib/base/arena.h"
 
 #include <stdalign.h>
 #include <stdlib.h>
@@ -16,15 +14,15 @@ enum {
         ARENA_BLOCK_MAX_BYTES = 1 << 20,
 };
 
-struct EtcdBlock {
-        EtcdBlock *next;
+struct ArenaBlock {
+        ArenaBlock *next;
         size_t n_bytes; /* of `bytes` */
         size_t n_used;
         alignas(max_align_t) char bytes[];
 };
 
-static EtcdBlock *block_new(EtcdArena *arena, size_t n_bytes, EtcdBlock **list) {
-        EtcdBlock *block = NULL;
+static ArenaBlock *block_new(Arena *arena, size_t n_bytes, ArenaBlock **list) {
+        ArenaBlock *block = NULL;
 
         if (arena->max_bytes > 0 && arena->n_bytes + n_bytes > arena->max_bytes)
                 arena->is_full = true;
@@ -44,9 +42,9 @@ static EtcdBlock *block_new(EtcdArena *arena, size_t n_bytes, EtcdBlock **list) 
         return block;
 }
 
-void *etcd_arena_allocate(void *allocator_data, size_t n_bytes) {
-        EtcdArena *arena = allocator_data;
-        EtcdBlock *block = arena->blocks;
+void *arena_allocate(void *allocator_data, size_t n_bytes) {
+        Arena *arena = allocator_data;
+        ArenaBlock *block = arena->blocks;
         void *bytes;
 
         if (n_bytes > ARENA_BLOCK_MAX_BYTES / 16) {
@@ -72,12 +70,12 @@ void *etcd_arena_allocate(void *allocator_data, size_t n_bytes) {
         return bytes;
 }
 
-void etcd_arena_release(void *allocator_data, void *bytes) {
-        EtcdArena *arena = allocator_data;
+void arena_release(void *allocator_data, void *bytes) {
+        Arena *arena = allocator_data;
 
-        for (EtcdBlock **at = &arena->large; bytes && *at; at = &(*at)->next)
+        for (ArenaBlock **at = &arena->large; bytes && *at; at = &(*at)->next)
                 if ((*at)->bytes == bytes) {
-                        EtcdBlock *block = *at;
+                        ArenaBlock *block = *at;
 
                         *at = block->next;
                         arena->n_bytes -= block->n_bytes;
@@ -86,17 +84,17 @@ void etcd_arena_release(void *allocator_data, void *bytes) {
                 }
 }
 
-static void blocks_free(EtcdBlock *block) {
+static void blocks_free(ArenaBlock *block) {
         while (block) {
-                EtcdBlock *next = block->next;
+                ArenaBlock *next = block->next;
 
                 free(block);
                 block = next;
         }
 }
 
-void etcd_arena_done(EtcdArena *arena) {
+void arena_done(Arena *arena) {
         blocks_free(arena->blocks);
         blocks_free(arena->large);
-        *arena = (EtcdArena){ 0 };
+        *arena = (Arena){ 0 };
 }
