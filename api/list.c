@@ -43,6 +43,7 @@ void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCall
         list->unit_prefix = list_parameter(exchange, "unitPrefix");
         list->machine_prefix = list_parameter(exchange, "machinePrefix");
         list->is_large = list_parameter_is(exchange, "pages", "large");
+        list->is_terse = list_parameter_is(exchange, "terse", "true");
         if (can_begin_a_name(list->unit_prefix) && can_begin_a_name(list->machine_prefix))
                 return list;
         list_reply(list, (Page){ 0 }, NULL);
@@ -147,6 +148,7 @@ void list_reply(ListCall *list, Page page, const char *last) {
         if (last)
                 token = page_token_encode(list->call.token_limit, list->token.revision, last);
         page.next_page_token = token;
+        page.is_terse = list->is_terse && page.n_states > 0;
         r = last && !token ? -ENOMEM : page_encode(&page, &body);
         if (r == 0)
                 api_call_reply(&list->call, 200, &body);

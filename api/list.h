@@ -22,6 +22,7 @@ typedef struct ListCall {
         char *unit_prefix;    /* unitPrefix=, or NULL */
         char *machine_prefix; /* machinePrefix=, or NULL */
         bool is_large;        /* pages=large */
+        bool is_terse;        /* terse=true */
         char until[3];    /* list_read() stops at this place, and another page follows; or empty */
         RecordKind kind;  /* of list_read() */
         ApiReadStep then; /* likewise */

@@ -24,6 +24,6 @@ int unit_options_read(const json_t *object, UnitFile **ret_options, Diag *diag);
 void unit_write(const Unit *unit, JsonOut *out);
 int unit_read(const json_t *object, Unit *unit, Diag *diag);
 
-/* UnitState, as described above. */
-void unit_state_write(const UnitState *state, JsonOut *out);
-int unit_state_read(const json_t *object, UnitState *state, Diag *diag);
+/* UnitState, as described above. Members that are as in `before` (may be NULL) are left out. */
+void unit_state_write(const UnitState *state, const UnitState *before, JsonOut *out);
+int unit_state_read(const json_t *object, const UnitState *before, UnitState *state, Diag *diag);

@@ -74,9 +74,13 @@ static void machines_write(const Page *page, JsonOut *out) {
                 machine_write(&page->machines[i], out);
 }
 
+static const UnitState *state_before(const Page *page, size_t i) {
+        return page->is_terse && i > 0 ? &page->states[i - 1] : NULL;
+}
+
 static void states_write(const Page *page, JsonOut *out) {
         for (size_t i = 0; i < page->n_states; i++)
-                unit_state_write(&page->states[i], out);
+                unit_state_write(&page->states[i], state_before(page, i), out);
 }
 
 static void units_write(const Page *page, JsonOut *out) {
@@ -108,6 +112,7 @@ int page_encode(const Page *page, Buf *out) {
         list_write(page, "machines", page->n_machines, machines_write, &json);
         json_out_string(&json, "nextPageToken", page->next_page_token);
         list_write(page, "states", page->n_states, states_write, &json);
+        json_out_true(&json, "terse", page->is_terse);
         list_write(page, "units", page->n_units, units_write, &json);
         json_out_close(&json, '}');
         return json_out_end(&json);
@@ -197,10 +202,12 @@ static int page_read_states(const json_t *root, Page *page, Diag *diag) {
                 return r;
 
         page->states = states;
+        r = json_in_get_bool(root, "terse", &page->is_terse, diag);
         while (r == 0 && page->n_states < json_array_size(array)) {
                 size_t i = page->n_states++;
 
-                r = unit_state_read(json_array_get(array, i), &page->states[i], diag);
+                r = unit_state_read(json_array_get(array, i), state_before(page, i),
+                                    &page->states[i], diag);
                 if (r == -EBADMSG)
                         return diag_wrap(diag, r, "states[%zu]", i);
         }

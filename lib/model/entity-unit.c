@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Unit, UnitState and the error body of the HTTP API (sections 4.1 and 4.3 of
+/* Unit and the error body of the HTTP API (sections 4.1 and 4.3 of
  * docs/compatibility.md).
  *
  * Members are written in alphabetical order, and empty ones are left out; so an option with an
@@ -164,58 +164,6 @@ int unit_decode(const char *json, size_t n_bytes, Unit *ret_unit, Diag *diag) {
         *ret_unit = unit;
         unit = (Unit){ 0 };
         return 0;
-}
-
-void unit_state_done(UnitState *state) {
-        free_text(state->name);
-        free_text(state->machine_id);
-        free_text(state->hash);
-        free_text(state->load);
-        free_text(state->active);
-        free_text(state->sub);
-        free_text(state->why);
-        *state = (UnitState){ 0 };
-}
-
-void unit_state_write(const UnitState *state, JsonOut *out) {
-        json_out_open(out, '{');
-        json_out_string(out, "hash", state->hash);
-        json_out_string(out, "machineID", state->machine_id);
-        json_out_string(out, "name", state->name);
-        json_out_string(out, "systemdActiveState", state->active);
-        json_out_string(out, "systemdLoadState", state->load);
-        json_out_string(out, "systemdSubState", state->sub);
-        json_out_string(out, "why", state->why);
-        json_out_close(out, '}');
-}
-
-int unit_state_encode(const UnitState *state, Buf *out) {
-        JsonOut json = json_out_begin(out);
-
-        unit_state_write(state, &json);
-        return json_out_end(&json);
-}
-
-int unit_state_read(const json_t *object, UnitState *state, Diag *diag) {
-        int r;
-
-        if (!json_is_object(object))
-                return diag_set(diag, -EBADMSG, "a state must be an object");
-
-        r = json_in_get_string(object, "hash", &state->hash, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "machineID", &state->machine_id, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "name", &state->name, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "systemdActiveState", &state->active, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "systemdLoadState", &state->load, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "systemdSubState", &state->sub, diag);
-        if (r == 0)
-                r = json_in_get_string(object, "why", &state->why, diag);
-        return r;
 }
 
 int error_encode(int code, const char *message, Buf *out) {

@@ -96,6 +96,7 @@ typedef struct Page {
         size_t n_machines;
         UnitState *states; /* owned array, or NULL */
         size_t n_states;
+        bool is_terse; /* in JSON, a state has only what differs from the one before (docs/api.md) */
         const char *next_page_token; /* NULL on the last page */
 } Page;
 

@@ -74,13 +74,12 @@ int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret
 json_t *json_in_get(const json_t *object, const char *key) {
         json_t *value = json_object_get(object, key);
 
-        if (!value) {
-                const char *other;
-                json_t *found;
+        for (void *member = value ? NULL : json_object_iter((json_t *)object); member;
+             member = json_object_iter_next((json_t *)object, member)) {
+                const char *other = json_object_iter_key(member);
 
-                json_object_foreach ((json_t *)object, other, found)
-                        if (strcasecmp(other, key) == 0)
-                                value = found;
+                if (((*other ^ *key) & ~('a' ^ 'A')) == 0 && strcasecmp(other, key) == 0)
+                        value = json_object_iter_value(member);
         }
         return json_is_null(value) ? NULL : value;
 }

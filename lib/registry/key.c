@@ -316,12 +316,11 @@ static int record_key_decode(const Registry *registry, char *text, RecordKey *re
 
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++) {
                 const RecordFormat *format = &formats[kind];
-                size_t n_word = strlen(format->word);
                 RecordKey key = { .kind = kind };
 
-                if (strncmp(text, format->word, n_word) != 0)
+                if (*text != *format->word || !begins_with(text, format->word))
                         continue;
-                if (!record_key_split(format, text + n_word, &key))
+                if (!record_key_split(format, text + strlen(format->word), &key))
                         return -EBADMSG;
                 *ret_key = key;
                 return 0;

@@ -85,6 +85,7 @@ START_TEST(test_prefixes_select) {
                 { "state?unitPrefix=w&machineID=b2", "b2/w@1.path " },
                 { "state?order=machine", "a/w@2.path b1/x.path b2/v.path b2/w@1.path " },
                 { "state?order=machine&machinePrefix=b&unitPrefix=w", "b2/w@1.path " },
+                { "state?order=machine&terse=true", "a/w@2.path b1/x.path b2/v.path b2/w@1.path " },
                 { "state?order=machine&machinePrefix=b2/v", "" },
                 { "machines?machinePrefix=b", "b1 b2 " },
                 { "machines?machinePrefix=c", "" },

@@ -1387,7 +1387,7 @@ class Usage(CommandTest):
     def test_debug(self):
         """The flag works like the environment variable, and logs each request and reply."""
         base = self.stub.endpoint if self.tcp else "http://domain-sock"
-        err = "DEBUG HTTP GET %s/fleet/v1/state?order=machine\nDEBUG HTTP GET %s/fleet/v1/state?order=machine 200\n" % (base, base)
+        err = "DEBUG HTTP GET %s/fleet/v1/state?order=machine&terse=true\nDEBUG HTTP GET %s/fleet/v1/state?order=machine&terse=true 200\n" % (base, base)
         self.check("--debug list-units --fields=unit --no-legend", err=err)
         self.check("list-units --fields=unit --no-legend", err=err, FLEETCTL_DEBUG="true")
         self.check("list-units --fields=unit --no-legend --debug=false", FLEETCTL_DEBUG="true")

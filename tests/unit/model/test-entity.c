@@ -232,10 +232,29 @@ START_TEST(test_entity_survives_oom) {
 }
 END_TEST
 
+START_TEST(test_terse_states_keep_their_meaning) {
+        static const char terse[] =
+                "{\"states\":[{\"machineID\":\"m\",\"name\":\"a\",\"why\":\"x\"},"
+                "{\"name\":\"b\",\"why\":\"\"},{\"machineID\":\"n\"}],\"terse\":true}";
+        _cleanup_(buf_done) Buf again = buf_make(1024);
+        _cleanup_(page_done) Page page = { 0 };
+
+        ck_assert_int_eq(page_decode(terse, strlen(terse), &page, NULL), 0);
+        ck_assert_str_eq(page.states[1].machine_id, "m");
+        ck_assert_ptr_null(page.states[1].why);
+        ck_assert_str_eq(page.states[2].name, "b");
+        ck_assert_ptr_null(page.states[2].why);
+        ck_assert_int_eq(page_encode(&page, &again), 0);
+        ck_assert_str_eq(again.data, terse);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_entity_recode, test_error_decode_refuses,
-                                       test_options_keep_the_hash, test_encode_respects_the_limit,
-                                       test_entity_survives_oom };
+        const TTest *const tests[] = {
+                test_entity_recode,         test_error_decode_refuses,
+                test_options_keep_the_hash, test_encode_respects_the_limit,
+                test_entity_survives_oom,   test_terse_states_keep_their_meaning
+        };
 
         return tests_run("entity", tests, ELEMENTSOF(tests));
 }
