@@ -25,7 +25,7 @@ int pulse_begin(Pulse *pulse, Store *store, PulseFn fn) {
 }
 
 void pulse_add(Pulse *pulse, int64_t lease, bool is_missing) {
-        if (lease == 0 || pulse->n_looks == PULSE_LOOKS_MAX)
+        if (lease == 0 || pulse->n_looks >= (is_missing ? PULSE_LOOKS_MAX / 2 : PULSE_LOOKS_MAX))
                 return;
 
         pulse->looks[pulse->n_looks++] =

@@ -45,7 +45,8 @@ struct Pulse {
 /* Begin a look, with no leases yet. Returns 0, -EBUSY while another is in flight, or -ENOMEM. */
 int pulse_begin(Pulse *pulse, Store *store, PulseFn fn);
 
-/* Add a lease, if there is room and the lease is known (not 0). */
+/* Add a lease, if there is room and the lease is known (not 0). Those of missing machines come
+ * first, and get half of the room at most: only the others show whether more are about to vanish. */
 void pulse_add(Pulse *pulse, int64_t lease, bool is_missing);
 
 /* Send the requests. `fn` runs once, in a later turn. Returns 0, or a negative errno, on which the

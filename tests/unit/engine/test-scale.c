@@ -155,6 +155,50 @@ START_TEST(test_five_thousand_missing_machines) {
 }
 END_TEST
 
+static void on_stored(StoreRequest *request, int status, const StoreReply *reply) {
+        (void)request;
+        (void)reply;
+        ck_assert_int_eq(status, 0);
+}
+
+/* Adds machines that share a lease, and never renew it. */
+static void add_silent_machines(Fixture *f, int64_t lease, unsigned n_machines) {
+        Store *store = f->rig.stores[f->observer];
+        StoreRequest request = { 0 };
+        char key[64];
+
+        ck_assert_int_eq(store_lease_grant_as(store, &request, lease, 60, US_PER_S, on_stored), 0);
+        rig_run_ms(&f->rig, 10);
+        for (unsigned i = 0; i < n_machines; i++) {
+                StoreOp put = { .value = store_bytes("{}"), .lease = lease };
+
+                (void)snprintf(key, sizeof(key), "/fleet/machine/%016x%016x", (unsigned)lease, i);
+                put.key = store_bytes(key);
+                ck_assert_int_eq(store_txn(store, &request, &(StoreTxn){ .ops = &put, .n_ops = 1 },
+                                           US_PER_S, on_stored),
+                                 0);
+                rig_run_ms(&f->rig, 10);
+        }
+}
+
+/* The first to vanish are within the limit, but more than one look at leases has room for. */
+START_TEST(test_large_first_wave_of_a_cut_keeps_its_units) {
+        enum { FIRST_WAVE = 1, LATER_WAVE };
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        log_set_max_priority(LOG_CRIT);
+        engine_set_evictions(f.nodes[0].engine, (EvictRule){ .percent = 30 }, 60 * US_PER_S);
+        add_silent_machines(&f, FIRST_WAVE, 150);
+        add_silent_machines(&f, LATER_WAVE, 600);
+        rig_run_ms(&f.rig, 35000);
+        memory_store_expire_lease(f.rig.memory, FIRST_WAVE);
+        rig_run_ms(&f.rig, 5000);
+        ck_assert_uint_eq(engine_stats(f.nodes[0].engine).n_retained, 150);
+        tear_down(&f);
+}
+END_TEST
+
 START_TEST(test_missing_machines_without_room_are_counted) {
         static Machine machines[30000];
         const BrakeRecord all = { .machines = machines, .n_machines = ELEMENTSOF(machines) };
@@ -177,6 +221,7 @@ int main(void) {
                 test_catching_up_without_an_answer,
                 test_many_unused_files_go_together,
                 test_five_thousand_missing_machines,
+                test_large_first_wave_of_a_cut_keeps_its_units,
                 test_missing_machines_without_room_are_counted,
         };
 
