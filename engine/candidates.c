@@ -204,7 +204,8 @@ static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *poo
 
         /* With MachineMetadata=hostname=%i, each instance has a pool of its own, and no choice. */
         ranking_count(pool->ranking, pool->n_machines > 1 ? unit->family : NULL);
-        while ((machine = ranking_first(pool->ranking)) && !fit_holds(cluster, unit, machine))
+        while ((machine = ranking_first(pool->ranking)) &&
+               !fit_holds_in_pool(cluster, unit, machine))
                 ranking_pass_over(pool->ranking, machine);
         ranking_take_back(pool->ranking);
         return machine;

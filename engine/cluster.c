@@ -133,15 +133,14 @@ ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
         if (node)
                 return container_of(node, ClusterUnit, node);
 
-        unit = calloc(1, sizeof(*unit));
+        unit = calloc(1, sizeof(*unit) + strlen(name) + 1);
         if (!unit)
                 return NULL;
 
-        unit->name = strdup(name);
-        if (!unit->name || cluster_join_family(cluster, unit) < 0 ||
+        memcpy(unit->name, name, strlen(name));
+        if (cluster_join_family(cluster, unit) < 0 ||
             hash_map_put(&cluster->units, &unit->node, unit->name) < 0) {
                 cluster_leave_family(cluster, unit);
-                free(unit->name);
                 free(unit);
                 return NULL;
         }
@@ -180,7 +179,6 @@ static void cluster_unit_free(Cluster *cluster, ClusterUnit *unit) {
         requirements_free(unit->own);
         cluster_leave_family(cluster, unit);
         hash_map_remove(&cluster->units, &unit->node);
-        free(unit->name);
         free(unit);
 }
 

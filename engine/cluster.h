@@ -73,7 +73,6 @@ typedef struct ClusterFamily {
 /* A unit that exists, or that rows, placements or peers name. */
 struct ClusterUnit {
         HashNode node;     /* Cluster.units, by name */
-        char *name;        /* owned */
         UnitRecord record; /* while is_known */
         ClusterFile *file; /* or NULL */
         ListNode file_node;
@@ -107,6 +106,7 @@ struct ClusterUnit {
         bool is_bad;               /* its record does not parse: leave the unit as it is */
         bool has_wanted;
         bool has_stored;
+        char name[];
 };
 
 /* `companion` names `peer` in its MachineOf. */

@@ -174,16 +174,29 @@ static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *ma
                        : refusals_get(&machine->refused, unit->name, unit->record.generation);
 }
 
-bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
+static bool admits(const ClusterUnit *unit, const ClusterMachine *machine) {
         return machine->is_present && requirements_allow_machine(unit->requirements, machine->id) &&
-               !metadata_unmet_key(&machine->merged, unit->requirements) &&
                !why_refused(unit, machine);
+}
+
+static bool suits_neighbours(Cluster *cluster, const ClusterUnit *unit,
+                             const ClusterMachine *machine) {
+        return !missing_peer(unit, machine) &&
+               find_rival(cluster, unit, machine, false).kind == MISFIT_NONE;
+}
+
+bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
+        return admits(unit, machine) && !metadata_unmet_key(&machine->merged, unit->requirements);
 }
 
 bool fit_holds(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
         cluster->n_looked++;
-        return fit_allows(unit, machine) && !missing_peer(unit, machine) &&
-               find_rival(cluster, unit, machine, false).kind == MISFIT_NONE;
+        return fit_allows(unit, machine) && suits_neighbours(cluster, unit, machine);
+}
+
+bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
+        cluster->n_looked++;
+        return admits(unit, machine) && suits_neighbours(cluster, unit, machine);
 }
 
 Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {

@@ -31,6 +31,9 @@ typedef struct Misfit {
 /* Does the unit fit on the machine, next to the other units that are wanted there? */
 bool fit_holds(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
+/* The same for a machine that is known to satisfy the unit's MachineMetadata. */
+bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
+
 /* The same, with the reason. If several units keep it off, the first by name. */
 Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 

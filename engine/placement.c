@@ -56,6 +56,18 @@ static bool round_leaves(Round *round, ClusterUnit *unit) {
         return true;
 }
 
+/* In the order of their names, units lie scattered over a hundred megabytes. So while one is worked
+ * on, a later one is fetched into the processor's cache. */
+static ClusterUnit *unit_at(ClusterUnit *const *units, size_t i, size_t n_units) {
+        enum { UNITS_AHEAD = 4, CACHE_LINE_BYTES = 64 };
+
+        for (size_t at = 0;
+             i + UNITS_AHEAD < n_units && at < sizeof(ClusterUnit) + CACHE_LINE_BYTES;
+             at += CACHE_LINE_BYTES)
+                __builtin_prefetch((const char *)units[i + UNITS_AHEAD] + at);
+        return units[i];
+}
+
 /* Rows */
 
 /* Stops wanting all rows except the one on `keep` (NULL = all). */
@@ -417,7 +429,7 @@ static int place_pending(Round *round, ClusterUnit **units, size_t n_units, Clus
 
         while (n_wave > 0) {
                 for (size_t i = 0; r == 0 && i < n_wave; i++) {
-                        r = place(round, wave[i]);
+                        r = place(round, unit_at(wave, i, n_wave));
                         release_companions(wave[i], next, &n_next);
                 }
                 qsort(next, n_next, sizeof(ClusterUnit *), compare_units);
@@ -470,7 +482,7 @@ static int plan_pass(Round *round) {
         round_step(round);
         for (size_t i = 0; r == 0 && i < n; i++)
                 if (!round_leaves(round, units[i]))
-                        r = settle(round->cluster, units[i]);
+                        r = settle(round->cluster, unit_at(units, i, n));
         round_step(round);
         if (r == 0)
                 r = place_pending(round, units, n, units + n);
