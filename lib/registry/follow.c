@@ -269,7 +269,9 @@ static void follow_go_on(RegistryFollow *follow, const StoreReply *reply) {
 
 /* In a long list, the store reads the next page while this one is reported. */
 static void follow_take_page(RegistryFollow *follow, const StoreReply *reply) {
-        bool reads_ahead = reply->more && reply->n_kvs > 0;
+        bool reads_ahead = reply->more ? reply->n_kvs > 0
+                                       : reply->n_kvs > STORE_PAGE_KEYS &&
+                                                 follow->i_listing + 1 < follow->n_parts;
 
         if (reads_ahead) {
                 follow_go_on(follow, reply);
