@@ -66,10 +66,9 @@ START_TEST(test_only_member_has_a_third_of_the_lease) {
 END_TEST
 
 START_TEST(test_answer_in_time_forgives_delays) {
-        const Etcd__RangeResponse nothing = {
-                .base = PROTOBUF_C_MESSAGE_INIT(&etcd__range_response__descriptor),
-                .header = &(Etcd__Header)ETCD__HEADER__INIT
-        };
+        const Etcd__RangeResponse nothing = { .base = PROTOBUF_C_MESSAGE_INIT(
+                                                      &etcd__range_response__descriptor),
+                                              .header = &(Etcd__Header)ETCD__HEADER__INIT };
         Fixture f;
 
         set_up(&f, NULL);

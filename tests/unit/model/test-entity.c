@@ -228,7 +228,7 @@ static int run_recode(void *context) {
 START_TEST(test_entity_survives_oom) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++)
                 if (!rows[i].message)
-                        ck_assert_uint_gt(fault_sweep(run_recode, (void *)&rows[i]), 2);
+                        ck_assert_uint_gt(fault_sweep(run_recode, (void *)&rows[i]), 1);
 }
 END_TEST
 

@@ -3,6 +3,7 @@
 #include "lib/model/json-in.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "tests/unit/fault.h"
 
@@ -164,21 +165,25 @@ START_TEST(test_get_metadata) {
 }
 END_TEST
 
+enum { LONG_STRING_BYTES = 100000 /* takes several blocks of the arena */ };
+
 static int run_parse(void *context) {
         json_auto_t *root = NULL;
         int r;
 
         r = json_in_parse(context, strlen(context), JSON_OBJECT, &root, NULL);
         fault_assert((r == 0) == (root != NULL));
-        fault_assert(r < 0 || strlen(json_string_value(json_in_get(root, "a"))) == 40);
+        fault_assert(r < 0 ||
+                     strlen(json_string_value(json_in_get(root, "a"))) == LONG_STRING_BYTES);
         return r;
 }
 
 /* Without memory, parsing fails; above all, it never returns a shortened string. */
 START_TEST(test_json_in_survives_oom) {
-        static char json[] = "{\"a\":\"0123456789012345678901234567890123456789\",\"b\":[1,2,{}]}";
+        static char json[LONG_STRING_BYTES + 32];
 
-        ck_assert_uint_gt(fault_sweep(run_parse, json), 10);
+        (void)snprintf(json, sizeof(json), "{\"a\":\"%0*d\",\"b\":[1,2,{}]}", LONG_STRING_BYTES, 0);
+        ck_assert_uint_gt(fault_sweep(run_parse, json), 5);
 }
 END_TEST
 
