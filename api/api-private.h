@@ -43,6 +43,7 @@ typedef enum ApiClass {
         API_CLASS_FILES,
         API_CLASS_MACHINES,
         API_CLASS_METRICS,
+        API_CLASS_READOUT,
         API_CLASS_STATE,
         API_CLASS_STATES,
         API_CLASS_UNIT,
@@ -61,6 +62,7 @@ struct Api {
         bool is_available;
         char *why_closed; /* owned: why the store is closed; NULL = it is open */
         bool is_closing;
+        unsigned n_readouts;
         List calls; /* ApiCall.node */
         unsigned n_waits;
         unsigned n_event_streams;
@@ -208,6 +210,8 @@ void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
 void api_discovery(Api *api, HttpExchange *exchange, const char *name);
 void api_metrics(Api *api, HttpExchange *exchange, const char *name);
 void api_file_put(Api *api, HttpExchange *exchange, const char *name);
+void api_journal(Api *api, HttpExchange *exchange, const char *name);
+void api_status(Api *api, HttpExchange *exchange, const char *name);
 void api_machines_list(Api *api, HttpExchange *exchange, const char *name);
 void api_machines_patch(Api *api, HttpExchange *exchange, const char *name);
 void api_units_list(Api *api, HttpExchange *exchange, const char *name);

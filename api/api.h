@@ -29,6 +29,8 @@ typedef struct ApiOptions {
         const char *machine; /* ID of this machine; borrowed; NULL = unknown */
         ApiReportFn report;  /* or NULL */
         void *report_userdata;
+        unsigned max_readouts; /* programs that run at a time for GET journal and GET status */
+        bool has_user_manager; /* units run in the user's systemd */
 } ApiOptions;
 
 /* Create the API. `registry` is borrowed and must outlive it. Returns 0 or -ENOMEM. */

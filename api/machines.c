@@ -75,6 +75,14 @@ static void on_metadata(ApiCall *call, const RegistryPage *page) {
                            machines->more ? machines->last : NULL);
 }
 
+static int add_facts(Machine *machine, const MachineRecord *record) {
+        machine->api = record->api ? strdup(record->api) : NULL;
+        machine->version = record->version ? strdup(record->version) : NULL;
+        if ((record->api && !machine->api) || (record->version && !machine->version))
+                return -ENOMEM;
+        return machine_record_facts(record, &machine->facts);
+}
+
 static int machines_add(MachinesCall *machines, const Record *record) {
         Machine *machine = &machines->machines[machines->n_machines++];
 
@@ -85,7 +93,7 @@ static int machines_add(MachinesCall *machines, const Record *record) {
         if (!machine->id || (record->machine.address && !machine->primary_ip) ||
             metadata_copy(&record->machine.metadata, &machine->metadata) < 0)
                 return -ENOMEM;
-        return machines->wants_facts ? machine_record_facts(&record->machine, &machine->facts) : 0;
+        return machines->wants_facts ? add_facts(machine, &record->machine) : 0;
 }
 
 static int machines_take(MachinesCall *machines, const RegistryPage *page) {

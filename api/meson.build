@@ -19,6 +19,8 @@ api = static_library('api', [
     'machines.c',
     'metrics.c',
     'page-token.c',
+    'readout.c',
+    'readout-wire.c',
     'routes.c',
     'state-list.c',
     'state-one.c',

@@ -257,6 +257,8 @@ static int make_api(Daemon *daemon) {
                 .machine = daemon->identity->machine,
                 .report = daemon_report,
                 .report_userdata = daemon,
+                .max_readouts = 64,
+                .has_user_manager = daemon->config->systemd_user,
         };
 
         return api_new(&daemon->api, daemon->registry, &options);

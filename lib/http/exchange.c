@@ -288,6 +288,10 @@ int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes) 
         return r;
 }
 
+void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken) {
+        exchange->taken = taken;
+}
+
 void http_reply_end(HttpExchange *exchange) {
         HttpConnection *connection = exchange->connection;
         struct evhttp_request *request = exchange->request;

@@ -44,6 +44,7 @@ struct HttpExchange {
         bool has_begun; /* a reply in pieces is under way */
         void (*closed)(HttpExchange *exchange, void *userdata);
         void *closed_userdata;
+        LoopDeferred *taken; /* borrowed, or NULL */
 };
 
 /* The server. */

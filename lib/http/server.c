@@ -312,6 +312,8 @@ static void on_output(struct evbuffer *buffer, const struct evbuffer_cb_info *in
         connection->n_output_bytes = evbuffer_get_length(buffer);
         if (info->n_added > 0 && !connection->exchange && !connection->is_replying)
                 loop_defer(server->loop, &connection->refusal);
+        if (connection->n_output_bytes == 0 && connection->exchange && connection->exchange->taken)
+                loop_defer(server->loop, connection->exchange->taken);
 }
 
 /* Our text for what evhttp itself refuses; the last row is for everything else. */

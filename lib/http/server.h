@@ -121,6 +121,10 @@ void http_reply_begin(HttpExchange *exchange, int status, const char *content_ty
 int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes);
 void http_reply_end(HttpExchange *exchange);
 
+/* Have `taken` queued whenever all that was sent of a reply in pieces has left the server's buffer.
+ * A sender that waits for it keeps to the client's pace. Borrowed while the exchange lives. */
+void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken);
+
 /* Set the callback that runs once, from the loop, if the client disconnects before the end of the
  * reply; the exchange is gone then, and must not be touched. Every handler that does not reply at
  * once sets it. Over a unix socket, a client that has only closed its sending side (shutdown(2))

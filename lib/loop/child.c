@@ -17,6 +17,7 @@ struct Child {
         ChildWork work;
         LoopIo io; /* its descriptor is the pipe, owned; the child closes the other end as it ends */
         pid_t pid;     /* 0 = ended and reaped */
+        int status;    /* of waitpid(2) */
         size_t n_read; /* of the answer */
         ListNode node; /* in `killed` */
 };
@@ -29,7 +30,7 @@ static List killed;
 
 /* Open descriptors would keep the parent's connections and locks alive. Its signal handlers would
  * write to descriptors that have since become others, so signals stay blocked until they are gone. */
-static void let_go(int fd, pid_t parent) {
+static void let_go(int fd, const int *output_fds, pid_t parent) {
         sigset_t none;
 
         for (int i = 1; i < NSIG; i++)
@@ -39,6 +40,9 @@ static void let_go(int fd, pid_t parent) {
 
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         if (getppid() != parent) /* it died before that */
+                _exit(1);
+        if (output_fds &&
+            (dup2(output_fds[0], STDOUT_FILENO) < 0 || dup2(output_fds[1], STDERR_FILENO) < 0))
                 _exit(1);
         if (dup2(fd, STDIN_FILENO) < 0 || close_range(STDERR_FILENO + 1, UINT_MAX, 0) < 0)
                 _exit(1);
@@ -55,7 +59,7 @@ static int child_fork(Child *child, int fd) {
         (void)sigprocmask(SIG_SETMASK, &all, &before);
         child->pid = fork();
         if (child->pid == 0) {
-                let_go(fd, parent);
+                let_go(fd, child->work.output_fds, parent);
                 child->work.run(STDIN_FILENO, child->work.userdata);
                 _exit(0);
         }
@@ -71,7 +75,7 @@ static void child_close(Child *child) {
 
 static void child_on_end(Child *child) {
         /* The pipe is closed, so the process is about to end, if it has not. */
-        while (waitpid(child->pid, NULL, 0) < 0 && errno == EINTR)
+        while (waitpid(child->pid, &child->status, 0) < 0 && errno == EINTR)
                 ;
         child->pid = 0;
         child_close(child);
@@ -123,6 +127,11 @@ int child_new(Child **ret_child, Loop *loop, const ChildWork *work) {
         }
         *ret_child = TAKE(child);
         return 0;
+}
+
+int child_exit_code(const Child *child) {
+        return WIFSIGNALED(child->status) ? 128 + WTERMSIG(child->status)
+                                          : WEXITSTATUS(child->status);
 }
 
 Child *child_free(Child *child) {

@@ -23,12 +23,16 @@ typedef struct ChildWork {
         void (*fn)(size_t n_bytes, void *userdata);
         void *userdata;
         void *answer; /* borrowed until `fn` runs or the child is freed; NULL = none is expected */
-        size_t n_max_bytes; /* the size of `answer`; anything beyond it is dropped */
+        size_t n_max_bytes;    /* the size of `answer`; anything beyond it is dropped */
+        const int *output_fds; /* its standard output and standard error; NULL = ours */
 } ChildWork;
 
 /* Start a child; `work` is copied. Returns 0, or a negative errno if there is no memory, descriptor
  * or process to be had: then neither function runs. */
 int child_new(Child **ret_child, Loop *loop, const ChildWork *work);
+
+/* How a child has ended: its exit code, or 128 + the number of the signal. */
+int child_exit_code(const Child *child);
 
 /* Free a child. If it is running it is killed, and `fn` does not run. Never waits: the loop reaps
  * the process once it has ended, which may take as long as the disk that it reads. Takes NULL;

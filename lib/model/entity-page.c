@@ -18,13 +18,20 @@
 void machine_done(Machine *machine) {
         free_text(machine->id);
         free_text(machine->primary_ip);
+        free_text(machine->api);
+        free_text(machine->version);
         metadata_done(&machine->metadata);
         metadata_done(&machine->facts);
         *machine = (Machine){ 0 };
 }
 
+const char *machine_hostname(const Machine *machine) {
+        return metadata_get(&machine->facts, "hostname");
+}
+
 static void machine_write(const Machine *machine, JsonOut *out) {
         json_out_open(out, '{');
+        json_out_string(out, "api", machine->api);
         json_out_some_metadata(out, "facts", &machine->facts);
         json_out_string(out, "id", machine->id);
         json_out_true(out, "leaving", machine->is_leaving);
@@ -32,6 +39,7 @@ static void machine_write(const Machine *machine, JsonOut *out) {
         if (machine->missing_since_s > 0)
                 json_out_number(out, "missingSince", machine->missing_since_s);
         json_out_string(out, "primaryIP", machine->primary_ip);
+        json_out_string(out, "version", machine->version);
         json_out_close(out, '}');
 }
 
@@ -52,6 +60,10 @@ static int machine_read(const json_t *object, Machine *machine, Diag *diag) {
                 r = json_in_get_number(object, "missingSince", &machine->missing_since_s, diag);
         if (r == 0)
                 r = json_in_get_string(object, "primaryIP", &machine->primary_ip, diag);
+        if (r == 0)
+                r = json_in_get_string(object, "api", &machine->api, diag);
+        if (r == 0)
+                r = json_in_get_string(object, "version", &machine->version, diag);
         return r;
 }
 

@@ -64,6 +64,8 @@ typedef struct Machine {
 
         const char *id;         /* machine ID */
         const char *primary_ip; /* or NULL */
+        const char *api;        /* our addition ("api"): URL of its API by TLS, or NULL */
+        const char *version;    /* our addition ("version"): of its fleetd, or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): metadata that nobody had to set */
         bool is_leaving; /* our addition ("leaving"): it is leaving the cluster and handing over
@@ -72,6 +74,9 @@ typedef struct Machine {
 
 /* Free the members and zero them. */
 void machine_done(Machine *machine);
+
+/* Its host name, borrowed from its facts; or NULL. */
+const char *machine_hostname(const Machine *machine);
 
 /* UnitState. Strings are owned; each may be NULL. */
 typedef struct UnitState {

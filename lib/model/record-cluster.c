@@ -16,6 +16,7 @@
 
 void machine_record_done(MachineRecord *record) {
         free_text(record->address);
+        free_text(record->api);
         free_text(record->hostname);
         free_text(record->version);
         free_text(record->boot_id);
@@ -33,7 +34,7 @@ static bool copy_text(const char *text, const char **ret_copy) {
 int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
         _cleanup_(machine_record_done) MachineRecord copy = { .is_leaving = record->is_leaving };
 
-        if (!copy_text(record->address, &copy.address) ||
+        if (!copy_text(record->address, &copy.address) || !copy_text(record->api, &copy.api) ||
             !copy_text(record->hostname, &copy.hostname) ||
             !copy_text(record->version, &copy.version) ||
             !copy_text(record->boot_id, &copy.boot_id) ||
@@ -103,6 +104,7 @@ int machine_record_encode(const MachineRecord *record, char **ret_json) {
 
         json_out_open(&out, '{');
         json_out_string(&out, "address", record->address);
+        json_out_string(&out, "api", record->api);
         json_out_string(&out, "bootID", record->boot_id);
         json_out_some_metadata(&out, "facts", &record->facts);
         json_out_string(&out, "hostname", record->hostname);
@@ -118,6 +120,8 @@ static int machine_record_read(const json_t *root, MachineRecord *record, Diag *
         int r;
 
         r = json_in_get_string(root, "address", &record->address, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "api", &record->api, diag);
         if (r == 0)
                 r = json_in_get_string(root, "bootID", &record->boot_id, diag);
         if (r == 0)

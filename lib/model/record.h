@@ -35,7 +35,8 @@ enum {
  * agent. */
 typedef struct MachineRecord {
         const char *address;  /* address at which other machines and users reach it, or NULL */
-        const char *hostname; /* lets people tell two machines with the same ID apart; or NULL */
+        const char *api;      /* URL at which it serves the API by TLS, or NULL */
+        const char *hostname; /* its name for people, or NULL */
         const char *version;  /* of fleetd, or NULL */
         const char *boot_id;  /* /proc/sys/kernel/random/boot_id (random(4)), or NULL */
         Metadata metadata;    /* configured metadata */

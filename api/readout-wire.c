@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "api/readout-wire.h"
+
+#include <errno.h>
+
+#include "lib/http/server.h"
+#include "lib/unit/unit-name.h"
+
+enum { VALUE_MAX_BYTES = 1024 };
+
+void readout_query_done(ReadoutQuery *query) {
+        free_text(query->readout.lines);
+        free_text(query->readout.since);
+        free_text(query->readout.after);
+        free_text(query->readout.output);
+        free_text(query->readout.fields);
+        free_text(query->machine);
+        strlist_done(&query->units);
+}
+
+/* A valid name is neither a pattern, a path nor a process ID, all of which the programs accept. */
+static int parse_units(ReadoutQuery *query, const char *text, Diag *diag) {
+        _cleanup_(freep) char *list = http_query_parameter(text, "units", 0);
+
+        if (!list)
+                return diag_set(diag, -EINVAL, "the parameter units is missing");
+        for (char *rest = list, *name; (name = strsep(&rest, ","));) {
+                if (query->units.n_items == READOUT_UNITS_MAX)
+                        return diag_set(diag, -EINVAL, "more than %d units", READOUT_UNITS_MAX);
+                if (unit_name_check(name, diag) < 0)
+                        return diag_wrap(diag, -EINVAL, "units");
+                if (strlist_add(&query->units, name) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+/* The values are left for journalctl to judge. */
+int readout_query_parse(ReadoutQuery *query, const char *text, Diag *diag) {
+        _cleanup_(freep) char *follow = http_query_parameter(text, "follow", 0);
+        Readout *readout = &query->readout;
+        const struct {
+                const char *name, **value;
+        } rows[] = {
+                { "after", &readout->after },   { "fields", &readout->fields },
+                { "lines", &readout->lines },   { "machineID", &query->machine },
+                { "output", &readout->output }, { "since", &readout->since },
+        };
+
+        readout->units = &query->units;
+        readout->follows = streq_optional(follow, "true");
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                *rows[i].value = http_query_parameter(text, rows[i].name, 0);
+                if (*rows[i].value && strlen(*rows[i].value) > VALUE_MAX_BYTES)
+                        return diag_set(diag, -EINVAL, "%s is longer than %d bytes", rows[i].name,
+                                        VALUE_MAX_BYTES);
+        }
+        if (!readout_is_text(readout))
+                return diag_set(diag, -EINVAL, "the output %s is not text: ask for json",
+                                readout->output);
+        return parse_units(query, text, diag);
+}
+
+/* How many bytes at the end begin a character that needs more (RFC 3629, section 3). */
+static uint8_t unfinished_bytes(const char *text, size_t n_bytes) {
+        static const unsigned char least_first[] = { 0xc0, 0xe0, 0xf0 };
+
+        for (size_t n = 1; n <= ELEMENTSOF(least_first) && n <= n_bytes; n++) {
+                unsigned char byte = (unsigned char)text[n_bytes - n];
+
+                if ((byte & 0xc0) != 0x80)
+                        return byte >= least_first[n - 1] ? (uint8_t)n : 0;
+        }
+        return 0;
+}
+
+char *readout_text(ReadoutCarry *carry, const char *bytes, size_t n_bytes) {
+        size_t n = carry->n_bytes + n_bytes;
+        char *text = malloc(n + 1);
+
+        if (!text)
+                return NULL;
+
+        memcpy(mempcpy(text, carry->bytes, carry->n_bytes), bytes, n_bytes);
+        for (size_t i = 0; i < n; i++)
+                if (text[i] == '\0')
+                        text[i] = ' ';
+        carry->n_bytes = unfinished_bytes(text, n);
+        n -= carry->n_bytes;
+        memcpy(carry->bytes, text + n, carry->n_bytes);
+        text[n] = '\0';
+        return text;
+}

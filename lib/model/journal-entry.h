@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* An entry of systemd's journal, as `journalctl --output=json` prints it. */
+
+#include <stdint.h>
+
+#include "lib/base/diag.h"
+#include "lib/base/strlist.h"
+
+/* The fields that the decoder needs, for --output-fields. */
+extern const char journal_entry_fields[];
+
+/* Strings are owned, except `unit`. All but `cursor` may be NULL, and may hold any byte. */
+typedef struct JournalEntry {
+        uint64_t wall_us; /* when the journal received it */
+        const char *cursor;
+        const char *unit; /* that wrote it, or that it is about */
+        const char *hostname;
+        const char *program;
+        const char *pid;
+        const char *message;
+} JournalEntry;
+
+/* Free the members and zero them. */
+void journal_entry_done(JournalEntry *entry);
+
+/* Read an entry from the journal of `units`, from which it borrows its unit. Returns 0, -ENOMEM, or
+ * -EBADMSG with a message. */
+int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
+                         JournalEntry *ret_entry, Diag *diag);

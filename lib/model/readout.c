@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/readout.h"
+
+#include <errno.h>
+
+#include "lib/model/json-in.h"
+#include "lib/model/json-out.h"
+
+/* Adds flag and value as one word, because a value may begin with a dash; nothing for NULL. */
+static int add_flag(StrList *words, const char *flag, const char *value) {
+        _cleanup_(buf_done) Buf word = buf_make(SIZE_MAX / 2);
+
+        if (!value)
+                return 0;
+        return buf_printf(&word, "%s%s", flag, value) < 0 ? -ENOMEM : strlist_add(words, word.data);
+}
+
+static int journal_words(const Readout *readout, StrList *words) {
+        const char *const flags[][2] = {
+                { "--no-pager", "" },
+                { "--lines=", readout->lines },
+                { "--since=", readout->since },
+                { "--after-cursor=", readout->after },
+                { "--output=", readout->output },
+                { "--output-fields=", readout->fields },
+                { "--all", readout->fields ? "" : NULL },
+                { "--follow", readout->follows ? "" : NULL },
+        };
+        int r = strlist_add(words, "journalctl");
+
+        for (size_t i = 0; r == 0 && i < readout->units->n_items; i++)
+                r = add_flag(words, readout->is_of_user ? "--user-unit=" : "--unit=",
+                             readout->units->items[i]);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(flags); i++)
+                r = add_flag(words, flags[i][0], flags[i][1]);
+        return r;
+}
+
+static int status_words(const Readout *readout, StrList *words) {
+        const char *const command[] = { "systemctl", readout->is_of_user ? "--user" : NULL,
+                                        "status", "-l", "--" };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(command); i++)
+                if (command[i])
+                        r = strlist_add(words, command[i]);
+        for (size_t i = 0; r == 0 && i < readout->units->n_items; i++)
+                r = strlist_add(words, readout->units->items[i]);
+        return r;
+}
+
+int readout_words(const Readout *readout, StrList *words) {
+        return readout->kind == READOUT_JOURNAL ? journal_words(readout, words)
+                                                : status_words(readout, words);
+}
+
+bool readout_is_text(const Readout *readout) {
+        return !streq_optional(readout->output, "export");
+}
+
+void readout_piece_done(ReadoutPiece *piece) {
+        free_text(piece->out);
+        free_text(piece->err);
+        *piece = (ReadoutPiece){ 0 };
+}
+
+int readout_piece_encode(const ReadoutPiece *piece, Buf *out) {
+        JsonOut json = json_out_begin(out);
+
+        json_out_open(&json, '{');
+        json_out_string(&json, "err", piece->err);
+        if (piece->is_end)
+                json_out_number(&json, "exit", piece->exit_code);
+        json_out_string(&json, "out", piece->out);
+        json_out_close(&json, '}');
+        return json_out_end(&json);
+}
+
+int readout_piece_decode(const char *json, size_t n_bytes, ReadoutPiece *ret_piece, Diag *diag) {
+        _cleanup_(freep) const char *out = NULL, *err = NULL;
+        json_auto_t *root = NULL;
+        uint64_t code;
+        int r;
+
+        r = json_in_parse(json, n_bytes, JSON_OBJECT, &root, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "err", &err, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "out", &out, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "exit", &code, diag);
+        if (r != 0)
+                return r;
+        if (code > UINT8_MAX)
+                return diag_set(diag, -EBADMSG, "\"exit\" must be an exit code");
+
+        *ret_piece = (ReadoutPiece){ .out = TAKE(out),
+                                     .err = TAKE(err),
+                                     .is_end = json_in_get(root, "exit"),
+                                     .exit_code = (uint8_t)code };
+        return 0;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* A readout is what journalctl or systemctl says about units on one machine (GET journal and GET
+ * status in docs/api.md). Its command line is the same whether fleetd runs it or SSH does. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/diag.h"
+#include "lib/base/strlist.h"
+
+enum { READOUT_UNITS_MAX = 64 }; /* of one readout */
+
+/* Which program runs. */
+typedef enum ReadoutKind {
+        READOUT_JOURNAL,
+        READOUT_STATUS,
+} ReadoutKind;
+
+/* What to read. Everything is borrowed. The members below the gap apply to journals only; each
+ * string may be NULL, for journalctl's default. */
+typedef struct Readout {
+        ReadoutKind kind;
+        const StrList *units; /* 1 to READOUT_UNITS_MAX names */
+        bool is_of_user;      /* they belong to the user's systemd */
+
+        const char *lines;  /* how many of the last entries: a number, or "all" */
+        const char *since;  /* a time, see systemd.time(7) */
+        const char *after;  /* the cursor of an entry */
+        const char *output; /* a format of journalctl */
+        const char *fields; /* for formats that show fields: only these, however long */
+        bool follows;
+} Readout;
+
+/* Append the command line. No value can become a flag. Returns 0 or -ENOMEM. */
+int readout_words(const Readout *readout, StrList *words);
+
+/* Can the API carry this output? It carries text only. */
+bool readout_is_text(const Readout *readout);
+
+/* One line of the API's reply: some output, or the end. */
+typedef struct ReadoutPiece {
+        const char *out; /* of standard output, or NULL */
+        const char *err; /* of standard error, or NULL */
+        bool is_end;
+        uint8_t exit_code; /* at the end */
+} ReadoutPiece;
+
+/* Free the members of a decoded piece; append as JSON; read from JSON. As described in entity.h. */
+void readout_piece_done(ReadoutPiece *piece);
+int readout_piece_encode(const ReadoutPiece *piece, Buf *out);
+int readout_piece_decode(const char *json, size_t n_bytes, ReadoutPiece *ret_piece, Diag *diag);
