@@ -18,6 +18,7 @@
 
 void cli_done(Cli *cli) {
         strlist_done(&cli->args);
+        strlist_done(&cli->unreached);
         cli->client = client_free(cli->client);
         cli->ssh = ssh_free(cli->ssh);
 }

@@ -17,6 +17,7 @@ struct Cli {
         StrList args;           /* its arguments without the flags; owned */
         Client *client;         /* owned; NULL until cli_client() creates it */
         Ssh *ssh;               /* owned; NULL until cli_ssh() creates it */
+        StrList unreached;      /* IDs of machines whose own API did not answer */
 };
 
 /* Free everything it owns. */

@@ -37,3 +37,8 @@ void order_page(Page *page) {
         if (page->n_states > 0)
                 qsort(page->states, page->n_states, sizeof(UnitState), order_states);
 }
+
+int order_states_by_machine(const void *a, const void *b) {
+        return order_machines(&(Machine){ .id = ((const UnitState *)a)->machine_id },
+                              &(Machine){ .id = ((const UnitState *)b)->machine_id });
+}

@@ -16,3 +16,6 @@ int order_states(const void *a, const void *b);
 
 /* Sort the entries of a page. */
 void order_page(Page *page);
+
+/* Compare two UnitStates by their machines alone. */
+int order_states_by_machine(const void *a, const void *b);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/lines.h"
 #include "lib/base/env.h"
 
 enum {
@@ -75,7 +76,8 @@ static int wait_on_result(ApiWait *wait, const WaitResult *result) {
         return wait->waiter->on_result(wait->waiter, result);
 }
 
-static int wait_on_line(ApiWait *wait) {
+static int wait_on_line(Buf *line) {
+        ApiWait *wait = container_of(line, ApiWait, line);
         WaitResult result = { 0 };
         int r;
 
@@ -89,28 +91,12 @@ static int wait_on_line(ApiWait *wait) {
 
         r = wait_on_result(wait, &result);
         wait_result_done(&result);
-        buf_clear(&wait->line);
         return r;
 }
 
 static int wait_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
-        ApiWait *wait = container_of(stream, ApiWait, stream);
-        int r;
-
-        while (n_bytes > 0) {
-                const char *end = memchr(bytes, '\n', n_bytes);
-                size_t n = end ? (size_t)(end - bytes) : n_bytes;
-
-                r = buf_append(&wait->line, bytes, n);
-                if (r == 0 && end)
-                        r = wait_on_line(wait);
-                if (r != 0)
-                        return r;
-
-                bytes += n + (end != NULL);
-                n_bytes -= n + (end != NULL);
-        }
-        return 0;
+        return lines_split(&container_of(stream, ApiWait, stream)->line, bytes, n_bytes,
+                           wait_on_line);
 }
 
 static int wait_on_tick(HttpStream *stream) {
@@ -151,7 +137,7 @@ static int wait_ask(ApiWait *wait) {
         if (r == 0)
                 r = api_reply_check(&http_request, wait->diag);
         if (r == 0)
-                r = wait_on_line(wait);
+                r = wait_on_line(&wait->line);
         if (r == 0 && wait->n_open > 0)
                 r = diag_set(wait->diag, -EPIPE,
                              "fleet ended its answer before the outcome of %zu of %zu units was "

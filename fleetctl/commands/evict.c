@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "fleetctl/cli.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
@@ -114,6 +115,18 @@ static int evict_all(const Evict *evict, const StrList *words, StrList *ret_ids)
         return code;
 }
 
+/* Replaces names and addresses by IDs. Giving up a machine cannot be undone, so a name must be that
+ * of just one. */
+static int look_up_names(Client *client, StrList *words, Diag *diag) {
+        size_t n_words = words->n_items;
+        int r = machines_look_up(client, words, diag);
+
+        if (r == 0 && words->n_items > n_words)
+                return diag_set(diag, -ENOTUNIQ,
+                                "several machines have that name or address: say the ID");
+        return r;
+}
+
 static int run(Cli *cli) {
         _cleanup_(evict_done) Evict evict = { 0 };
         _cleanup_(strlist_done) StrList ids = { 0 };
@@ -123,7 +136,9 @@ static int run(Cli *cli) {
 
         if (cli_client(cli, &evict.client) < 0)
                 return EXIT_FAILED;
-        r = client_retained(evict.client, &evict.retained, &diag);
+        r = look_up_names(evict.client, &cli->args, &diag);
+        if (r == 0)
+                r = client_retained(evict.client, &evict.retained, &diag);
         if (r == 0)
                 r = client_list(evict.client, LIST_MACHINES, scope, &evict.machines, &diag);
         if (r == 0)
@@ -152,7 +167,7 @@ const Command cmd_evict = {
                        "This command gives up those that will not come back. Their units\n"
                        "are started elsewhere, although they may still be running there,\n"
                        "and the command waits for them. A machine that is in the cluster\n"
-                       "is not given up. MACHINE is an ID or the beginning of one.\n",
+                       "is not given up. MACHINE is a host name, an address or an ID.\n",
         .flags = &wait_flags,
         .args = COMMAND_ARGS_MACHINES,
         .min_args = 1,

@@ -3,60 +3,42 @@
 /* journal: shows a unit's journal, read on the unit's machine (section 3 of
  * docs/compatibility.md). */
 
-#include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
-#include "fleetctl/units/remote.h"
+#include "fleetctl/reach/remote.h"
 #include "lib/base/macro.h"
 
-/* Adds "FLAG=VALUE" as one word, because a name or a format may begin with a dash. */
-static int add_with(StrList *words, const char *flag, const char *value) {
-        _cleanup_(freep) char *word = NULL;
-
-        if (asprintf(&word, "%s=%s", flag, value) < 0) {
-                word = NULL;
-                return -ENOMEM;
-        }
-        return strlist_add(words, word);
-}
-
-static int words(const Options *options, const char *unit, StrList *words) {
-        char lines[32];
-        int r = options->sudo ? strlist_add(words, "sudo") : 0;
-
-        (void)snprintf(lines, sizeof(lines), "%llu", (unsigned long long)options->lines.value);
-        if (r == 0)
-                r = strlist_add(words, "journalctl");
-        if (r == 0)
-                r = add_with(words, "--unit", unit);
-        if (r == 0)
-                r = strlist_add(words, "--no-pager");
-        if (r == 0)
-                r = add_with(words, "--lines", lines);
-        if (r == 0)
-                r = add_with(words, "--output", options->output);
-        if (r == 0 && options->follow)
-                r = strlist_add(words, "--follow");
-        return r;
-}
-
 static int run(Cli *cli) {
-        static const RemoteCommand command = {
-                .words = words,
-                .not_there = "running",
+        const Options *options = &cli->options;
+        Readout readout = {
+                .kind = READOUT_JOURNAL,
+                .lines = options->since ? "all" : "10",
+                .since = options->since,
+                .output = options->output,
+                .follows = options->follow,
         };
+        char lines[32];
 
-        return remote_run_all(cli, &command);
+        if (options->lines.is_given) {
+                (void)snprintf(lines, sizeof(lines), "%" PRIu64, options->lines.value);
+                readout.lines = lines;
+        }
+        return remote_run_all(cli, &readout);
 }
 
 static const Flag rows[] = {
         { .name = "lines",
           .metavar = "N",
-          .fallback = "10",
-          .help = "Number of journal lines to show",
+          .help = "Number of lines from each machine; by default 10, or all with --since",
           .offset = offsetof(Options, lines),
           .kind = FLAG_COUNT,
           .letter = 'n' },
+        { .name = "since",
+          .metavar = "TIME",
+          .help = "Begin at this time of the machines, such as -10m, today or 12:30",
+          .offset = offsetof(Options, since),
+          .kind = FLAG_STRING },
         { .name = "follow",
           .help = "Keep showing new lines as they arrive",
           .offset = offsetof(Options, follow),
@@ -74,8 +56,8 @@ static const Flag rows[] = {
           .kind = FLAG_STRING,
           .letter = 'o' },
         { .name = "machine",
-          .metavar = "ID",
-          .help = "For a global unit, only the machine whose ID begins with this",
+          .metavar = "MACHINE",
+          .help = "Only the journal of this machine",
           .offset = offsetof(Options, machine),
           .kind = FLAG_STRING },
         SSH_PORT_FLAG,
@@ -84,12 +66,19 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_journal = {
         .name = "journal",
-        .usage = "[-n N] [-f] [-o MODE] [--sudo] [--machine=ID] [--ssh-port=PORT] UNIT",
+        .usage = "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] "
+                 "[--ssh-port=PORT] UNIT",
         .summary = "Show the journal of a unit, wherever it runs",
-        .description = "Runs 'journalctl' on the machine of the unit: locally or over SSH.\n"
-                       "For a global unit it runs on every machine that has the unit, and\n"
-                       "the machine is printed before each journal; with -f, choose one\n"
-                       "machine with --machine.\n"
+        .description = "Runs 'journalctl' on the machine of the unit: through that\n"
+                       "machine's API if it has api_listen and you have a certificate, and\n"
+                       "otherwise locally or over SSH. --sudo and --tunnel never use that API.\n"
+                       "\n"
+                       "If UNIT stands for several, as 'web@*' and '{web,db}' do, their\n"
+                       "journals are merged by time, and each line is headed by its unit.\n"
+                       "This works with the formats short, short-precise, short-iso,\n"
+                       "short-iso-precise, cat and json. The journals of one global unit\n"
+                       "are shown machine by machine, or merged with -f. Units are read\n"
+                       "where they are when the command starts.\n"
                        "\n"
                        "The exit code is that of journalctl, 1 for a unit that does not\n"
                        "exist or is on no machine, or 255 if there is no SSH connection.\n",

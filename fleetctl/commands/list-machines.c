@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/client/order.h"
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/label.h"
@@ -28,6 +29,40 @@ static int append_since(Buf *cell, uint64_t seconds) {
 static int append_ip(Buf *cell, const void *row, const void *context) {
         (void)context;
         return listing_append_text(cell, ((const Machine *)row)->primary_ip);
+}
+
+static int append_hostname(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return listing_append_text(cell, machine_hostname(row));
+}
+
+static int append_api(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return listing_append_text(cell, ((const Machine *)row)->api);
+}
+
+static int append_version(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return listing_append_text(cell, ((const Machine *)row)->version);
+}
+
+/* How many units the machine reports. */
+static int append_units(Buf *cell, const void *row, const void *context) {
+        const Page *page = ((const ListContext *)context)->states;
+        const UnitState key = { .machine_id = ((const Machine *)row)->id }, *first = NULL, *last;
+
+        if (page->n_states > 0)
+                first = bsearch(&key, page->states, page->n_states, sizeof(key),
+                                order_states_by_machine);
+        if (!first)
+                return buf_append_string(cell, "0");
+
+        last = first;
+        while (first > page->states && order_states_by_machine(first - 1, &key) == 0)
+                first--;
+        while (last < page->states + page->n_states && order_states_by_machine(last, &key) == 0)
+                last++;
+        return buf_printf(cell, "%td", last - first);
 }
 
 static int append_machine(Buf *cell, const void *row, const void *context) {
@@ -75,31 +110,10 @@ static const char *tell(const void *row, const char **ret_name) {
 }
 
 static const Column columns[] = {
-        { "facts", append_facts },       { "ip", append_ip },       { "machine", append_machine },
-        { "metadata", append_metadata }, { "state", append_state },
+        { "api", append_api },     { "facts", append_facts },     { "hostname", append_hostname },
+        { "ip", append_ip },       { "machine", append_machine }, { "metadata", append_metadata },
+        { "state", append_state }, { "units", append_units },     { "version", append_version },
 };
-
-/* Adds the missing machines that keep their units. */
-static int add_missing(Client *client, Page *page, Diag *diag) {
-        _cleanup_(brake_record_done) BrakeRecord retained = { 0 };
-        Machine *all;
-        int r;
-
-        r = client_retained(client, &retained, diag);
-        if (r < 0 || retained.n_machines == 0)
-                return r;
-
-        all = reallocarray(page->machines, page->n_machines + retained.n_machines, sizeof(*all));
-        if (!all)
-                return -ENOMEM;
-        page->machines = all;
-        for (size_t i = 0; i < retained.n_machines; i++) {
-                all[page->n_machines++] = retained.machines[i];
-                retained.machines[i] = (Machine){ 0 };
-        }
-        order_page(page);
-        return 0;
-}
 
 /* Users and old scripts take every machine in the table to be present, so missing ones are reported
  * separately, on stderr. */
@@ -150,7 +164,8 @@ static int run(Cli *cli) {
                 .n_columns = ELEMENTSOF(columns),
                 .row_bytes = sizeof(Machine),
                 .init_filter = filter_init_machines,
-                .complete = add_missing,
+                .complete = machines_add_missing,
+                .states_column = "units",
                 .keeps = keeps,
                 .tell = tell,
                 .complain = complain,
@@ -171,7 +186,7 @@ static const Flag rows[] = {
         { .name = "fields",
           .metavar = "LIST",
           .fallback = "machine,ip,metadata",
-          .help = "Columns, of: facts, ip, machine, metadata, state",
+          .help = "Columns, of: api, facts, hostname, ip, machine, metadata, state, units, version",
           .offset = offsetof(Options, fields),
           .kind = FLAG_STRING },
         { .name = "full",
@@ -198,7 +213,7 @@ const Command cmd_list_machines = {
                  "[MACHINE...]",
         .summary = "List the machines of the cluster",
         .description = "Shows a row for each machine whose fleetd is alive, with its\n"
-                       "address and metadata. MACHINE is the beginning of an ID, and\n"
+                       "address and metadata. MACHINE is a host name, address or ID, and\n"
                        "restricts the list to the machines that match. Missing machines\n"
                        "that keep their units (see evict) are not in the table but\n"
                        "reported on stderr. They are in the list with -o json, marked by\n"

@@ -197,7 +197,7 @@ static const Flag rows[] = {
           .kind = FLAG_STRING },
         { .name = "machine",
           .metavar = "LIST",
-          .help = "Only units on machines whose IDs begin with one of these",
+          .help = "Only units on these machines: host names, addresses or IDs",
           .offset = offsetof(Options, machine),
           .kind = FLAG_STRING },
         OUTPUT_FLAG,

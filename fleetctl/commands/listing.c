@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/client/order.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/output.h"
@@ -141,7 +142,9 @@ static ListKind kind_to_fetch(const Run *run, const Table *table) {
         if (kind == LIST_UNITS && (run->is_json || table_has_column(table, "set")))
                 return LIST_UNITS_AND_SETS;
         if (kind == LIST_MACHINES &&
-            (run->filter.metadata.n_entries > 0 || table_has_column(table, "facts")))
+            (run->filter.metadata.n_entries > 0 || table_has_column(table, "facts") ||
+             table_has_column(table, "api") || table_has_column(table, "hostname") ||
+             table_has_column(table, "version")))
                 return LIST_MACHINES_AND_FACTS;
         return kind;
 }
@@ -240,6 +243,8 @@ static int fetch_context(const Run *run, const Table *table, const Page *page, P
                 r = fetch_machines(run, page, machines, diag);
         if (r == 0 && states_column && table_has_column(table, states_column))
                 r = client_list(run->client, LIST_STATES, run_scope(run), states, diag);
+        if (run->listing->kind == LIST_MACHINES && states->n_states > 0)
+                qsort(states->states, states->n_states, sizeof(UnitState), order_states_by_machine);
         return r;
 }
 
@@ -288,6 +293,10 @@ int listing_run(Cli *cli, const Listing *listing) {
         run.is_complete = run.is_json || table_has_column(&table, "state");
         run.fetched = kind_to_fetch(&run, &table);
 
-        r = run.is_json ? print_json(&run, &diag) : print_table(&run, &table, &diag);
+        r = machines_look_up(run.client, &run.filter.machines, &diag);
+        if (r == -ENXIO)
+                return cli_fail_usage(cli, r, &diag);
+        if (r == 0)
+                r = run.is_json ? print_json(&run, &diag) : print_table(&run, &table, &diag);
         return r < 0 ? listing->complain(r, &diag) : EXIT_OK;
 }

@@ -11,7 +11,7 @@
 /* What a column needs besides the row. */
 typedef struct ListContext {
         const Page *machines; /* sorted by ID; empty if no column needs addresses */
-        const Page *states;   /* sorted by unit; empty if no column needs them */
+        const Page *states;   /* sorted like the rows; empty if no column needs them */
         bool full;            /* do not shorten IDs and hashes */
 } ListContext;
 

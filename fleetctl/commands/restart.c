@@ -9,6 +9,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/units/bring-up.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
@@ -21,7 +22,7 @@ static const Flag restart_rows[] = {
         BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds for each unit; 0 waits forever"),
         { .name = "machine",
           .metavar = "LIST",
-          .help = "Only units on machines whose IDs begin with one of these; of a "
+          .help = "Only units on these machines; of a "
                   "global unit, only the copies there",
           .offset = offsetof(Options, machine),
           .kind = FLAG_STRING },
@@ -205,11 +206,19 @@ static int run(Cli *cli) {
         static const BringUp submit = { .verb = "submit", .error = "Error creating units" };
         _cleanup_(work_done) Work work = { .cli = cli };
         Diag diag = { 0 };
+        Client *client;
         int r;
 
         r = check_flags(&work, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
+
+        if (cli_client(cli, &client) < 0)
+                return EXIT_FAILED;
+        r = machines_look_up(client, &work.filter.machines, &diag);
+        if (r < 0)
+                return r == -ENXIO ? cli_fail_usage(cli, r, &diag)
+                                   : cli_fail_because("Error restarting units", r, &diag);
 
         /* Units that the cluster does not have yet are created, as section 2.6 of
          * docs/compatibility.md says, and are then inactive. */

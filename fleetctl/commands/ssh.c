@@ -1,16 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* ssh: opens a shell or runs a command on a machine of the cluster, chosen by its ID or by a unit
+/* ssh: opens a shell or runs a command on a machine of the cluster, chosen by name or by a unit
  * on it (section 3 of docs/compatibility.md). */
 
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/commands/ssh-all.h"
+#include "fleetctl/reach/place.h"
+#include "fleetctl/reach/remote.h"
+#include "fleetctl/reach/way.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/place.h"
-#include "fleetctl/units/remote.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 
@@ -55,20 +57,27 @@ static int choose_by_unit(Cli *cli, const Unit *unit, Places *places, Place *ret
         return EXIT_OK;
 }
 
-static int choose_machine(Places *places, const char *prefix, Place *ret_place) {
-        int r = places_find(places, prefix, ret_place);
+static int choose_machine(Places *places, const char *word, Place *ret_place) {
+        int r = places_find(places, word, ret_place);
 
         if (r == -ENOENT)
                 return fail_to_proceed("machine does not exist");
         return r < 0 ? fail_to_proceed("found more than one machine") : EXIT_OK;
 }
 
-/* `word` is a prefix of a machine ID or the name of a unit. */
+static bool begins_an_id(const Places *places, const char *word) {
+        for (size_t i = 0; i < places->machines.n_machines; i++)
+                if (begins_with(places->machines.machines[i].id, word))
+                        return true;
+        return false;
+}
+
+/* `word` names a machine or a unit. A unit goes before a host name, as fleet 1.0 knew none. */
 static int choose_either(Cli *cli, const char *word, const Unit *unit, Places *places,
                          Place *ret_place) {
-        int r = word[0] != '\0' ? places_find(places, word, ret_place) : -ENOENT;
+        int r = unit->name ? -ENOENT : places_find(places, word, ret_place);
 
-        if (r != -ENOENT && unit->name)
+        if (unit->name && begins_an_id(places, word))
                 return fail_to_proceed(
                         "ambiguous argument, both machine and unit found; say which with --machine "
                         "or --unit");
@@ -105,6 +114,10 @@ static int choose(Cli *cli, Places *places, Place *ret_place, size_t *ret_n_take
                          : fail_to_proceed("unit does not exist");
 }
 
+static bool is_for_all(const Cli *cli) {
+        return cli->options.all || cli->options.metadata;
+}
+
 static int connect_to(Cli *cli, const Place *place, char *const *words, size_t n_words) {
         _cleanup_(buf_done) Buf command = buf_make(SSH_TEXT_MAX_BYTES);
         SshJob job = {
@@ -112,6 +125,7 @@ static int connect_to(Cli *cli, const Place *place, char *const *words, size_t n
                 .port = (uint32_t)cli->options.ssh_port.value,
                 .forward_agent = cli->options.forward_agent,
                 .has_terminal = isatty(STDIN_FILENO) && (n_words == 0 || isatty(STDOUT_FILENO)),
+                .leaves_stdin = is_for_all(cli),
         };
         Diag diag = { 0 };
         Ssh *ssh;
@@ -127,9 +141,14 @@ static int connect_to(Cli *cli, const Place *place, char *const *words, size_t n
                 r = cli_ssh(cli, &ssh, &diag);
         if (r == 0)
                 r = ssh_run(ssh, &job, &diag);
-        if (r < 0)
-                return cli_fail_because("Unable to establish SSH connection", r, &diag);
-        return r;
+        if (r >= 0)
+                return r;
+        (void)cli_fail_because("Unable to establish SSH connection", r, &diag);
+        return is_for_all(cli) ? EXIT_NO_SSH : EXIT_FAILED;
+}
+
+static int run_at(Cli *cli, const Place *place) {
+        return connect_to(cli, place, cli->args.items, cli->args.n_items);
 }
 
 static int run(Cli *cli) {
@@ -138,6 +157,8 @@ static int run(Cli *cli) {
         size_t n_taken;
         int code;
 
+        if (is_for_all(cli))
+                return ssh_all(cli, run_at);
         code = choose(cli, &places, &place, &n_taken);
         if (code != EXIT_OK)
                 return code;
@@ -148,8 +169,8 @@ static int run(Cli *cli) {
 
 static const Flag rows[] = {
         { .name = "machine",
-          .metavar = "ID",
-          .help = "Connect to the machine whose ID begins with this",
+          .metavar = "MACHINE",
+          .help = "Connect to this machine",
           .offset = offsetof(Options, machine),
           .kind = FLAG_STRING },
         { .name = "unit",
@@ -157,6 +178,21 @@ static const Flag rows[] = {
           .help = "Connect to the machine that this unit is on",
           .offset = offsetof(Options, unit),
           .kind = FLAG_STRING },
+        { .name = "all",
+          .help = "Run the command on all machines",
+          .offset = offsetof(Options, all),
+          .kind = FLAG_BOOL },
+        { .name = "metadata",
+          .metavar = "LIST",
+          .help = "Run it on all machines with this metadata: KEY=VALUE, separated by commas",
+          .offset = offsetof(Options, metadata),
+          .kind = FLAG_STRING },
+        { .name = "parallel",
+          .metavar = "N",
+          .fallback = "32",
+          .help = "Run it on N machines at a time",
+          .offset = offsetof(Options, parallel),
+          .kind = FLAG_COUNT },
         { .name = "forward-agent",
           .help = "Let the machine use your SSH agent",
           .offset = offsetof(Options, forward_agent),
@@ -168,16 +204,22 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_ssh = {
         .name = "ssh",
-        .usage = "[-A] [--ssh-port=PORT] [MACHINE|UNIT|--machine=ID|--unit=NAME] [COMMAND...]",
+        .usage = "[-A] [--ssh-port=PORT] "
+                 "[MACHINE|UNIT|--machine=MACHINE|--unit=NAME|--all|--metadata=LIST] [COMMAND...]",
         .summary = "Open a shell or run a command on a machine of the cluster",
-        .description = "MACHINE is the beginning of a machine's ID; UNIT selects the\n"
+        .description = "MACHINE is a host name, an address or an ID; UNIT selects the\n"
                        "machine that the unit is on. The words of COMMAND are joined by\n"
                        "blanks and run by the shell there. If COMMAND has options, put --\n"
                        "before it, as in 'fleetctl ssh 0c1f -- ls -l', or quote it as one\n"
                        "word.\n"
                        "\n"
                        "The exit code is that of COMMAND, 0 after a shell, or 1 if there\n"
-                       "is no connection.\n",
+                       "is no connection.\n"
+                       "\n"
+                       "With --all or --metadata, COMMAND runs on the machines side by\n"
+                       "side, without input. Each line is headed by its machine, and a\n"
+                       "summary of the exit codes follows on stderr. The exit code is 1\n"
+                       "unless COMMAND succeeded everywhere.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_PLACES,
         .max_args = COMMAND_ARGS_ANY,

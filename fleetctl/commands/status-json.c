@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/units/resolve.h"
 #include "lib/base/macro.h"
 
@@ -20,6 +21,7 @@ typedef struct Status {
         Resolved resolved;
         Unit *units; /* owned, parallel to resolved.names; no name if unknown */
         Page states;
+        StrList machines; /* what --machine means */
         int code;
 } Status;
 
@@ -29,12 +31,17 @@ static void status_done(Status *status) {
         free(status->units);
         resolved_done(&status->resolved);
         page_done(&status->states);
+        strlist_done(&status->machines);
 }
 
 static int status_read(Status *status, Client *client, Diag *diag) {
-        int r;
+        const char *machine = status->cli->options.machine;
+        int r = machine ? strlist_add(&status->machines, machine) : 0;
 
-        r = resolve_words(client, &status->cli->args, &status->resolved, diag);
+        if (r == 0)
+                r = machines_look_up(client, &status->machines, diag);
+        if (r == 0)
+                r = resolve_words(client, &status->cli->args, &status->resolved, diag);
         if (r < 0)
                 return r;
 
@@ -50,11 +57,8 @@ static int status_read(Status *status, Client *client, Diag *diag) {
 
 /* Does the state belong to this unit, on a machine that --machine selects? */
 static bool is_of(const Status *status, const UnitState *state, const Unit *unit) {
-        const char *machine = status->cli->options.machine;
-
-        return state->name && streq(state->name, unit->name) &&
-               (!machine ||
-                (state->machine_id && strncmp(state->machine_id, machine, strlen(machine)) == 0));
+        return streq_optional(state->name, unit->name) &&
+               machines_include(&status->machines, state->machine_id);
 }
 
 static int append_states(Status *status, const Unit *unit, Buf *out) {

@@ -5,25 +5,11 @@
 
 #include "fleetctl/commands/status-json.h"
 #include "fleetctl/print/output.h"
-#include "fleetctl/units/remote.h"
+#include "fleetctl/reach/remote.h"
 #include "lib/base/macro.h"
 
-/* "--" because a unit's name may begin with a dash. */
-static int words(const Options *options, const char *unit, StrList *words) {
-        static const char *const command[] = { "systemctl", "status", "-l", "--" };
-        int r = 0;
-
-        (void)options;
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(command); i++)
-                r = strlist_add(words, command[i]);
-        return r < 0 ? r : strlist_add(words, unit);
-}
-
 static int run(Cli *cli) {
-        static const RemoteCommand command = {
-                .words = words,
-                .not_there = "loaded",
-        };
+        static const Readout readout = { .kind = READOUT_STATUS };
         bool is_json;
         Diag diag = { 0 };
         int r;
@@ -31,13 +17,13 @@ static int run(Cli *cli) {
         r = output_is_json(&cli->options, &is_json, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
-        return is_json ? status_print_json(cli) : remote_run_all(cli, &command);
+        return is_json ? status_print_json(cli) : remote_run_all(cli, &readout);
 }
 
 static const Flag rows[] = {
         { .name = "machine",
-          .metavar = "ID",
-          .help = "For global units, only the machine whose ID begins with this",
+          .metavar = "MACHINE",
+          .help = "For global units, only this machine",
           .offset = offsetof(Options, machine),
           .kind = FLAG_STRING },
         SSH_PORT_FLAG,
@@ -54,12 +40,13 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_status = {
         .name = "status",
-        .usage = "[--machine=ID] [--ssh-port=PORT] [-o json] UNIT...",
+        .usage = "[--machine=MACHINE] [--ssh-port=PORT] [-o json] UNIT...",
         .summary = "Show what systemd reports about units, wherever they run",
-        .description = "Runs 'systemctl status -l' on the machine of each unit: locally or\n"
-                       "over SSH. For a global unit it runs on every machine that has the\n"
-                       "unit, and the machine is printed before each output. For a unit\n"
-                       "that is on no machine, the reason is shown.\n"
+        .description = "Runs 'systemctl status -l' on the machine of each unit: through\n"
+                       "its API, locally or over SSH, as 'fleetctl journal' does. For a\n"
+                       "global unit it runs on every machine that has the unit, and the\n"
+                       "machine is printed before each output. For a unit that is on no\n"
+                       "machine, the reason is shown.\n"
                        "\n"
                        "The exit code is that of systemctl (3 for a unit that is not\n"
                        "active), 1 for a unit that does not exist or is on no machine, or\n"

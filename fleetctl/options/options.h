@@ -58,6 +58,8 @@ typedef struct Options {
         const char *unit;   /* name, or NULL */
         bool forward_agent; /* may the machine use the SSH agent? */
         Count lines;        /* number of journal lines */
+        const char *since;  /* a time for journalctl, or NULL */
+        bool all;           /* run the command on all machines */
         bool follow;        /* keep printing new lines */
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
@@ -71,6 +73,6 @@ typedef struct Options {
         /* filters for the rows of a list; comma-separated, NULL = all rows */
         const char *state;    /* current states */
         const char *dstate;   /* desired states */
-        const char *machine;  /* prefixes of machine IDs; just one in status, journal and ssh */
+        const char *machine;  /* names of machines; just one in status, journal and ssh */
         const char *metadata; /* KEY=VALUE */
 } Options;

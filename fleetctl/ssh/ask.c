@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/socket.h>
 #include <termios.h>
 #include <unistd.h>
@@ -245,6 +246,16 @@ static int ask_on_terminal(FILE *terminal, const char *question) {
         return EXIT_SUCCESS;
 }
 
+/* Several ssh may ask at once, but there is one terminal. The lock on the scratch folder lasts until
+ * the helper ends. */
+static void await_turn(const char *argv0) {
+        _cleanup_(freep) char *folder = strndup(argv0, (size_t)(strrchr(argv0, '/') - argv0));
+        int fd = folder ? open(folder, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (fd >= 0)
+                (void)flock(fd, LOCK_EX);
+}
+
 /* Without a terminal ssh would run the user's own SSH_ASKPASS, and so does the helper (ssh(1)). */
 static int ask_secret(char *const *argv, const char *question) {
         const char *other = getenv(OTHER_ASKPASS), *hint = getenv("SSH_ASKPASS_PROMPT");
@@ -258,6 +269,7 @@ static int ask_secret(char *const *argv, const char *question) {
                 return EXIT_FAILURE;
         }
 
+        await_turn(argv[0]);
         if (hint && streq(hint, "none")) /* a notice, such as that a key waits for a touch */
                 r = fprintf(terminal, "%s\n", question) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
         else

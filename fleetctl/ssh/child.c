@@ -24,6 +24,7 @@
 #include "lib/base/macro.h"
 
 enum {
+        END_TICK_MS = 2,
         READY_TICK_MS = 10, /* how often to check for the ready file */
         SIGNAL_BASE = 128,  /* added to the signal's number, as shells do */
 };
@@ -193,4 +194,12 @@ int child_run(const ChildSpec *spec, Ask *ask, Diag *diag) {
         if (r < 0)
                 return diag_set(diag, r, "unable to wait for %s: %s", spec->argv[0], strerror(-r));
         return wait.code;
+}
+
+/* ssh can miss a signal that arrives just before it waits for its connections, so it is repeated. */
+void child_end(pid_t pid) {
+        while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
+                (void)kill(pid, SIGTERM);
+                (void)poll(NULL, 0, END_TICK_MS);
+        }
 }

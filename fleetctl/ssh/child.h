@@ -45,3 +45,6 @@ int child_wait(ChildWait *wait);
 /* Start a program and wait until it ends. Returns its code as in ChildWait, or a negative errno
  * with a message. */
 int child_run(const ChildSpec *spec, Ask *ask, Diag *diag);
+
+/* End a child with SIGTERM, and wait for that. Takes 0. */
+void child_end(pid_t pid);

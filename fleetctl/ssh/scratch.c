@@ -28,15 +28,16 @@ static const char *const file_names[_SCRATCH_MAX] = {
         [SCRATCH_API] = "api",           [SCRATCH_CONNECTED] = "up",
         [SCRATCH_SETTINGS] = "settings",
 };
-static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT };
+static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE };
 
 static char folder[FOLDER_MAX_BYTES]; /* empty while there is no folder */
 static char paths[_SCRATCH_MAX][PATH_MAX_BYTES];
+static ScratchFile first_own; /* those before it are the parent's */
 
 void scratch_close(void) {
         if (folder[0] == '\0')
                 return;
-        for (size_t i = 0; i < _SCRATCH_MAX; i++)
+        for (size_t i = first_own; i < _SCRATCH_MAX; i++)
                 (void)unlink(paths[i]);
         (void)rmdir(folder);
         folder[0] = '\0';
@@ -87,10 +88,16 @@ int scratch_open(Diag *diag) {
                 return diag_set(diag, r, "unable to make a private folder in /tmp: %s",
                                 strerror(-r));
 
-        for (size_t i = 0; i < _SCRATCH_MAX; i++)
+        for (size_t i = first_own; i < _SCRATCH_MAX; i++)
                 (void)snprintf(paths[i], sizeof(paths[i]), "%s/%s", folder, file_names[i]);
         catch_signals();
         return 0;
+}
+
+int scratch_fork(Diag *diag) {
+        folder[0] = '\0';
+        first_own = SCRATCH_CONFIG;
+        return scratch_open(diag);
 }
 
 const char *scratch_path(ScratchFile file) {

@@ -10,16 +10,20 @@
 typedef enum ScratchFile {
         SCRATCH_ASK,       /* socket: receives questions (ask.h) */
         SCRATCH_ASKPASS,   /* link to fleetctl; the name makes it act as the helper */
-        SCRATCH_CONFIG,    /* a configuration for ssh (user.c) */
-        SCRATCH_SETTINGS,  /* what `ssh -G` printed */
         SCRATCH_MASTER,    /* control socket of the tunnel's master connection */
         SCRATCH_API,       /* socket that forwards connections to the API, through the tunnel */
+        SCRATCH_CONFIG,    /* a configuration for ssh (user.c) */
+        SCRATCH_SETTINGS,  /* what `ssh -G` printed */
         SCRATCH_CONNECTED, /* exists once a session is connected */
         _SCRATCH_MAX,
 } ScratchFile;
 
 /* Create the folder, unless it exists. Returns 0, or a negative errno with a message. */
 int scratch_open(Diag *diag);
+
+/* After fork(2): get a folder of this process's own for the files from SCRATCH_CONFIG on. The others
+ * remain the parent's. Returns as scratch_open(). */
+int scratch_fork(Diag *diag);
 
 /* The absolute path of a file in the folder. Call scratch_open() first. */
 const char *scratch_path(ScratchFile file);

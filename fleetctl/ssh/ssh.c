@@ -35,7 +35,6 @@
 
 enum {
         SHELL_NOT_FOUND = 127, /* a shell's exit code if it cannot find the program */
-        END_TICK_MS = 2,
         CHANNEL_END_TICK_MS = 10,
         CHANNEL_END_TICKS = 50,
         CHANNELS_MAX = 64, /* processes tracked, to report how they ended */
@@ -166,20 +165,21 @@ int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag) {
         return 0;
 }
 
-/* ssh can miss a signal that arrives just before it waits for its connections, so it is repeated. */
-static void end_child(pid_t pid) {
-        while (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
-                (void)kill(pid, SIGTERM);
-                (void)poll(NULL, 0, END_TICK_MS);
-        }
+int ssh_fork(Ssh *ssh, Diag *diag) {
+        ask_close(&ssh->ask);
+        return scratch_fork(diag);
+}
+
+Ask *ssh_ask(Ssh *ssh) {
+        return &ssh->ask;
 }
 
 Ssh *ssh_free(Ssh *ssh) {
         if (!ssh)
                 return NULL;
         for (size_t i = 0; i < CHANNELS_MAX; i++)
-                end_child(ssh->channels[i]);
-        end_child(ssh->master);
+                child_end(ssh->channels[i]);
+        child_end(ssh->master);
         if (ssh->api_fd >= 0)
                 (void)close(ssh->api_fd);
         ask_close(&ssh->ask);

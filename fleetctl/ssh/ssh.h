@@ -10,6 +10,7 @@
 
 #include "fleetctl/client/http.h"
 #include "fleetctl/options/options.h"
+#include "fleetctl/ssh/ask.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 
@@ -30,6 +31,13 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag);
 
 /* The relay that carries API connections through the tunnel. Owned by `ssh`. */
 HttpRelay *ssh_relay(Ssh *ssh);
+
+/* After fork(2): prepare this process for ssh_run(). It shares the parent's tunnel, and the parent
+ * answers its questions. It ends with scratch_close() instead of ssh_free(). Returns as ssh_new(). */
+int ssh_fork(Ssh *ssh, Diag *diag);
+
+/* Where those questions arrive. Owned by `ssh`. */
+Ask *ssh_ask(Ssh *ssh);
 
 /* A command or login on a machine. */
 typedef struct SshJob {

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Each option is a comma-separated list, and a row must match one of its values; for metadata it
- * must match all. Machines may be written as the lists show them, "0c1f1a2b..." or
- * "0c1f1a2b.../10.77.0.11"; everything after the ID prefix is ignored. */
+ * must match all. */
 
 #include "fleetctl/units/filter.h"
 
@@ -10,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/client/machines.h"
 #include "lib/base/macro.h"
 
 void filter_done(Filter *filter) {
@@ -41,25 +41,6 @@ static int read_list(const char *flag, const char *text, StrList *ret_parts, Dia
         return 0;
 }
 
-static int read_machine(const char *text, StrList *machines, Diag *diag) {
-        size_t n = strspn(text, "0123456789abcdef");
-
-        if (n == 0 || (text[n] != '\0' && text[n] != '/' && strncmp(text + n, "...", 3) != 0))
-                return diag_set(diag, -EINVAL,
-                                "%.100s is not the beginning of a machine ID, as list-machines "
-                                "shows them",
-                                text);
-        return strlist_add_bytes(machines, text, n);
-}
-
-static int read_machines(const StrList *texts, StrList *machines, Diag *diag) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < texts->n_items; i++)
-                r = read_machine(texts->items[i], machines, diag);
-        return r;
-}
-
 static int read_names(Filter *filter, const StrList *words, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         int r = 0;
@@ -83,7 +64,6 @@ static int read_names(Filter *filter, const StrList *words, Diag *diag) {
 }
 
 int filter_init_units(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
-        _cleanup_(strlist_done) StrList machines = { 0 };
         int r;
 
         r = read_names(filter, words, diag);
@@ -91,9 +71,7 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
                 r = read_list("state", options->state, &filter->states, diag);
         if (r == 0)
                 r = read_list("dstate", options->dstate, &filter->desired, diag);
-        if (r == 0)
-                r = read_list("machine", options->machine, &machines, diag);
-        return r < 0 ? r : read_machines(&machines, &filter->machines, diag);
+        return r < 0 ? r : read_list("machine", options->machine, &filter->machines, diag);
 }
 
 static int read_metadata(Filter *filter, const StrList *pairs, Diag *diag) {
@@ -114,7 +92,7 @@ int filter_init_machines(Filter *filter, const Options *options, const StrList *
         _cleanup_(strlist_done) StrList pairs = { 0 };
         int r;
 
-        r = read_machines(words, &filter->machines, diag);
+        r = strlist_copy(words, &filter->machines);
         if (r == 0)
                 r = read_list("metadata", options->metadata, &pairs, diag);
         return r < 0 ? r : read_metadata(filter, &pairs, diag);
@@ -129,15 +107,6 @@ static bool keeps_text(const StrList *wanted, const char *text) {
         return wanted->n_items == 0;
 }
 
-static bool keeps_machine_id(const Filter *filter, const char *id) {
-        const StrList *wanted = &filter->machines;
-
-        for (size_t i = 0; i < wanted->n_items; i++)
-                if (id && strncmp(id, wanted->items[i], strlen(wanted->items[i])) == 0)
-                        return true;
-        return wanted->n_items == 0;
-}
-
 static bool keeps_name(const Filter *filter, const char *name) {
         for (size_t i = 0; i < filter->n_names; i++)
                 if (name && unit_pattern_matches(&filter->names[i], name))
@@ -148,7 +117,7 @@ static bool keeps_name(const Filter *filter, const char *name) {
 bool filter_keeps_unit(const Filter *filter, const Unit *unit) {
         return keeps_name(filter, unit->name) && keeps_text(&filter->states, unit->current_state) &&
                keeps_text(&filter->desired, unit->desired_state) &&
-               keeps_machine_id(filter, unit->machine_id);
+               machines_include(&filter->machines, unit->machine_id);
 }
 
 bool filter_keeps_state(const Filter *filter, const UnitState *state) {
@@ -156,7 +125,7 @@ bool filter_keeps_state(const Filter *filter, const UnitState *state) {
                (keeps_text(&filter->states, state->load) ||
                 keeps_text(&filter->states, state->active) ||
                 keeps_text(&filter->states, state->sub)) &&
-               keeps_machine_id(filter, state->machine_id);
+               machines_include(&filter->machines, state->machine_id);
 }
 
 bool filter_keeps_machine(const Filter *filter, const Machine *machine) {
@@ -170,5 +139,5 @@ bool filter_keeps_machine(const Filter *filter, const Machine *machine) {
                 if (!value || !streq(value, wanted->entries[i].value))
                         return false;
         }
-        return keeps_machine_id(filter, machine->id);
+        return machines_include(&filter->machines, machine->id);
 }

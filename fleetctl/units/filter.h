@@ -18,7 +18,7 @@ typedef struct Filter {
         UnitPattern *names; /* owned array: any of these, or any name if empty */
         size_t n_names;     /* how many */
         StrList prefixes;   /* what the names that match begin with */
-        StrList machines;   /* ID prefixes: any of these */
+        StrList machines;   /* any of these; as typed, until passed to machines_look_up() */
         StrList states;     /* any of these */
         StrList desired;    /* any of these */
         Metadata metadata;  /* all of these */
@@ -29,8 +29,8 @@ typedef struct Filter {
  * error. Returns 0, -ENOMEM, or -EINVAL or -E2BIG with a message. */
 int filter_init_units(Filter *filter, const Options *options, const StrList *words, Diag *diag);
 
-/* Create the filter for list-machines from --metadata and `words`, which are prefixes of machine
- * IDs. Otherwise as above. */
+/* Create the filter for list-machines from --metadata and `words`, which name machines.
+ * Otherwise as above. */
 int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag);
 
 /* Free everything and zero the filter. */

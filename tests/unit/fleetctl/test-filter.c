@@ -38,14 +38,8 @@ static const Case cases[] = {
         { .options = { .dstate = "loaded" }, .keeps_unit = true, .keeps_state = true },
         { .options = { .dstate = "launched,inactive" }, .keeps_state = true },
         { .options = { .machine = "0c1f" }, .keeps_unit = true, .keeps_state = true },
-        { .options = { .machine = "1d,0c1f1a2b..." }, .keeps_unit = true, .keeps_state = true },
-        { .options = { .machine = "0c1f1a2b.../10.77.0.11" },
-          .keeps_unit = true,
-          .keeps_state = true },
-        { .options = { .machine = ID "/10.77.0.11" }, .keeps_unit = true, .keeps_state = true },
+        { .options = { .machine = "1d,0c1f1a2b" }, .keeps_unit = true, .keeps_state = true },
         { .options = { .machine = "c1f1" } },
-        { .options = { .machine = "m1" },
-          .error = "m1 is not the beginning of a machine ID, as list-machines shows them" },
         { .words = { "web@1" }, .options = { .machine = "0c", .state = "sub" } },
 };
 
@@ -113,9 +107,6 @@ START_TEST(test_filter_machines) {
                 { .words = { "0c1f" }, .keeps = true },
                 { .words = { "1d", "0c" }, .keeps = true },
                 { .words = { "1d" } },
-                { .words = { "web" },
-                  .error = "web is not the beginning of a machine ID, as list-machines shows "
-                           "them" },
                 { .metadata = "disk=ssd", .keeps = true },
                 { .metadata = "disk=ssd,zone=a=b", .keeps = true },
                 { .metadata = "disk=ssd,zone=c" },

@@ -999,7 +999,7 @@ class Restart(CommandTest):
     def test_flags(self):
         self.add(a=PLAIN)
         self.check("restart --parallel=0 a", code=2, err="Error: --parallel must be at least 1\nRun 'fleetctl restart --help' for usage.\n")
-        self.check("restart --machine=xyz a", code=2, err="Error: xyz is not the beginning of a machine ID, as list-machines shows them\n"
+        self.check("restart --machine=xyz a", code=2, err="Error: no machine is called xyz; see: fleetctl list-machines --fields=machine,hostname,ip\n"
                                                           "Run 'fleetctl restart --help' for usage.\n")
         self.check("restart", err="No units given\n")
         self.assertEqual(self.asked(), [])
@@ -1228,7 +1228,7 @@ class Lists(CommandTest):
                              ("--machine=%s web@?" % M1, "web@1"), ("zz", "")):
             self.check("list-units --no-legend --fields=unit " + words, out="".join("%s.service\n" % u for u in units.split()))
         self.check("list-units --machine=web1", code=2,
-                   err="Error: web1 is not the beginning of a machine ID, as list-machines shows them\n"
+                   err="Error: no machine is called web1; see: fleetctl list-machines --fields=machine,hostname,ip\n"
                        "Run 'fleetctl list-units --help' for usage.\n")
 
     def test_filters_of_unit_files(self):

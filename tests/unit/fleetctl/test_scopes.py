@@ -33,9 +33,9 @@ class Scopes(CommandTest):
             (f"list-units {NAMES} web@1 web@2 web@*", ["state?unitPrefix=web@"]),
             (f"list-units {NAMES} web@{{1..100}}", ["state?unitPrefix=web@"]),
             (f"list-units {NAMES} db *.timer", ["state?order=machine&terse=true"]),
-            (f"list-units {NAMES} --machine=0c1", ["state?order=machine&terse=true&machinePrefix=0c1"]),
+            (f"list-units {NAMES} --machine=0c1f1a2b", ["state?order=machine&terse=true&machinePrefix=0c1f1a2b"]),
             (f"list-unit-files {NAMES} w[e]b*", ["units?pages=large&unitPrefix=w"]),
-            ("list-machines 1d", ["machines?pages=large&machinePrefix=1d"]),
+            ("list-machines 1d", ["machines?pages=large&facts=true", "machines?pages=large&machinePrefix=1d"]),
             ("status -o json db", ["state?unitPrefix=db.service"]),
             ("stop web@? db", ["units?pages=large&unitPrefix=db.service", "units?pages=large&unitPrefix=web@"]),
         ):

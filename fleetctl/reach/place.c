@@ -3,19 +3,23 @@
 /* Finds the machines of a unit. The API names the machine of an ordinary unit; a global unit is on
  * every machine that reports it. */
 
-#include "fleetctl/units/place.h"
+#include "fleetctl/reach/place.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/client/order.h"
+#include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/macro.h"
 
 void places_done(Places *places) {
         page_done(&places->machines);
         page_done(&places->states);
+        strlist_done(&places->wanted);
         free(places->items);
         *places = (Places){ 0 };
 }
@@ -31,14 +35,20 @@ int places_read(Cli *cli, Places *places) {
         if (r < 0)
                 return r;
         /* All of them, to see whether an address is that of several. */
-        r = client_list(client, LIST_MACHINES, (ListScope){ 0 }, &places->machines, &diag);
-        if (r < 0)
+        r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, &places->machines,
+                        &diag);
+        if (r == 0 && cli->options.machine)
+                r = machines_resolve(&places->machines, cli->options.machine, &places->wanted,
+                                     &diag);
+        if (r == -ENXIO)
+                (void)cli_fail_because("Error", r, &diag);
+        else if (r < 0)
                 (void)cli_fail_because("Error retrieving list of active machines", r, &diag);
         return r;
 }
 
 static Place place_of(const Places *places, const Machine *machine) {
-        Place place = { .id = machine->id };
+        Place place = { .id = machine->id, .name = machine_hostname(machine), .api = machine->api };
 
         if (!machine->primary_ip || machine->primary_ip[0] == '\0')
                 return place;
@@ -69,13 +79,17 @@ int place_check(const Place *place, Diag *diag) {
                 place->n_others == 1 ? "another one" : "more than one other");
 }
 
-int places_find(const Places *places, const char *prefix, Place *ret_place) {
+int places_find(const Places *places, const char *word, Place *ret_place) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
         const Machine *found = NULL;
+        int r = machines_resolve(&places->machines, word, &prefixes, NULL);
 
+        if (r < 0)
+                return r == -ENXIO ? -ENOENT : r;
         for (size_t i = 0; i < places->machines.n_machines; i++) {
                 const Machine *machine = &places->machines.machines[i];
 
-                if (!machine->id || !begins_with(machine->id, prefix))
+                if (!machines_include(&prefixes, machine->id))
                         continue;
                 if (found)
                         return -ENOTUNIQ;
@@ -87,8 +101,7 @@ int places_find(const Places *places, const char *prefix, Place *ret_place) {
         return 0;
 }
 
-/* A machine that has left the cluster still counts as a place, but without an address. */
-static Place place_by_id(const Places *places, const char *id) {
+Place places_get(const Places *places, const char *id) {
         for (size_t i = 0; i < places->machines.n_machines; i++) {
                 const Machine *machine = &places->machines.machines[i];
 
@@ -98,11 +111,19 @@ static Place place_by_id(const Places *places, const char *id) {
         return (Place){ .id = id };
 }
 
-static void places_add(const Cli *cli, Places *places, const char *id) {
-        const char *wanted = cli->options.machine;
+int places_append_label(const Places *places, const Place *place, Buf *out) {
+        size_t n_named = 0;
 
-        if (id && (!wanted || begins_with(id, wanted)))
-                places->items[places->n_items++] = place_by_id(places, id);
+        for (size_t i = 0; place->name && i < places->machines.n_machines; i++)
+                n_named += streq_optional(machine_hostname(&places->machines.machines[i]),
+                                          place->name);
+        return n_named == 1 ? text_append(out, place->name, strlen(place->name), "")
+                            : label_append_id(out, place->id, false);
+}
+
+static void places_add(Places *places, const char *id) {
+        if (id && machines_include(&places->wanted, id))
+                places->items[places->n_items++] = places_get(places, id);
 }
 
 static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
@@ -123,7 +144,7 @@ static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
         qsort(places->states.states, places->states.n_states, sizeof(UnitState), order_states);
         places->items = calloc(places->states.n_states, sizeof(Place));
         for (size_t i = 0; places->items && i < places->states.n_states; i++)
-                places_add(cli, places, places->states.states[i].machine_id);
+                places_add(places, places->states.states[i].machine_id);
         return places->items ? 0 : -ENOMEM;
 }
 
@@ -144,6 +165,6 @@ int places_of_unit(Cli *cli, const Unit *unit, Places *places) {
         places->items = calloc(1, sizeof(Place));
         if (!places->items)
                 return -ENOMEM;
-        places_add(cli, places, unit->machine_id);
+        places_add(places, unit->machine_id);
         return 0;
 }

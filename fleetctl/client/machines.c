@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/client/machines.h"
+
+#include <errno.h>
+
+#include "fleetctl/client/order.h"
+#include "fleetctl/print/label.h"
+
+enum { ID_BYTES = 32 }; /* machine-id(5) */
+
+size_t machine_word_id_bytes(const char *word) {
+        size_t n = strspn(word, "0123456789abcdef");
+
+        return word[n] == '\0' || word[n] == '/' || begins_with(word + n, "...") ? n : 0;
+}
+
+/* Such a word is never taken for a name, so no machine can call itself by the ID of another. */
+static bool is_listed_id(const char *word) {
+        size_t n = machine_word_id_bytes(word);
+
+        return n == LABEL_ID_SHORT || n == ID_BYTES;
+}
+
+static bool has_name(const Machine *machine, const char *word) {
+        const char *name = machine_hostname(machine);
+
+        return (name && strcasecmp(name, word) == 0) || streq_optional(machine->primary_ip, word);
+}
+
+static bool has_short_name(const Machine *machine, const char *word) {
+        const char *name = machine_hostname(machine);
+
+        return name && strcspn(name, ".") == strlen(word) &&
+               strncasecmp(name, word, strlen(word)) == 0;
+}
+
+int machines_resolve(const Page *machines, const char *word, StrList *prefixes, Diag *diag) {
+        static bool (*const rules[])(const Machine *, const char *) = { has_name, has_short_name };
+        size_t n_before = prefixes->n_items, n_id_bytes = machine_word_id_bytes(word);
+
+        for (size_t k = 0; k < ELEMENTSOF(rules) && !is_listed_id(word); k++) {
+                for (size_t i = 0; i < machines->n_machines; i++)
+                        if (rules[k](&machines->machines[i], word) &&
+                            strlist_add(prefixes, machines->machines[i].id) < 0)
+                                return -ENOMEM;
+                if (prefixes->n_items > n_before)
+                        return 0;
+        }
+        if (n_id_bytes > 0)
+                return strlist_add_bytes(prefixes, word, n_id_bytes);
+        return diag_set(diag, -ENXIO,
+                        "no machine is called %.100s; see: fleetctl list-machines "
+                        "--fields=machine,hostname,ip",
+                        word);
+}
+
+bool machines_include(const StrList *prefixes, const char *id) {
+        for (size_t i = 0; id && i < prefixes->n_items; i++)
+                if (begins_with(id, prefixes->items[i]))
+                        return true;
+        return prefixes->n_items == 0;
+}
+
+int machines_add_missing(Client *client, Page *machines, Diag *diag) {
+        _cleanup_(brake_record_done) BrakeRecord retained = { 0 };
+        Machine *all;
+        int r;
+
+        r = client_retained(client, &retained, diag);
+        if (r < 0 || retained.n_machines == 0)
+                return r;
+
+        all = reallocarray(machines->machines, machines->n_machines + retained.n_machines,
+                           sizeof(*all));
+        if (!all)
+                return -ENOMEM;
+        machines->machines = all;
+        for (size_t i = 0; i < retained.n_machines; i++) {
+                all[machines->n_machines++] = retained.machines[i];
+                retained.machines[i] = (Machine){ 0 };
+        }
+        order_page(machines);
+        return 0;
+}
+
+static int read_all(Client *client, Page *machines, Diag *diag) {
+        int r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, machines, diag);
+
+        return r < 0 ? r : machines_add_missing(client, machines, diag);
+}
+
+int machines_look_up(Client *client, StrList *words, Diag *diag) {
+        _cleanup_(page_done) Page machines = { 0 };
+        _cleanup_(strlist_done) StrList typed = *words;
+        int r = 0;
+
+        *words = (StrList){ 0 };
+        for (size_t i = 0; r == 0 && i < typed.n_items; i++) {
+                if (machines.n_machines == 0 && !is_listed_id(typed.items[i]))
+                        r = read_all(client, &machines, diag);
+                if (r == 0)
+                        r = machines_resolve(&machines, typed.items[i], words, diag);
+        }
+        return r;
+}

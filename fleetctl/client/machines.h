@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What users call a machine: its host name, with or without the domain; its address; or the beginning
+ * of its ID, also as lists show it ("0c1f1a2b.../10.77.0.11"). The first of these that fits counts, so
+ * "db1" is a host name if a machine has that name. */
+
+#include "fleetctl/client/client.h"
+
+/* The length of the ID's beginning if `word` has the form of one; else 0. */
+size_t machine_word_id_bytes(const char *word);
+
+/* Append the IDs of the machines that have this name or address, or else the beginning of an ID that
+ * the word is. Pure. Returns 0, -ENOMEM, or -ENXIO with a message if the word is none of these. */
+int machines_resolve(const Page *machines, const char *word, StrList *prefixes, Diag *diag);
+
+/* Does the ID, which may be NULL, begin with one of the prefixes? An empty list stands for all. */
+bool machines_include(const StrList *prefixes, const char *id);
+
+/* Add the missing machines that keep their units to a list of machines. Errors as client_list(). */
+int machines_add_missing(Client *client, Page *machines, Diag *diag);
+
+/* Replace the words by what machines_resolve() makes of them in this cluster. IDs as lists show them
+ * need no request. Errors as machines_resolve() and client_list(). */
+int machines_look_up(Client *client, StrList *words, Diag *diag);

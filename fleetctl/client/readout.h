@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Asks one machine's API for a readout (GET journal, GET status). */
+
+#include "fleetctl/options/options.h"
+#include "lib/model/readout.h"
+
+/* Ask the endpoint of `options`, which must be the machine with this ID, and pass the output on to
+ * stdout and stderr as it arrives. Returns the program's exit code, or a negative errno with a
+ * message. After -EHOSTUNREACH nothing was printed or forbidden, so another way may be tried. */
+int readout_fetch(const Options *options, const char *machine, const Readout *readout, Diag *diag);

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The journals of several units or machines as one, in the order of time. */
+
+#include "fleetctl/reach/place.h"
+#include "lib/model/readout.h"
+
+/* Print the readout for these units, and any errors; call places_read() first. Units that have no
+ * name or no machine are left out. A machine that fails does not stop the others. Returns the first
+ * exit code that is not 0, or 0. */
+int journals_print(Cli *cli, const Readout *readout, const Unit *units, size_t n_units,
+                   Places *places);

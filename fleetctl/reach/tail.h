@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The end of a unit's journal, for commands that do not print it as it is. */
+
+#include "fleetctl/cli.h"
+
+enum { TAIL_TIMEOUT_S = 20 }; /* enough to try the API and then SSH */
+
+/* Append the last entries of a unit on the machine with this ID, as `fleetctl journal` prints them:
+ * they may hold any byte. Blocks for up to TAIL_TIMEOUT_S. Returns 0, or a negative errno with a
+ * message. */
+int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
+              Diag *diag);

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Gets a readout from a machine by the best way there is: its API, the program itself if this is
+ * the machine, or SSH. */
+
+#include "fleetctl/reach/place.h"
+#include "lib/model/readout.h"
+
+enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (compatibility.md 2.3) */
+
+/* Print the readout, and any errors. Returns the exit code. */
+int way_read(Cli *cli, const Place *place, const Readout *readout);
