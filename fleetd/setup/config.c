@@ -20,8 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fleetd/setup/config-text.h"
 #include "fleetd/setup/config-value.h"
+#include "lib/base/config-text.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
 

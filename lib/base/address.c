@@ -5,6 +5,8 @@
 #include "lib/base/address.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
+#include <unistd.h>
 
 #include "lib/base/macro.h"
 
@@ -95,4 +97,24 @@ void address_list_rotate(AddressList *list, size_t n) {
 
         for (size_t i = 0; i < old.n_items; i++)
                 list->items[i] = old.items[(i + n) % old.n_items];
+}
+
+int address_listen(const Address *address, bool is_early) {
+        int fd = socket(address->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        int one = 1, zero = 0, r;
+
+        if (fd < 0)
+                return -errno;
+
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
+        if (is_early)
+                (void)setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &one, sizeof one);
+        if (address->any.sa_family == AF_INET6)
+                (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof zero);
+        if (bind(fd, &address->any, address_size(address)) == 0 && listen(fd, SOMAXCONN) == 0)
+                return fd;
+
+        r = -errno;
+        (void)close(fd);
+        return r;
 }

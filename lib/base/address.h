@@ -48,3 +48,6 @@ bool address_format(const struct sockaddr *address, char ret_text[static ADDRESS
 /* Can another machine reach this address? Private networks count, since clusters live there;
  * loopback, link-local, multicast and "any" do not, nor does text that is no address in digits. */
 bool address_is_reachable(const char *text);
+
+/* Open a non-blocking TCP socket that listens there; "::" takes IPv4, too. With `is_early`, the machine need not have the address yet. Returns the socket, or a negative errno. */
+int address_listen(const Address *address, bool is_early);

@@ -6,6 +6,7 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include "lib/base/rate-limit.h"
 #include "lib/grpc/server.h"
 
 typedef struct GrpcConnection GrpcConnection;
@@ -103,8 +104,7 @@ struct GrpcServer {
         void (*closed)(GrpcServer *server, void *service); /* or NULL */
         bool is_closing;
         bool is_calling_out; /* a callback of the service is on the stack */
-        uint64_t troubles_since_us;
-        unsigned n_troubles; /* since then, reported or not */
+        RateLimit troubles;
 };
 
 /* Report trouble with a peer (or NULL) to the service, but not too often. */

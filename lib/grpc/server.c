@@ -24,9 +24,8 @@
 
 enum {
         REST_US = 500 * US_PER_MS,
-        ACCEPT_MAX = 16, /* per turn */
-        TROUBLES_MAX = 5,
-        TROUBLES_US = 60 * US_PER_S,
+        ACCEPT_MAX = 16,  /* per turn */
+        TROUBLES_MAX = 5, /* per minute */
 };
 
 /* A listening socket. */
@@ -42,21 +41,14 @@ struct GrpcListener {
 
 void grpc_server_say(GrpcServer *server, const char *peer, const char *format, ...) {
         uint64_t now_us = loop_now_us(server->loop);
-        unsigned n_untold = 0;
+        unsigned n_untold;
         char words[600];
         va_list arguments;
         int n;
 
         if (!server->service.trouble)
                 return;
-        if (server->n_troubles > 0 && now_us - server->troubles_since_us >= TROUBLES_US) {
-                n_untold = server->n_troubles > TROUBLES_MAX ? server->n_troubles - TROUBLES_MAX
-                                                             : 0;
-                server->n_troubles = 0;
-        }
-        if (server->n_troubles == 0)
-                server->troubles_since_us = now_us;
-        if (++server->n_troubles > TROUBLES_MAX)
+        if (!rate_limit_pass(&server->troubles, TROUBLES_MAX, now_us, &n_untold))
                 return;
 
         va_start(arguments, format);
@@ -236,25 +228,6 @@ static socklen_t parse_address(const char *host, uint16_t port, Address *ret_add
                                                                         : 0;
 }
 
-/* Opens a listening socket. Returns it, or a negative errno. */
-static int open_socket(const Address *address, socklen_t n_address) {
-        int fd = socket(address->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-        int one = 1, zero = 0, r;
-
-        if (fd < 0)
-                return -errno;
-
-        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-        if (address->any.sa_family == AF_INET6)
-                (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof zero);
-        if (bind(fd, &address->any, n_address) == 0 && listen(fd, SOMAXCONN) == 0)
-                return fd;
-
-        r = -errno;
-        (void)close(fd);
-        return r;
-}
-
 int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                        const StreamTlsServer *tls, Diag *diag) {
         Address address;
@@ -265,10 +238,10 @@ int grpc_server_listen(GrpcServer *server, const char *host, uint16_t port,
                 return diag_set(diag, -EINVAL, "%s is not an address, and names are not looked up",
                                 host);
 
-        fd = open_socket(&address, n_address);
+        fd = address_listen(&address, false);
         if (fd == -EAFNOSUPPORT && !*host) {
-                n_address = parse_address("0.0.0.0", port, &address);
-                fd = open_socket(&address, n_address);
+                (void)parse_address("0.0.0.0", port, &address);
+                fd = address_listen(&address, false);
         }
         if (fd < 0)
                 return diag_set(diag, fd, "cannot listen on %s port %u: %s",

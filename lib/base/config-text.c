@@ -7,7 +7,7 @@
  * it.
  */
 
-#include "fleetd/setup/config-text.h"
+#include "lib/base/config-text.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -34,11 +34,16 @@ static int unquote(char *value, char **ret_value) {
         return 0;
 }
 
-static int parse_line(char *line, unsigned number, ConfigTextFn fn, void *userdata, Diag *diag) {
-        char *key = text_trim(line), *value, *equals;
+/* Who gets the assignments. */
+typedef struct Receiver {
+        ConfigTextFn fn;
+        void *userdata;
+} Receiver;
 
-        if (*key == '\0' || *key == '#' || *key == ';')
-                return 0;
+static int parse_assignment(char *line, unsigned number, void *userdata, Diag *diag) {
+        const Receiver *receiver = userdata;
+        char *key = line, *value, *equals;
+
         if (*key == '[')
                 return diag_set(
                         diag, -EINVAL,
@@ -58,14 +63,23 @@ static int parse_line(char *line, unsigned number, ConfigTextFn fn, void *userda
                                 "%s: the quote that the value begins with must close at its end, "
                                 "and only there",
                                 key);
-        return fn(key, value, number, userdata, diag);
+        return receiver->fn(key, value, number, receiver->userdata, diag);
 }
 
 int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn fn, void *userdata,
                       Diag *diag) {
+        return config_text_lines(path, text, n_bytes, parse_assignment, &(Receiver){ fn, userdata },
+                                 diag);
+}
+
+int config_text_lines(const char *path, char *text, size_t n_bytes, ConfigLineFn fn, void *userdata,
+                      Diag *diag) {
+        static const char byte_order_mark[] = "\xef\xbb\xbf";
         unsigned number = 0;
         char *end = text + n_bytes, *line = text;
 
+        if (begins_with(text, byte_order_mark))
+                line += strlen(byte_order_mark);
         while (line < end) {
                 char *next = memchr(line, '\n', (size_t)(end - line));
                 int r;
@@ -78,7 +92,8 @@ int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn
                                         "%s:%u: the line holds a NUL byte; this is no text", path,
                                         number);
 
-                r = parse_line(line, number, fn, userdata, diag);
+                line = text_trim(line);
+                r = *line && *line != '#' && *line != ';' ? fn(line, number, userdata, diag) : 0;
                 if (r != 0)
                         return diag_wrap(diag, r, "%s:%u", path, number);
                 line = next + 1;
