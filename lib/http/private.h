@@ -10,6 +10,17 @@
 #include "lib/http/server.h"
 
 typedef struct HttpConnection HttpConnection;
+typedef struct HttpLookup HttpLookup;
+
+/* The TLS of a connection. */
+typedef struct HttpRelay {
+        HttpServer *server;         /* borrowed */
+        HttpConnection *connection; /* its owner; NULL while it lingers */
+        Stream *outer;              /* owned: to the client */
+        Stream *inner;              /* owned: to evhttp */
+        LoopTimer deadline;         /* ends the lingering */
+        ListNode node;              /* in the server's list while it lingers */
+} HttpRelay;
 
 /* A connection that evhttp serves. */
 struct HttpConnection {
@@ -29,6 +40,9 @@ struct HttpConnection {
         uint64_t since_us;     /* loop_now_us() when the client's turn began */
         ListNode node;         /* in the server's list */
         ListNode waiting;      /* in the server's list while it is the client's turn */
+        ListNode unnamed;      /* in the server's list until its user was looked up */
+        HttpRelay *relay;      /* owned; NULL without TLS, or once that has ended */
+        HttpPeer peer;
 };
 
 /* A request that the handler has. */
@@ -55,10 +69,14 @@ struct HttpServer {
         HttpLimits limits;
         HttpHandler handler;
         void *userdata;
-        List listeners;   /* HttpListener.node */
-        List connections; /* HttpConnection.node */
-        List arrivals;    /* HttpConnection.node of those not adopted yet */
-        List waiting;     /* HttpConnection.waiting, longest wait first */
+        List listeners;     /* HttpListener.node */
+        List connections;   /* HttpConnection.node */
+        List arrivals;      /* HttpConnection.node of those not adopted yet */
+        List waiting;       /* HttpConnection.waiting, longest wait first */
+        List unnamed;       /* HttpConnection.unnamed */
+        List lingering;     /* HttpRelay.node */
+        HttpLookup *lookup; /* owned: of the first of `unnamed`; or NULL */
+        HttpTls tls;        /* zeroed without TLS */
         unsigned n_connections;
         size_t n_output_bytes; /* of replies, on all connections, that have not been taken yet */
         size_t n_input_bytes;  /* of the arriving requests, of all connections */
@@ -84,3 +102,19 @@ void http_connection_watch(HttpConnection *connection);
 void http_connection_await_request(HttpConnection *connection);
 void http_connection_await_taking(HttpConnection *connection);
 void http_connection_serve(HttpConnection *connection);
+
+/* A connection, or a relay that lingered, has ended: its place is free. */
+void http_server_release(HttpServer *server);
+
+/* peer.c: begin to find out who the client is, before anything was read; evhttp gets no byte until that is known. Returns 0, or a negative errno: then end the connection. */
+int http_connection_identify(HttpConnection *connection);
+void http_connection_forget_peer(HttpConnection *connection);
+/* Takes NULL; returns NULL. */
+HttpLookup *http_lookup_free(HttpLookup *lookup);
+
+/* relay.c: put TLS between the client and evhttp. Returns as http_connection_identify(). */
+int http_relay_start(HttpConnection *connection);
+/* The connection ends: the relay sends what is left, and frees itself. */
+void http_relay_linger(HttpRelay *relay);
+/* Close both sides at once. Takes NULL; returns NULL. */
+HttpRelay *http_relay_free(HttpRelay *relay);

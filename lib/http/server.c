@@ -94,7 +94,9 @@ static bool server_is_full(const HttpServer *server) {
 
 static void server_check_accepting(HttpServer *server) {
         bool is_resting = timer_is_set(&server->retry) || server->limits.max_connections == 0;
-        bool accept = !is_resting && !server_is_full(server);
+        /* A handshake takes milliseconds: with one client per turn, a crowd cannot hold up the loop. */
+        bool is_sated = server->tls.refused && !list_is_empty(&server->arrivals);
+        bool accept = !is_resting && !is_sated && !server_is_full(server);
         bool can_make_room = !list_is_empty(&server->waiting) && !timer_is_set(&server->room);
         bool guard = accept || (!is_resting && can_make_room);
 
@@ -137,23 +139,32 @@ static void on_deadline(LoopTimer *timer) {
                        "arrive\"}}");
 }
 
+/* The client that we have awaited longest, or NULL. Strangers come first, so that they cannot displace those who have proven themselves. */
+static HttpConnection *server_longest_awaited(const HttpServer *server) {
+        ListNode *oldest = list_first(&server->waiting);
+
+        for (ListNode *n = oldest; n; n = list_next(&server->waiting, n))
+                if (container_of(n, HttpConnection, waiting)->peer.kind == HTTP_PEER_UNKNOWN)
+                        return container_of(n, HttpConnection, waiting);
+        return oldest ? container_of(oldest, HttpConnection, waiting) : NULL;
+}
+
 /* A client wants to connect, and there is no room: the one that we have awaited longest must go,
  * once it has had its time. */
 static void server_make_room(HttpServer *server) {
-        ListNode *oldest = list_first(&server->waiting);
-        HttpConnection *connection;
+        HttpConnection *connection = server_longest_awaited(server);
         uint64_t end_us;
 
-        if (!oldest)
+        if (!connection)
                 return;
 
-        connection = container_of(oldest, HttpConnection, waiting);
         end_us = connection->since_us + HTTP_TURN_US;
         if (loop_now_us(server->loop) < end_us) {
                 timer_set_at(server->loop, &server->room, end_us);
                 server_check_accepting(server);
                 return;
         }
+        http_relay_free(connection->relay); /* lingering, it would keep the place */
         connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
                        "{\"error\":{\"code\":503,\"message\":\"too many connections: try "
                        "again\"}}");
@@ -182,9 +193,17 @@ static void on_accept_error(struct evconnlistener *listener, void *userdata) {
 
 /* Connections */
 
+void http_server_release(HttpServer *server) {
+        server->n_connections--;
+        server_check_accepting(server);
+}
+
 static void connection_free(HttpConnection *connection) {
         HttpServer *server = connection->server;
 
+        if (connection->relay)
+                http_relay_linger(connection->relay);
+        http_connection_forget_peer(connection);
         loop_defer_cancel(&connection->refusal);
         timer_clear(&connection->deadline);
         list_remove(&connection->waiting);
@@ -192,8 +211,7 @@ static void connection_free(HttpConnection *connection) {
         server->n_output_bytes -= connection->n_output_bytes;
         server->n_input_bytes -= connection->n_input_bytes;
         free(connection);
-        server->n_connections--;
-        server_check_accepting(server);
+        http_server_release(server);
 }
 
 static void on_connection_end(struct evhttp_connection *evcon, void *userdata) {
@@ -418,6 +436,8 @@ static void connection_adopt(HttpConnection *connection) {
                 list_append(&connection->server->connections, &connection->node);
                 evhttp_connection_set_closecb(evcon, on_connection_end, connection);
                 http_connection_await_request(connection);
+                if (http_connection_identify(connection) < 0)
+                        evhttp_connection_free(evcon);
         }
         bufferevent_decref(bev);
 }
@@ -596,6 +616,9 @@ HttpServer *http_server_free(HttpServer *server) {
                 free(container_of(node, HttpListener, node));
         if (server->http)
                 evhttp_free(server->http);
+        while ((node = list_pop(&server->lingering)))
+                http_relay_free(container_of(node, HttpRelay, node));
+        http_lookup_free(server->lookup);
         assert(server->n_connections == 0);
 
         loop_defer_cancel(&server->adopt);
@@ -609,4 +632,26 @@ HttpServer *http_server_free(HttpServer *server) {
 
 unsigned http_server_connections(const HttpServer *server) {
         return server->n_connections;
+}
+
+void http_server_use_tls(HttpServer *server, const HttpTls *tls) {
+        assert(list_is_empty(&server->listeners));
+        assert(tls->files.client_ca_path && tls->refused);
+
+        server->tls = *tls;
+}
+
+void http_server_expel(HttpServer *server,
+                       bool (*is_unwelcome)(const HttpPeer *peer, void *userdata), void *userdata) {
+        ListNode *next;
+
+        for (ListNode *n = list_first(&server->connections); n; n = next) {
+                HttpConnection *connection = container_of(n, HttpConnection, node);
+
+                next = list_next(&server->connections, n);
+                if (!is_unwelcome(&connection->peer, userdata))
+                        continue;
+                http_relay_free(connection->relay);
+                evhttp_connection_free(connection->evcon);
+        }
 }

@@ -16,7 +16,9 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
+#include "lib/http/peer.h"
 #include "lib/loop/loop.h"
+#include "lib/loop/stream-tls.h"
 
 typedef struct HttpServer HttpServer;
 typedef struct HttpExchange HttpExchange;
@@ -61,6 +63,18 @@ typedef void (*HttpHandler)(HttpExchange *exchange, void *userdata);
 int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name,
                     const HttpLimits *limits, HttpHandler handler, void *userdata);
 
+enum { HTTP_TLS_DESCRIPTORS = 3 /* that a connection takes */ };
+
+/* TLS, for clients with a certificate only. */
+typedef struct HttpTls {
+        StreamTlsServer files; /* with a client_ca_path; the server sets the protocol */
+        /* A client has not proven itself, and gets no answer. `userdata` is the handler's. */
+        void (*refused)(const HttpPeer *peer, const char *why, void *userdata);
+} HttpTls;
+
+/* Speak TLS on all sockets; call it before the first is served. The strings must outlive the server. The files are read again for each connection. */
+void http_server_use_tls(HttpServer *server, const HttpTls *tls);
+
 /* Serve a listening stream socket (unix or TCP); takes the descriptor, also on error. Returns 0,
  * -EAFNOSUPPORT for another family, or another negative errno. */
 int http_server_listen(HttpServer *server, int fd);
@@ -70,11 +84,17 @@ int http_server_listen(HttpServer *server, int fd);
 HttpServer *http_server_free(HttpServer *server);
 DEFINE_CLEANUP(HttpServer, http_server_free)
 
+/* Close the connections of the clients that `is_unwelcome` picks. Their exchanges end as if they had disconnected. Not from a handler. */
+void http_server_expel(HttpServer *server,
+                       bool (*is_unwelcome)(const HttpPeer *peer, void *userdata), void *userdata);
+
 /* How many connections are open. For /metrics. */
 unsigned http_server_connections(const HttpServer *server);
 
 /* The request. All borrowed from the exchange. */
 HttpMethod http_exchange_method(const HttpExchange *exchange);
+/* Who has sent it. */
+const HttpPeer *http_exchange_peer(const HttpExchange *exchange);
 /* The path, before '?', still percent-encoded. */
 const char *http_exchange_path(const HttpExchange *exchange);
 /* What is after '?', or NULL. */

@@ -12,6 +12,7 @@ typedef struct StreamVtable {
         void (*free)(Stream *stream);
         size_t (*input)(Stream *stream, const uint8_t **ret_bytes);
         void (*consume)(Stream *stream, size_t n_bytes);
+        void (*pause)(Stream *stream, bool is_paused);
         int (*write)(Stream *stream, const void *bytes, size_t n_bytes);
         void (*push)(Stream *stream); /* NULL = not provided */
         size_t (*queued_bytes)(const Stream *stream);

@@ -50,6 +50,7 @@ typedef struct SocketStream {
         int fd;          /* owned, or -1 */
         int error;       /* negative errno, or 0 */
         bool is_told;    /* STREAM_CONNECTED was reported */
+        bool is_paused;  /* nothing is read */
         int write_error; /* negative errno that broke writing, or 0 */
         bool is_write_broken; /* nothing more can be sent; what the peer had sent is still read */
         enum {
@@ -139,7 +140,7 @@ static void stream_on_timer(LoopTimer *timer) {
 }
 
 static int stream_watch(SocketStream *stream) {
-        unsigned events = LOOP_READ;
+        unsigned events = stream->is_paused ? 0 : LOOP_READ;
 
         if (stream->state == STREAM_CONNECTING)
                 events = LOOP_WRITE;
@@ -235,7 +236,7 @@ static void stream_on_io(LoopIo *io, unsigned events) {
                 return;
         if ((events & LOOP_WRITE) && !stream_on_writable(stream))
                 return;
-        if ((events & LOOP_READ) && stream->state == STREAM_OPEN)
+        if ((events & LOOP_READ) && stream->state == STREAM_OPEN && !stream->is_paused)
                 stream_on_readable(stream);
 }
 
@@ -258,6 +259,14 @@ static size_t socket_input(Stream *head, const uint8_t **ret_bytes) {
 
 static void socket_consume(Stream *head, size_t n_bytes) {
         (void)evbuffer_drain(socket_of(head)->input, n_bytes);
+}
+
+static void socket_pause(Stream *head, bool is_paused) {
+        SocketStream *stream = socket_of(head);
+
+        stream->is_paused = is_paused;
+        if (stream->state == STREAM_OPEN && stream_watch(stream) < 0)
+                stream_fail_later(stream, -ENOMEM);
 }
 
 static int socket_write(Stream *head, const void *bytes, size_t n_bytes) {
@@ -300,6 +309,7 @@ static const StreamVtable socket_vtable = {
         .free = socket_free_head,
         .input = socket_input,
         .consume = socket_consume,
+        .pause = socket_pause,
         .write = socket_write,
         .push = socket_push,
         .queued_bytes = socket_queued_bytes,

@@ -321,6 +321,10 @@ static void tls_consume(Stream *head, size_t n_bytes) {
         (void)evbuffer_drain(tls_of(head)->input, n_bytes);
 }
 
+static void tls_pause(Stream *head, bool is_paused) {
+        stream_pause(tls_of(head)->socket, is_paused);
+}
+
 static int tls_write(Stream *head, const void *bytes, size_t n_bytes) {
         TlsStream *tls = tls_of(head);
 
@@ -361,6 +365,7 @@ static const StreamVtable tls_vtable = {
         .free = tls_free_head,
         .input = tls_input,
         .consume = tls_consume,
+        .pause = tls_pause,
         .write = tls_write,
         .queued_bytes = tls_queued_bytes,
         .error = tls_error,
@@ -456,6 +461,7 @@ static TlsIdentity server_identity(const StreamTlsServer *options) {
                 .cert_path = options->cert_path,
                 .key_path = options->key_path,
                 .protocol = options->protocol,
+                .is_protocol_implied = options->is_protocol_implied,
         };
 }
 
@@ -509,4 +515,16 @@ int stream_tls_server_check(const StreamTlsServer *options, Diag *diag) {
         if (r == 0)
                 engine->close(session);
         return r;
+}
+
+int stream_tls_holder(const Stream *stream, TlsHolder *ret_holder, Diag *diag) {
+        assert(stream->vtable == &tls_vtable && tls_of(stream)->state == TLS_OPEN);
+
+        return engine->holder(tls_of(stream)->session, ret_holder, diag);
+}
+
+int stream_tls_expiry(const char *module, const char *path, TlsExpiry *ret_expiry, Diag *diag) {
+        int r = engine_load(module, diag);
+
+        return r < 0 ? r : engine->expiry(path, ret_expiry, diag);
 }

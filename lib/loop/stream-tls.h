@@ -10,6 +10,7 @@
 
 #include "lib/base/diag.h"
 #include "lib/loop/stream.h"
+#include "lib/loop/tls-engine.h"
 
 /* Options of a client. Borrowed for the call; the files are read again for every stream. */
 typedef struct StreamTls {
@@ -28,6 +29,7 @@ typedef struct StreamTlsServer {
         const char *client_ca_path; /* PEM, CAs that may vouch for clients, which must then show a
                                        certificate; NULL = clients need none */
         const char *protocol;       /* protocol to speak over TLS (ALPN) */
+        bool is_protocol_implied;   /* clients need not name it */
 } StreamTlsServer;
 
 /* Connect as stream_connect_tcp() does, then do the handshake; `timeout_us` bounds both together.
@@ -48,3 +50,9 @@ int stream_accept_tls(Stream **ret_stream, Loop *loop, int fd, const StreamTlsSe
 /* Check that a server can use these options with the files as they are. Returns 0, or a negative
  * errno with a message. */
 int stream_tls_server_check(const StreamTlsServer *options, Diag *diag);
+
+/* Read from the certificate of a connected stream's peer who that is. Returns as TlsEngine.holder. */
+int stream_tls_holder(const Stream *stream, TlsHolder *ret_holder, Diag *diag);
+
+/* Read when the certificates in a PEM file expire; `module` as above. Returns 0, -ENOMEM, or a negative errno with a message. */
+int stream_tls_expiry(const char *module, const char *path, TlsExpiry *ret_expiry, Diag *diag);

@@ -20,6 +20,10 @@ void stream_consume(Stream *stream, size_t n_bytes) {
         stream->vtable->consume(stream, n_bytes);
 }
 
+void stream_pause(Stream *stream, bool is_paused) {
+        stream->vtable->pause(stream, is_paused);
+}
+
 int stream_write(Stream *stream, const void *bytes, size_t n_bytes) {
         return stream->vtable->write(stream, bytes, n_bytes);
 }

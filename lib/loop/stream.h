@@ -55,6 +55,9 @@ size_t stream_input(Stream *stream, const uint8_t **ret_bytes);
 /* Drop the first `n_bytes` of the input. */
 void stream_consume(Stream *stream, size_t n_bytes);
 
+/* Stop reading from the peer, or read again. A paused stream does not notice that the peer closes. Only after STREAM_CONNECTED. */
+void stream_pause(Stream *stream, bool is_paused);
+
 /* Queue a copy of the bytes for sending. Returns 0, -ENOMEM, or -ENOTCONN if nothing can be sent
  * any more. The owner limits what it queues, by stream_queued_bytes(). */
 int stream_write(Stream *stream, const void *bytes, size_t n_bytes);

@@ -13,6 +13,7 @@
 
 #include "lib/base/diag.h"
 #include "lib/base/module.h"
+#include "lib/base/strlist.h"
 
 /* The symbol under which a module exports its TlsEngine. */
 #define TLS_ENGINE_SYMBOL "fleet_tls_engine"
@@ -29,7 +30,22 @@ typedef struct TlsIdentity {
         const char *name;      /* host name or address that the server's certificate must name; NULL
                                   = we are the server */
         const char *protocol;  /* to agree on by ALPN */
+        bool is_protocol_implied; /* a peer without ALPN is taken to speak it */
 } TlsIdentity;
+
+enum { TLS_NAME_MAX_BYTES = 120 };
+
+/* Whom a certificate names. Each name is UTF-8 without control characters, of 1 to TLS_NAME_MAX_BYTES bytes. */
+typedef struct TlsHolder {
+        char *name;            /* owned: the common name */
+        StrList organisations; /* owned */
+        uint64_t expires_s;    /* since 1970 */
+} TlsHolder;
+
+/* When the first and the last of a file's certificates expire, in seconds since 1970. */
+typedef struct TlsExpiry {
+        uint64_t first_s, last_s;
+} TlsExpiry;
 
 /* Takes the bytes to be sent: all of them, or returns a negative errno. */
 typedef struct TlsSink {
@@ -67,4 +83,10 @@ typedef struct TlsEngine {
 
         /* Tell the peer that nothing follows, if the session can still send, and free it. */
         void (*close)(TlsSession *session);
+
+        /* Read the certificate that the peer has shown in the handshake. Returns 0, -ENOMEM, or -EPROTO unless it has exactly one common name, and names as TlsHolder describes. */
+        int (*holder)(TlsSession *session, TlsHolder *ret_holder, Diag *diag);
+
+        /* Read a file of certificates. Returns as open(). */
+        int (*expiry)(const char *path, TlsExpiry *ret_expiry, Diag *diag);
 } TlsEngine;

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/tls/holder.h"
 
 enum { FILE_MAX_BYTES = 1024 * 1024 };
 
@@ -164,6 +165,23 @@ static int take_authority(X509 *certificate, int index, void *userdata) {
 int tls_trust_file(SSL_CTX *context, const char *path, Diag *diag) {
         int r = read_certificates("CA file", path, take_authority, SSL_CTX_get_cert_store(context),
                                   diag);
+
+        return r < 0 ? r : 0;
+}
+
+static int take_expiry(X509 *certificate, int index, void *userdata) {
+        TlsExpiry *expiry = userdata;
+        uint64_t at_s = tls_expires_s(certificate);
+
+        if (index == 0 || at_s < expiry->first_s)
+                expiry->first_s = at_s;
+        if (index == 0 || at_s > expiry->last_s)
+                expiry->last_s = at_s;
+        return 0;
+}
+
+int tls_file_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
+        int r = read_certificates("certificate file", path, take_expiry, ret_expiry, diag);
 
         return r < 0 ? r : 0;
 }

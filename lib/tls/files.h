@@ -6,6 +6,7 @@
 #include <openssl/ssl.h>
 
 #include "lib/base/diag.h"
+#include "lib/loop/tls-engine.h"
 
 /* Trust the certificate authorities in the file and no others. Returns 0, -ENOMEM, or a negative
  * errno with a message. */
@@ -14,3 +15,6 @@ int tls_trust_file(SSL_CTX *context, const char *path, Diag *diag);
 /* Present the first certificate in the file, with the others as the chain to its CA, and prove it
  * with the key. Returns 0, -ENOMEM, or a negative errno with a message. */
 int tls_use_files(SSL *ssl, const char *cert_path, const char *key_path, Diag *diag);
+
+/* Read when the certificates in the file expire. Returns as above. */
+int tls_file_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag);

@@ -25,6 +25,7 @@
 #include "lib/base/macro.h"
 #include "lib/loop/tls-engine.h"
 #include "lib/tls/files.h"
+#include "lib/tls/holder.h"
 #include "lib/tls/words.h"
 
 enum { SECURITY_LEVEL = 2 /* at least 112 bits of security, i.e. RSA keys from 2048 */ };
@@ -41,6 +42,7 @@ struct TlsSession {
         X509 *own;       /* owned; or NULL */
         char *protocol;  /* owned */
         Diag refusal;    /* why the peer's certificate was refused */
+        bool is_protocol_implied;
 };
 
 static BIO_METHOD *bio_method; /* made once */
@@ -109,7 +111,7 @@ static int on_verified(int is_good, X509_STORE_CTX *verification) {
         return is_good;
 }
 
-/* On a server, selects our protocol if the client offers it; otherwise refuses the client. */
+/* On a server, selects our protocol if the client offers it; otherwise refuses the client, or, if the protocol is implied, selects none. */
 static int on_offered(SSL *ssl, const unsigned char **ret_protocol, unsigned char *ret_n_bytes,
                       const unsigned char *offered, unsigned n_offered, void *userdata) {
         const TlsSession *session = SSL_get_app_data(ssl);
@@ -124,7 +126,7 @@ static int on_offered(SSL *ssl, const unsigned char **ret_protocol, unsigned cha
                 *ret_n_bytes = offered[at];
                 return SSL_TLSEXT_ERR_OK;
         }
-        return SSL_TLSEXT_ERR_ALERT_FATAL;
+        return session->is_protocol_implied ? SSL_TLSEXT_ERR_NOACK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
 /* Sets whom to trust. A server without certificate authorities asks its clients for no
@@ -225,6 +227,7 @@ static int session_show(TlsSession *session, const TlsIdentity *identity, Diag *
 static int session_note(TlsSession *session, const TlsIdentity *identity) {
         session->name = identity->name ? strdup(identity->name) : NULL;
         session->protocol = strdup(identity->protocol);
+        session->is_protocol_implied = identity->is_protocol_implied;
         session->ca_path = identity->ca_path ? strdup(identity->ca_path) : NULL;
         session->cert_path = identity->cert_path ? strdup(identity->cert_path) : NULL;
         return session->protocol && (session->name || !identity->name) &&
@@ -338,7 +341,7 @@ static int engine_handshake(TlsSession *session, TlsInput *input, Diag *diag) {
                                : session_fail(session, diag);
 
         SSL_get0_alpn_selected(session->ssl, &protocol, &n_protocol);
-        if (n_protocol == 0)
+        if (n_protocol == 0 && !session->is_protocol_implied)
                 return diag_set(diag, -EPROTO,
                                 "it does not speak the same protocol over TLS (ALPN)");
         r = session_settle(session);
@@ -376,6 +379,24 @@ static int engine_write(TlsSession *session, const void *bytes, size_t n_bytes, 
                        : session_fail(session, diag);
 }
 
+/* Certificates */
+
+static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag) {
+        const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
+        int r;
+
+        assert(session->is_proven && certificate);
+
+        r = tls_holder_read(X509_get_subject_name(certificate), ret_holder, diag);
+        if (r == 0)
+                ret_holder->expires_s = tls_expires_s(certificate);
+        return r;
+}
+
+static int engine_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
+        return engine_set_up() ? tls_file_expiry(path, ret_expiry, diag) : -ENOMEM;
+}
+
 /* What the module exports. */
 extern const TlsEngine fleet_tls_engine;
 
@@ -386,4 +407,6 @@ __attribute__((visibility("default"))) const TlsEngine fleet_tls_engine = {
         .read = engine_read,
         .write = engine_write,
         .close = engine_close,
+        .holder = engine_holder,
+        .expiry = engine_expiry,
 };

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Names decide what a client may do. So a name is never cut or mended, which could turn it into somebody else's, nor left out, which could evade a ban: the certificate is refused. */
+
+#include "lib/tls/holder.h"
+
+#include <errno.h>
+#include <time.h>
+
+#include "lib/base/macro.h"
+
+static bool name_is_sound(const unsigned char *utf8, int n_bytes) {
+        for (int i = 0; i < n_bytes; i++) {
+                bool is_c1 = i > 0 && utf8[i - 1] == 0xc2 && utf8[i] < 0xa0;
+
+                if (utf8[i] < ' ' || utf8[i] == 0x7f || is_c1)
+                        return false;
+        }
+        return n_bytes > 0 && n_bytes <= TLS_NAME_MAX_BYTES;
+}
+
+/* Appends all attributes of one type. */
+static int read_names(const X509_NAME *subject, int nid, StrList *names, Diag *diag) {
+        int at = -1, r = 0;
+
+        while (r == 0 && (at = X509_NAME_get_index_by_NID(subject, nid, at)) >= 0) {
+                const X509_NAME_ENTRY *entry = X509_NAME_get_entry(subject, at);
+                unsigned char *utf8 = NULL;
+                int n_bytes = ASN1_STRING_to_UTF8(&utf8, X509_NAME_ENTRY_get_data(entry));
+
+                if (name_is_sound(utf8, n_bytes))
+                        r = strlist_add_bytes(names, (const char *)utf8, (size_t)n_bytes);
+                else
+                        r = diag_set(diag, -EPROTO,
+                                     "a name in its certificate is empty, has control characters, "
+                                     "or is longer than %d bytes",
+                                     TLS_NAME_MAX_BYTES);
+                OPENSSL_free(utf8);
+        }
+        return r;
+}
+
+int tls_holder_read(const X509_NAME *subject, TlsHolder *ret_holder, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 }, organisations = { 0 };
+        int r;
+
+        r = read_names(subject, NID_commonName, &names, diag);
+        if (r == 0)
+                r = read_names(subject, NID_organizationName, &organisations, diag);
+        if (r < 0)
+                return r;
+        if (names.n_items != 1)
+                return diag_set(diag, -EPROTO,
+                                "its certificate has %zu common names, and needs one",
+                                names.n_items);
+
+        *ret_holder = (TlsHolder){ .name = TAKE(names.items[0]), .organisations = organisations };
+        organisations = (StrList){ 0 };
+        return 0;
+}
+
+uint64_t tls_expires_s(const X509 *certificate) {
+        struct tm tm;
+        time_t at = ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1 ? timegm(&tm) : 0;
+
+        return at > 0 ? (uint64_t)at : 0;
+}
