@@ -13,6 +13,8 @@
 
 #include "api/api.h"
 #include "lib/base/diag.h"
+#include "lib/base/log.h"
+#include "lib/base/rate-limit.h"
 #include "lib/registry/write.h"
 
 typedef struct ApiCall ApiCall;
@@ -70,6 +72,8 @@ struct Api {
         bool has_checkup; /* a checkup is under way */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];
+        RateLimit refusals;  /* lines about clients that lack a role... */
+        RateLimit strangers; /* ...or a certificate */
         LoopDeferred closing;
         void (*closed)(void *userdata);
         void *closed_userdata;
@@ -83,7 +87,16 @@ typedef struct ApiCallVtable {
         void (*free)(ApiCall *call);
         /* Called if a step fails, instead of answering and ending the call; or NULL. */
         void (*fail)(ApiCall *call, int status);
+        /* Say with api_call_log() what the call has written; NULL if it changes nothing. */
+        void (*audit)(ApiCall *call);
 } ApiCallVtable;
+
+/* What a call has written, and not logged yet. */
+typedef enum ApiChange {
+        API_CHANGE_NONE,
+        API_CHANGE_SENT, /* to the store, which may or may not have made it */
+        API_CHANGE_MADE,
+} ApiChange;
 
 /* A step that follows a read. */
 typedef void (*ApiReadStep)(ApiCall *call, const RegistryPage *page);
@@ -119,6 +132,9 @@ struct ApiCall {
         HttpExchange *exchange;      /* NULL once it was answered or the client has disconnected */
         uint16_t token_limit;        /* as it was when the call began */
         bool is_cancelled;
+        char user[ACCESS_USER_BYTES]; /* the client, which the call may outlive */
+        char address[ADDRESS_BYTES];
+        ApiChange change;
         RegistryRead read;
         ApiReadStep read_then;
         ApiFetch fetch;
@@ -179,6 +195,17 @@ void api_call_ended_one(ApiCall *call);
  * once that has ended. */
 void api_call_cancel(ApiCall *call);
 void api_fetch_cancel(ApiFetch *fetch);
+
+/* gate.c: the client's role. */
+Role api_role(const Api *api, const HttpExchange *exchange);
+/* Up to how many of `n_max` places the client is given one: the last are kept for the socket. */
+unsigned api_share(const HttpExchange *exchange, unsigned n_max);
+/* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or no valid name. */
+void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
+/* Have the call log what it has written since the last time. Ending a call does that. */
+void api_call_audit(ApiCall *call, bool is_made);
+/* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
+void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
 
 /* Is it application/json, ignoring case and parameters? */
 bool api_type_is_json(const char *content_type);

@@ -28,6 +28,7 @@ static void api_on_closing(LoopDeferred *deferred) {
 }
 
 int api_new(Api **ret_api, Registry *registry, const ApiOptions *options) {
+        static const Access open = { .is_open = true };
         Api *api = calloc(1, sizeof(*api));
 
         assert(options->token_limit > 0);
@@ -36,6 +37,8 @@ int api_new(Api **ret_api, Registry *registry, const ApiOptions *options) {
                 return -ENOMEM;
 
         *api = (Api){ .registry = registry, .options = *options, .closing.fn = api_on_closing };
+        if (!options->access)
+                api->options.access = &open;
         *ret_api = api;
         return 0;
 }
@@ -59,6 +62,8 @@ void api_set_token_limit(Api *api, uint16_t token_limit) {
 void api_handle(HttpExchange *exchange, void *userdata) {
         Api *api = userdata;
 
+        if (!api_route_admit(api, exchange))
+                return;
         if ((!api->is_available && !api_route_is_local(exchange)) || api->is_closing) {
                 /* Retry-After tells the client that nothing was done. A 503 without it may follow a
                  * write. */

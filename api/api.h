@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/access.h"
 #include "lib/base/macro.h"
 #include "lib/http/server.h"
 #include "lib/registry/registry.h"
@@ -31,6 +32,7 @@ typedef struct ApiOptions {
         void *report_userdata;
         unsigned max_readouts; /* programs that run at a time for GET journal and GET status */
         bool has_user_manager; /* units run in the user's systemd */
+        const Access *access;  /* borrowed, and may change; NULL = as without access.conf */
 } ApiOptions;
 
 /* Create the API. `registry` is borrowed and must outlive it. Returns 0 or -ENOMEM. */
@@ -50,6 +52,9 @@ void api_set_token_limit(Api *api, uint16_t token_limit);
 
 /* The handler for the HTTP server, with the Api as its userdata. */
 void api_handle(HttpExchange *exchange, void *userdata);
+
+/* HttpTls.refused for the same server. */
+void api_handle_stranger(const HttpPeer *peer, const char *why, void *userdata);
 
 /* Close and free the API, after the HTTP server was freed. Requests to the registry that are in
  * flight are cancelled. `closed` runs once, from the loop, when all have ended and the memory has

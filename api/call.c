@@ -143,6 +143,8 @@ void *api_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallV
         call->exchange = exchange;
         call->vtable = vtable;
         call->token_limit = api->options.token_limit;
+        (void)access_user(http_exchange_peer(exchange), call->user);
+        memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
         return call;
@@ -158,6 +160,7 @@ void api_call_end(ApiCall *call) {
         assert(!call->exchange);
         assert(!api_call_is_busy(call));
 
+        api_call_audit(call, false);
         list_remove(&call->node);
         free(call->fetch.slots);
         registry_write_clear(&call->write);
@@ -195,6 +198,7 @@ static void call_answer(ApiCall *call, int status, const Buf *body) {
 }
 
 void api_call_reply(ApiCall *call, int status, const Buf *body) {
+        api_call_audit(call, true);
         call_answer(call, status, body);
         api_call_end(call);
 }
@@ -264,6 +268,7 @@ void api_call_write(ApiCall *call, ApiWriteStep then) {
         int r;
 
         call->write_then = then;
+        call->change = API_CHANGE_SENT;
         r = registry_write_commit(&call->write, on_write);
         if (r != 0)
                 api_call_fail(call, r);

@@ -91,3 +91,9 @@ void judge_end(Judge *judge, const char *format, ...) {
         if (!added->name || !added->summary)
                 judge->error = -ENOMEM;
 }
+
+const char *judge_label(const char *hostname, const char *address, char text[256]) {
+        (void)snprintf(text, 256, "%s%s%s%s", hostname ? hostname : "a machine",
+                       address ? " (" : "", address ? address : "", address ? ")" : "");
+        return text;
+}

@@ -27,6 +27,12 @@ void judge_find(Judge *judge, const char *subject, const char *remedy, const cha
 /* End the check with a summary of what was examined. */
 void judge_end(Judge *judge, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Write "web1 (10.0.0.1)", as far as both are known, and return `text`. */
+const char *judge_label(const char *hostname, const char *address, char text[256]);
+
+/* checkup-access.c: access.conf and certificates. No check is added if no machine has either. */
+void judge_access(Judge *judge, const CheckupView *view, HashNode *const *answers);
+
 /* checkup-store.c: the store. */
 void judge_store(Judge *judge, const CheckupView *view);
 

@@ -7,19 +7,12 @@
 
 #include "api/checkup-judge.h"
 
-/* Writes "web1 (10.0.0.1)", as far as both are known, and returns `text`. */
-static const char *label_of(const char *hostname, const char *address, char text[256]) {
-        (void)snprintf(text, 256, "%s%s%s%s", hostname ? hostname : "a machine",
-                       address ? " (" : "", address ? address : "", address ? ")" : "");
-        return text;
-}
-
 /* Machines and their daemons */
 
 static void judge_silence(Judge *judge, const CheckupView *view, const CheckupMachine *machine) {
         char label[256];
 
-        (void)label_of(machine->record.hostname, machine->record.address, label);
+        (void)judge_label(machine->record.hostname, machine->record.address, label);
         if (view->asked == 0 || machine->n_answers > 0)
                 return;
         judge_find(
@@ -38,7 +31,7 @@ static void judge_machine(Judge *judge, const CheckupView *view, const CheckupMa
         if (machine->is_present && machine->record.is_leaving)
                 judge_find(judge, machine->id, NULL,
                            "%s leaves the cluster, and hands its units over",
-                           label_of(machine->record.hostname, machine->record.address, label));
+                           judge_label(machine->record.hostname, machine->record.address, label));
         if (machine->is_present)
                 judge_silence(judge, view, machine);
         else if (machine->is_retained)
@@ -66,7 +59,7 @@ static void judge_answer(Judge *judge, const CheckupAnswer *answer) {
         const char *id = answer->machine->id;
         char label[256];
 
-        (void)label_of(report->hostname, report->address, label);
+        (void)judge_label(report->hostname, report->address, label);
         if (report->why)
                 judge_find(judge, id,
                            "if both were made from one image, give this one an ID of its "
@@ -158,7 +151,7 @@ void judge_clocks(Judge *judge, const CheckupView *view, HashNode *const *answer
                         "on it, logs and certificates do)",
                         "the clock of %s is at least %lld.%03lld s %s that of the machine that "
                         "answers here",
-                        label_of(answer->report.hostname, answer->report.address, label),
+                        judge_label(answer->report.hostname, answer->report.address, label),
                         (long long)(size_ms / 1000), (long long)(size_ms % 1000),
                         ms > 0 ? "ahead of" : "behind");
         }

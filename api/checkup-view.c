@@ -449,7 +449,8 @@ static int report_copy(const ReportRecord *from, ReportRecord *to) {
                               .wall_ms = from->wall_ms,
                               .is_host_lost = from->is_host_lost,
                               .n_units = from->n_units,
-                              .n_late = from->n_late };
+                              .n_late = from->n_late,
+                              .expires_s = from->expires_s };
         r = copy_text(&to->hostname, from->hostname);
         if (r == 0)
                 r = copy_text(&to->address, from->address);
@@ -459,6 +460,12 @@ static int report_copy(const ReportRecord *from, ReportRecord *to) {
                 r = copy_text(&to->store, from->store);
         if (r == 0)
                 r = copy_text(&to->store_version, from->store_version);
+        if (r == 0)
+                r = copy_text(&to->access, from->access);
+        if (r == 0)
+                r = copy_text(&to->access_fault, from->access_fault);
+        if (r == 0)
+                r = copy_text(&to->certificate, from->certificate);
         return r < 0 ? r : copy_text(&to->why, from->why);
 }
 

@@ -283,6 +283,7 @@ void api_checkup(Api *api, HttpExchange *exchange, const char *name) {
         api->has_checkup = true;
         env_random_bytes(loop_env(registry_loop(api->registry)), &seed, sizeof(seed));
         checkup_view_init(&checkup->view, api->options.machine, seed);
+        checkup->view.client_expires_s = http_exchange_peer(exchange)->expires_s;
         checkup->timer.fn = on_timer;
         checkup->view.endpoint = report.store ? strdup(report.store) : NULL;
         api_call_status(&checkup->call, on_status);

@@ -18,6 +18,7 @@ enum {
         CHECKUP_PATIENCE_US = 2000 * US_PER_MS, /* how long to wait for the daemons' answers */
         CHECKUP_POLL_US = 100 * US_PER_MS,      /* how often to look for them */
         CHECKUP_FULL_PERCENT = 80,              /* of the store's quota */
+        CHECKUP_EXPIRY_DAYS = 14,               /* certificates with less time left are reported */
         CHECKUP_NAMES_MAX = 10,                 /* machines that one finding names at most */
 };
 
@@ -112,6 +113,7 @@ typedef struct CheckupView {
                                 errno */
         StoreStatus status;  /* while store_outcome is 0; strings owned */
         char *endpoint;      /* owned: of the store, or NULL */
+        uint64_t client_expires_s; /* the certificate of the client that asks; 0 = it has none */
 } CheckupView;
 
 /* An empty view. */

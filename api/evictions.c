@@ -64,7 +64,13 @@ static void evict_free(ApiCall *call) {
         free(evict);
 }
 
-static const ApiCallVtable evict_vtable = { .free = evict_free };
+static void evict_audit(ApiCall *call) {
+        const char *machine = container_of(call, EvictCall, call)->machine;
+
+        api_call_log(call, (LogSubject){ .action = "evict", .machine = machine }, machine);
+}
+
+static const ApiCallVtable evict_vtable = { .free = evict_free, .audit = evict_audit };
 
 static void evict_look(EvictCall *evict);
 

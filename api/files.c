@@ -8,11 +8,21 @@
 #include "api/api-private.h"
 #include "lib/unit/attached.h"
 
+typedef struct FileCall {
+        ApiCall call;
+        char hash[UNIT_HASH_BYTES];
+} FileCall;
+
 static void file_free(ApiCall *call) {
         free(call);
 }
 
-static const ApiCallVtable file_vtable = { .free = file_free };
+static void file_audit(ApiCall *call) {
+        api_call_log(call, (LogSubject){ .action = "upload" },
+                     container_of(call, FileCall, call)->hash);
+}
+
+static const ApiCallVtable file_vtable = { .free = file_free, .audit = file_audit };
 
 static void on_written(ApiCall *call, int status) {
         if (status == 0)
@@ -39,9 +49,10 @@ void api_file_put(Api *api, HttpExchange *exchange, const char *name) {
                 return;
         }
 
-        call = api_call_new(sizeof(*call), api, exchange, &file_vtable);
+        call = api_call_new(sizeof(FileCall), api, exchange, &file_vtable);
         if (!call)
                 return;
+        memcpy(container_of(call, FileCall, call)->hash, hash, sizeof(hash));
         registry_write_begin(&call->write, api->registry);
         registry_write_if_open(&call->write);
         registry_write_keep_file(&call->write, hash, body, n_bytes);

@@ -150,7 +150,14 @@ static void patch_free(ApiCall *call) {
         free(patch);
 }
 
-static const ApiCallVtable patch_vtable = { .free = patch_free };
+static void patch_audit(ApiCall *call) {
+        const PatchCall *patch = container_of(call, PatchCall, call);
+        const char *machine = patch->changes[patch->i_machine].machine;
+
+        api_call_log(call, (LogSubject){ .action = "metadata", .machine = machine }, machine);
+}
+
+static const ApiCallVtable patch_vtable = { .free = patch_free, .audit = patch_audit };
 
 static void patch_next(PatchCall *patch);
 static void patch_read(PatchCall *patch);
@@ -167,6 +174,7 @@ static void on_patched(ApiCall *call, int status) {
                 return;
         }
 
+        api_call_audit(call, true);
         for (size_t i = patch->n_changes; i-- > patch->i_machine;) {
                 if (patch->changes[i].machine && streq(patch->changes[i].machine, machine))
                         free_text(TAKE(patch->changes[i].machine));

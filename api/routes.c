@@ -12,6 +12,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 
 #include "api/api-private.h"
 #include "api/role.h"
@@ -230,6 +231,36 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 api_reply_error(api, exchange, route->refusal_status, "%s", route->refusal);
         else
                 route->methods[method].handler(api, exchange, name);
+}
+
+/* What has no handler in the table changes nothing: metrics, redirections and errors. */
+static Role role_needed(const ApiRoute *route, HttpMethod method) {
+        if (!route || !route->methods[method].handler)
+                return ROLE_VIEW;
+        return route->methods[method].role == ROLE_NONE ? ROLE_ADMIN : route->methods[method].role;
+}
+
+bool api_route_admit(Api *api, HttpExchange *exchange) {
+        static const char *const verbs[_HTTP_METHOD_MAX] = {
+                [HTTP_GET] = "GET",         [HTTP_HEAD] = "HEAD",           [HTTP_POST] = "POST",
+                [HTTP_PUT] = "PUT",         [HTTP_DELETE] = "DELETE",       [HTTP_PATCH] = "PATCH",
+                [HTTP_OPTIONS] = "OPTIONS", [HTTP_OTHER] = "a request for",
+        };
+        const char *raw = http_exchange_path(exchange), *name = NULL;
+        _cleanup_(freep) char *path = http_path_decode(raw, strlen(raw));
+        const char *rest = path ? path_rest(path) : NULL;
+        const ApiRoute *route = rest ? route_find(rest, &name) : NULL;
+        HttpMethod method = http_exchange_method(exchange);
+        /* Decoding also fails for lack of memory, and might then succeed in api_route(). */
+        Role needed = path ? role_needed(route, method) : ROLE_ADMIN;
+        char what[400];
+
+        if (api_role(api, exchange) >= needed)
+                return true;
+
+        (void)snprintf(what, sizeof(what), "%s %s", verbs[method], path ? path : raw);
+        api_refuse(api, exchange, needed, name, what);
+        return false;
 }
 
 bool api_route_is_local(const HttpExchange *exchange) {

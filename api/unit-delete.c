@@ -29,7 +29,13 @@ static void delete_free(ApiCall *call) {
         free(delete);
 }
 
-static const ApiCallVtable delete_vtable = { .free = delete_free };
+static void delete_audit(ApiCall *call) {
+        const char *name = container_of(call, DeleteCall, call)->name;
+
+        api_call_log(call, (LogSubject){ .action = "destroy", .unit = name }, name);
+}
+
+static const ApiCallVtable delete_vtable = { .free = delete_free, .audit = delete_audit };
 
 static void delete_read(DeleteCall *delete);
 

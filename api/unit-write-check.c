@@ -34,6 +34,7 @@ static void unit_change_done(UnitChange *change) {
         unit_record_done(&change->sent);
         versions_record_done(&change->versions);
         buf_done(&change->text);
+        free(change->template);
 }
 
 void unit_changes_free(UnitChange *changes, size_t n_changes) {
@@ -260,6 +261,7 @@ int unit_change_decide(UnitChange *change, const Record *record, int64_t revisio
         change->mod_revision = record ? record->mod_revision : 0;
         change->create_revision = record ? record->create_revision : 0;
         change->puts_file = change->is_no_request = false;
+        change->was_launched = stored && stored->desired == JOB_STATE_LAUNCHED;
         *change->former = '\0';
         unit_record_done(&change->record);
         r = check_origin(&change->asked, diag);

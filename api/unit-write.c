@@ -38,6 +38,8 @@ typedef struct WriteCall {
         size_t n_changes;
         VersionsRead versions;
         bool is_batch;
+        bool is_admin;
+        bool is_signed;  /* the records say who has asked */
         bool maybe_made; /* the outcome of an earlier transaction is unknown */
         /* The records at the last read that were as that transaction would have written them, and
          * those that were not. */
@@ -64,7 +66,15 @@ static void write_free(ApiCall *call) {
 
 static void write_fail(ApiCall *call, int status);
 
-static const ApiCallVtable write_vtable = { .free = write_free, .fail = write_fail };
+static void write_audit(ApiCall *call) {
+        const WriteCall *write = container_of(call, WriteCall, call);
+
+        unit_changes_log(call, write->changes, write->n_changes);
+}
+
+static const ApiCallVtable write_vtable = { .free = write_free,
+                                            .fail = write_fail,
+                                            .audit = write_audit };
 
 static void write_read(WriteCall *write);
 
@@ -114,6 +124,7 @@ static void write_unit(RegistryWrite *txn, UnitChange *change) {
                 registry_write_put_unit(txn, change->asked.name, &change->record);
         if (change->puts_versions)
                 registry_write_put_versions(txn, change->asked.name, &change->versions);
+        change->sent_action = unit_change_action(change);
         unit_record_done(&change->sent);
         change->sent = change->record;
         change->record = (UnitRecord){ 0 };
@@ -245,7 +256,7 @@ static void write_begin(WriteCall *write) {
         }
         for (size_t i = 0; i < write->n_changes; i++) {
                 n_ops += 1 + write->changes[i].puts_versions;
-                n_bytes += PUT_OVERHEAD_BYTES;
+                n_bytes += PUT_OVERHEAD_BYTES + (write->is_signed ? ACCESS_USER_BYTES : 0);
         }
         for (size_t i = 0; i < write_n_texts(write); i++) {
                 const WriteText text = write_text(write, i);
@@ -289,6 +300,10 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
                                      registry_base(call->api->registry) + write->revision, &diag);
         if (refusal < 0)
                 return refusal;
+        if (write->is_signed && !(change->record.by = strdup(call->user)))
+                return -ENOMEM;
+        if (!write->is_admin && unit_change_find_template(change) < 0)
+                return -ENOMEM;
         /* An earlier copy may still be carried out: send an identical record, so that it does not
          * matter which of the two is. */
         if (write->maybe_made && change->mod_revision == change->sent_mod_revision)
@@ -348,16 +363,61 @@ static void write_read_versions(WriteCall *write) {
         api_call_fetch(&write->call, versions_read_size(&write->versions), on_versions);
 }
 
-static void on_decided(ApiCall *call) {
+static void write_forbid(WriteCall *write) {
+        HttpExchange *exchange = TAKE(write->call.exchange);
+
+        if (exchange)
+                api_refuse(write->call.api, exchange, ROLE_ADMIN,
+                           write->changes[write->i_refused].asked.name,
+                           write->refusal_diag.message);
+        api_call_end(&write->call);
+}
+
+static void on_checked(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
 
         if (write->maybe_made && write->n_as_sent > 0 && write->n_otherwise == 0)
                 write_succeed(write);
+        else if (write->refusal == 403)
+                write_forbid(write);
         else if (write->refusal != 0)
                 write_refuse(write, write->refusal, write->changes[write->i_refused].asked.name,
                              write->refusal_diag.message);
         else
                 write_read_versions(write);
+}
+
+static void model_range(ApiCall *call, size_t i, RegistryRange *range) {
+        WriteCall *write = container_of(call, WriteCall, call);
+        const UnitChange *change = &write->changes[i];
+
+        range->key = (RecordKey){ .kind = RECORD_UNIT,
+                                  .unit = change->template ? change->template
+                                                           : change->asked.name };
+        range->revision = write->revision;
+}
+
+static int model_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        WriteCall *write = container_of(call, WriteCall, call);
+        const UnitChange *change = &write->changes[i];
+        const char *what = unit_change_beyond_operate(change,
+                                                      page->n_records > 0 ? page->records : NULL);
+
+        if (what && (write->refusal != 403 || i < write->i_refused)) {
+                write->refusal = diag_set(&write->refusal_diag, 403, "%s %s", what,
+                                          change->asked.name);
+                write->i_refused = i;
+        }
+        return 0;
+}
+
+/* Compares what others than admins send with what is stored (unit-access.c). */
+static void on_decided(ApiCall *call) {
+        WriteCall *write = container_of(call, WriteCall, call);
+
+        call->fetch.range = model_range;
+        call->fetch.take = model_take;
+        api_call_fetch(call, write->is_admin ? 0 : write->n_changes, on_checked);
 }
 
 static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -403,6 +463,17 @@ static void write_fail(ApiCall *call, int status) {
                 api_call_give_up(call, REGISTRY_E_UNREACHABLE);
 }
 
+/* Replaces who the client says that it is by who it is. */
+static int write_name_author(const WriteCall *write, Unit *asked) {
+        if (!write->is_signed ||
+            (asked->by && http_exchange_peer(write->call.exchange)->kind == HTTP_PEER_OWNER))
+                return 0; /* root may speak for the user who ran sudo */
+
+        free_text(asked->by);
+        asked->by = strdup(write->call.user);
+        return asked->by ? 0 : -ENOMEM;
+}
+
 void api_units_write(Api *api, HttpExchange *exchange, UnitChange *changes, size_t n_changes,
                      bool is_batch) {
         WriteCall *write = api_call_new(sizeof(*write), api, exchange, &write_vtable);
@@ -414,10 +485,14 @@ void api_units_write(Api *api, HttpExchange *exchange, UnitChange *changes, size
         write->changes = changes;
         write->n_changes = n_changes;
         write->is_batch = is_batch;
+        write->is_admin = api_role(api, exchange) == ROLE_ADMIN;
+        write->is_signed = !api->options.access->is_open;
         write->patience_end_us = loop_now_us(registry_loop(api->registry)) + BATCH_PATIENCE_US;
         for (size_t i = 0; i < n_changes; i++) {
                 int r = unit_change_prepare(&changes[i]);
 
+                if (r == 0)
+                        r = write_name_author(write, &changes[i].asked);
                 if (r < 0) {
                         api_call_fail(&write->call, r);
                         return;

@@ -30,8 +30,11 @@ typedef struct UnitChange {
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
         VersionsRecord versions;      /* owned: the unit's versions (unit-versions.h) */
         bool puts_versions;
+        bool was_launched;         /* the stored record wanted that */
+        char *template;            /* owned: see unit_change_find_template() */
         UnitRecord sent;           /* owned: the record in the last transaction... */
         int64_t sent_mod_revision; /* ...the mod_revision that it replaced... */
+        const char *sent_action;   /* ...its unit_change_action()... */
         int sent_status;           /* ...and its `status` */
         HashNode node;             /* key: hash; used while files are counted */
 } UnitChange;
@@ -54,6 +57,18 @@ int unit_change_decide(UnitChange *change, const Record *record, int64_t revisio
  * is unknown, which may have created what was destroyed since. */
 void unit_changes_compare(RegistryWrite *txn, const UnitChange *changes, size_t n_changes,
                           int64_t revision, int64_t unknown_revision);
+
+/* After the decision: set `template` to the name of the unit's template if the unit is a new instance, else to NULL. Returns 0 or -ENOMEM. */
+int unit_change_find_template(UnitChange *change);
+
+/* Does the change need more than the role operate? `model` is the record of `template`, if that is set, or else of the unit; NULL = there is none. Returns NULL, or static words that the unit's name completes. */
+const char *unit_change_beyond_operate(const UnitChange *change, const Record *model);
+
+/* What a decided change does, as the command of fleetctl would be called; static. */
+const char *unit_change_action(const UnitChange *change);
+
+/* Log the changes that were sent to the store. */
+void unit_changes_log(const ApiCall *call, const UnitChange *changes, size_t n_changes);
 
 /* Carry out the changes, all or none, and answer. Takes the array, which is sorted by name; the
  * names are valid, and each is there once. */

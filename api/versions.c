@@ -107,6 +107,15 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
         api_call_fetch(call, versions->answer.n_versions * ELEMENTSOF(places), versions_reply);
 }
 
+static int take_request(UnitVersions *answer, const UnitRecord *unit) {
+        if (!unit->by)
+                return 0;
+
+        answer->asked_by = strdup(unit->by);
+        answer->asked_for = strdup(job_state_to_string(unit->desired));
+        return answer->asked_by && answer->asked_for ? 0 : -ENOMEM;
+}
+
 static void on_unit(ApiCall *call, const RegistryPage *page) {
         VersionsCall *versions = container_of(call, VersionsCall, call);
         RegistryRange range = { .key = { .kind = RECORD_VERSIONS, .unit = versions->answer.name } };
@@ -121,7 +130,10 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
         memcpy(versions->file, page->records->unit.file, sizeof(versions->file));
         versions->create_revision = page->records->create_revision;
         range.revision = versions->revision = page->revision;
-        api_call_read(call, &range, on_versions);
+        if (take_request(&versions->answer, &page->records->unit) < 0)
+                api_call_fail(call, -ENOMEM);
+        else
+                api_call_read(call, &range, on_versions);
 }
 
 void api_versions_get(Api *api, HttpExchange *exchange, const char *name) {

@@ -307,9 +307,9 @@ static bool wait_decode(Api *api, HttpExchange *exchange, WaitRequest *ret_reque
         else if (ret_request->n_units > API_WAIT_UNITS_MAX)
                 api_reply_error(api, exchange, 413, "more than %d units in one request",
                                 API_WAIT_UNITS_MAX);
-        else if (api->n_waits >= API_WAITS_MAX)
+        else if (api->n_waits >= api_share(exchange, API_WAITS_MAX))
                 api_reply_error(api, exchange, 503,
-                                "%d clients are waiting already: try again later", API_WAITS_MAX);
+                                "%u clients are waiting already: try again later", api->n_waits);
         else
                 return true;
         return false;

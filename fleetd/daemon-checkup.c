@@ -40,6 +40,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .n_units = agent_stats(daemon->agent).n_units,
                 .n_late = agent_count_late(daemon->agent),
         };
+        daemon_report_access(daemon, ret_report);
 }
 
 static int64_t on_checkup(ReportRecord *ret_report, void *userdata) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The daemon's object, shared by its files: daemon.c (parts, start and end), daemon-member.c
+/* The daemon's object, shared by its files: daemon.c (parts, start and end), daemon-access.c (who gets in), daemon-member.c
  * (connection to the store, membership), daemon-address.c (the machine's own address),
  * daemon-store.c (choice of the store), daemon-checkup.c (reports for checkups), daemon-reload.c
  * (reloading the configuration), daemon-leave.c (leaving the cluster), daemon-status.c (status,
@@ -23,6 +23,19 @@
 #include "lib/serve/serve.h"
 
 typedef struct Daemon Daemon;
+
+enum {
+        HTTPS_CONNECTIONS_MAX = 128, /* at api_listen */
+        CERTIFICATES_MAX = 6,
+};
+
+/* A file of certificates that the configuration names. */
+typedef struct Certificate {
+        const char *key;  /* static */
+        const char *path; /* borrowed from the configuration */
+        bool is_authority;
+        uint64_t expires_s; /* since 1970 */
+} Certificate;
 
 /* What the daemon is doing, as shown by the service manager; the texts are in phase_text(). */
 typedef enum DaemonPhase {
@@ -62,6 +75,7 @@ struct Daemon {
         Registry *registry;
         Host *host;
         HttpServer *http;
+        HttpServer *https; /* serves api_listen, or NULL */
         Api *api;
         Agent *agent;
         Engine *engine;
@@ -72,6 +86,12 @@ struct Daemon {
         Notify notify;
         Child *reader; /* owned; reads the files of a reload; NULL = none is under way */
         Output output; /* writes dumps of the state to standard output */
+
+        Access access;                        /* the rules in force */
+        char access_hash[UNIT_HASH_BYTES];    /* empty if their file is missing or broken */
+        Diag access_fault;                    /* why people are locked out, until the next reload */
+        uint64_t expires_s[CERTIFICATES_MAX]; /* cache of daemon_certificates()... */
+        uint64_t certificates_us;             /* ...and when it was filled; 0 = never */
 
         OwnAddress address;        /* by which others know this machine */
         LoopIo addresses;          /* reports changes of the machine's addresses... */
@@ -107,6 +127,19 @@ struct Daemon {
 
 /* Start to shut down, to end with this exit code. Does nothing when called again. */
 void daemon_close(Daemon *daemon, int exit_code);
+
+/* Make a server for the API, without a socket. Returns 0 or -ENOMEM. */
+int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server);
+
+/* Put access.conf in force, disconnect clients whose role it lowers, and serve api_listen unless that is done already. Logs what fails. */
+void daemon_renew_access(Daemon *daemon);
+
+/* List the files of certificates that can be read; they are read again if the last time is `max_age_us` ago. Returns how many there are. */
+size_t daemon_certificates(Daemon *daemon, uint64_t max_age_us,
+                           Certificate ret_certificates[static CERTIFICATES_MAX]);
+
+/* Add rules and certificates to the daemon's report. */
+void daemon_report_access(Daemon *daemon, ReportRecord *report);
 
 /* Choose the store and make it. Returns 0 or a negative errno; logs errors. */
 int daemon_make_store(Daemon *daemon);

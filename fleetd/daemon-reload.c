@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
@@ -99,6 +100,7 @@ static void on_files_read(size_t n_bytes, void *userdata) {
 
         (void)n_bytes;
         daemon->reader = child_free(daemon->reader);
+        daemon_renew_access(daemon); /* a fault in fleet.conf must not delay a revocation */
         r = reload(daemon, &diag);
         if (r < 0)
                 log_line(LOG_ERR,
@@ -107,24 +109,31 @@ static void on_files_read(size_t n_bytes, void *userdata) {
         notify_ready(&daemon->notify);
 }
 
-/* Runs in the child. Errors are left to reload(), which reads the same files. */
+static void read_ahead(const char *path) {
+        _cleanup_(freep) char *text = NULL;
+        struct stat st;
+
+        if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
+                (void)file_read(path, FILE_AHEAD_MAX_BYTES, &text, NULL);
+}
+
+/* Runs in the child. Errors are left to on_files_read(), which reads the same files. */
 static void read_files(int fd, void *userdata) {
         const Daemon *daemon = userdata;
         StrList notices = { 0 };
         Config next = { 0 };
 
         (void)fd;
+        read_ahead(daemon->config->access_file);
+        read_ahead(daemon->config->api_cafile);
+        read_ahead(daemon->config->api_certfile);
+        read_ahead(daemon->config->api_keyfile);
         if (config_load(&next, daemon->config_path, environ, &notices, NULL) < 0)
                 return;
 
-        const char *const paths[] = { next.etcd_cafile, next.etcd_certfile, next.etcd_keyfile };
-
-        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
-                _cleanup_(freep) char *text = NULL;
-
-                if (*paths[i])
-                        (void)file_read(paths[i], FILE_AHEAD_MAX_BYTES, &text, NULL);
-        }
+        read_ahead(next.etcd_cafile);
+        read_ahead(next.etcd_certfile);
+        read_ahead(next.etcd_keyfile);
 }
 
 void daemon_on_reload(void *userdata) {

@@ -119,6 +119,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
                      store_is_connected(daemon->store) ? DAEMON_END_US : DAEMON_END_CUT_OFF_US);
 
         daemon->http = http_server_free(daemon->http);
+        daemon->https = http_server_free(daemon->https);
         daemon->n_closing = 3;
         api_close(TAKE(daemon->api), on_api_closed, daemon);
         agent_close(daemon->agent, on_agent_closed, daemon);
@@ -154,6 +155,8 @@ static unsigned connections_max(const Daemon *daemon) {
         struct rlimit limit;
         unsigned n;
 
+        if (*daemon->config->api_listen)
+                n_ours += HTTPS_CONNECTIONS_MAX * HTTP_TLS_DESCRIPTORS;
         if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur >= n_ours + HTTP_CONNECTIONS_MAX)
                 return HTTP_CONNECTIONS_MAX;
 
@@ -163,26 +166,32 @@ static unsigned connections_max(const Daemon *daemon) {
         return n;
 }
 
-static int make_http(Daemon *daemon) {
+int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server) {
         const HttpLimits limits = {
                 .max_header_bytes = HTTP_HEADER_MAX_BYTES,
                 .max_body_bytes = HTTP_BODY_MAX_BYTES,
-                .max_connections = connections_max(daemon),
+                .max_connections = max_connections,
                 .max_output_bytes = HTTP_OUTPUT_MAX_BYTES,
                 .max_input_bytes = HTTP_INPUT_MAX_BYTES,
                 .idle_timeout_s = HTTP_IDLE_TIMEOUT_S,
                 .request_timeout_s = HTTP_REQUEST_TIMEOUT_S,
                 .reply_timeout_s = HTTP_REPLY_TIMEOUT_S,
         };
+
+        return http_server_new(ret_server, daemon->loop, "fleetd/" FLEET_VERSION, &limits,
+                               api_handle, daemon->api);
+}
+
+static int make_http(Daemon *daemon) {
         int r;
 
-        r = http_server_new(&daemon->http, daemon->loop, "fleetd/" FLEET_VERSION, &limits,
-                            api_handle, daemon->api);
+        r = daemon_make_server(daemon, connections_max(daemon), &daemon->http);
         if (r < 0)
                 return r;
 
         r = listen_inherited(daemon->http);
-        if (r == 0)
+        daemon_renew_access(daemon);
+        if (r == 0 && !daemon->https)
                 log_line(LOG_NOTICE, "No socket was passed, so there is no API here; systemctl "
                                      "start fleet.socket passes one");
         return r < 0 ? r : 0;
@@ -259,6 +268,7 @@ static int make_api(Daemon *daemon) {
                 .report_userdata = daemon,
                 .max_readouts = 64,
                 .has_user_manager = daemon->config->systemd_user,
+                .access = &daemon->access,
         };
 
         return api_new(&daemon->api, daemon->registry, &options);
@@ -313,6 +323,7 @@ static void daemon_done(Daemon *daemon) {
         output_done(&daemon->output);
         loop_free(daemon->loop);
         strlist_done(&daemon->troubles);
+        access_done(&daemon->access);
 }
 
 /* Starts the daemon and runs it to its end. */

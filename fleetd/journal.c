@@ -26,7 +26,7 @@
 #include "lib/base/datagram.h"
 
 enum {
-        FIELDS_MAX = 5,
+        FIELDS_MAX = 7 + LOG_UNITS_MAX,
         FIELD_PARTS = 4,
 };
 
@@ -68,6 +68,10 @@ int journal_send(const char *path, int priority, const LogSubject *subject, cons
         entry_add(&entry, "SYSLOG_IDENTIFIER\n", program_invocation_short_name);
         entry_add(&entry, "FLEET_UNIT\n", subject->unit);
         entry_add(&entry, "FLEET_MACHINE\n", subject->machine);
+        entry_add(&entry, "FLEET_USER\n", subject->user);
+        entry_add(&entry, "FLEET_ACTION\n", subject->action);
+        for (size_t i = 0; i < subject->n_units && i < LOG_UNITS_MAX; i++)
+                entry_add(&entry, "FLEET_UNIT\n", subject->units[i]);
         message.msg_iovlen = entry.n_fields * FIELD_PARTS;
 
         fd = datagram_open(path);

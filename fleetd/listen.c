@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The API's sockets come only from systemd (section 8 of docs/compatibility.md). fleet.socket
- * decides who may reach the API: that is where an admin looks, and it applies before the daemon
- * runs. So there is no option to listen on an address.
- */
+/* Sockets on which the API speaks plain HTTP come only from systemd (section 8 of docs/compatibility.md). fleet.socket decides who may reach them: that is where an admin looks, and it applies before the daemon runs. */
 
 #include "fleetd/listen.h"
 
@@ -15,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/log.h"
+#include "lib/serve/serve.h"
 
 int listen_inherited(HttpServer *server) {
         int n_passed = sd_listen_fds(true), n_served = 0;
@@ -43,4 +41,17 @@ int listen_inherited(HttpServer *server) {
                 n_served++;
         }
         return n_served;
+}
+
+int listen_at(HttpServer *server, const char *address) {
+        ServeAddress parsed;
+        AddressList list;
+        int fd;
+
+        if (serve_address_parse(address, &parsed, NULL) < 0)
+                return -EINVAL;
+
+        list = address_list_parse(parsed.host, parsed.port);
+        fd = address_listen(&list.items[0], true);
+        return fd < 0 ? fd : http_server_listen(server, fd);
 }

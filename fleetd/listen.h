@@ -7,3 +7,6 @@
  * no other. Descriptors that cannot be served are logged and closed. Returns the number of sockets
  * served, or a negative errno. */
 int listen_inherited(HttpServer *server);
+
+/* Serve at an address of the configuration, which the machine need not have yet. Returns 0 or a negative errno. */
+int listen_at(HttpServer *server, const char *address);

@@ -2,7 +2,7 @@
 pages = ['fleetctl.1']
 daemon_tables = []
 if get_option('daemon')
-  pages += ['fleetd.8', 'fleet.conf.5', 'fleet.unit.5']
+  pages += ['fleetd.8', 'fleet.conf.5', 'fleet.unit.5', 'fleet-access.conf.5', 'fleet-certs.8']
   daemon_tables = declare_dependency(sources: 'manual-fleetd.c', compile_args: '-DMANUAL_HAS_DAEMON',
     link_with: [fleetd_parts, registry, serve, builtin, etcd, store, loop])
 endif

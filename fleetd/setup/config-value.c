@@ -293,6 +293,13 @@ int config_value_listen(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
+int config_value_listen_one(const char *text, void *target, Diag *diag) {
+        ServeAddress address;
+        int r = *text ? serve_address_parse(text, &address, diag) : 0;
+
+        return r < 0 ? r : config_value_string(text, target, diag);
+}
+
 int config_value_metadata(const char *text, void *target, Diag *diag) {
         Metadata metadata = { 0 };
         int r;

@@ -53,6 +53,9 @@ int config_value_store(const char *text, void *target, Diag *diag);
  * listens nowhere. */
 int config_value_listen(const char *text, void *target, Diag *diag);
 
+/* char *: one such address, or nothing. */
+int config_value_listen_one(const char *text, void *target, Diag *diag);
+
 /* StrList: URLs http://HOST:PORT or https://HOST:PORT, separated by commas; brackets around the
  * list and quotes around a URL are allowed. An empty text names no server. */
 int config_value_endpoints(const char *text, void *target, Diag *diag);

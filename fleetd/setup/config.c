@@ -155,6 +155,41 @@ static const ConfigKey keys[] = {
           .initial = "/fleet/",
           .help = "Where in etcd the records of this cluster are. Every machine of a cluster has\n"
                   "the same; one etcd can hold several clusters." },
+        { .name = "access_file",
+          .parse = config_value_path,
+          .offset = offsetof(Config, access_file),
+          .needs_restart = true,
+          .initial = "/etc/fleet/access.conf",
+          .help = "Says who may do what through the API: fleet-access.conf(5). If there is no\n"
+                  "such file, whoever reaches the socket may do everything." },
+        { .name = "api_listen",
+          .parse = config_value_listen_one,
+          .offset = offsetof(Config, api_listen),
+          .needs_restart = true,
+          .initial = "",
+          .help = "Where to serve the API by TLS, to clients with a certificate: ADDRESS:PORT,\n"
+                  "with 0.0.0.0 or [::] for all addresses. Needs the next three keys, and admits\n"
+                  "nobody without access_file. Empty: only on the sockets of fleet.socket." },
+        { .name = "api_certfile",
+          .parse = config_value_optional_path,
+          .offset = offsetof(Config, api_certfile),
+          .needs_restart = true,
+          .initial = "",
+          .help = "PEM file of the certificate to show at api_listen, and those between it and\n"
+                  "its authority. Read again for every new connection, like the next two." },
+        { .name = "api_keyfile",
+          .parse = config_value_optional_path,
+          .offset = offsetof(Config, api_keyfile),
+          .needs_restart = true,
+          .initial = "",
+          .help = "PEM file of its key." },
+        { .name = "api_cafile",
+          .parse = config_value_optional_path,
+          .offset = offsetof(Config, api_cafile),
+          .needs_restart = true,
+          .initial = "",
+          .help = "PEM file of the authorities that may vouch for people. The store must not\n"
+                  "trust them, or everybody with a certificate is root." },
         { .name = "public_ip",
           .parse = config_value_address,
           .offset = offsetof(Config, public_ip),
@@ -432,6 +467,27 @@ static int check_served(const Config *config, Diag *diag) {
         return 0;
 }
 
+/* The API is on the network with certificates of both sides, or not at all. */
+static int check_api(const Config *config, Diag *diag) {
+        const struct {
+                const char *key, *path;
+        } files[] = { { "api_certfile", config->api_certfile },
+                      { "api_keyfile", config->api_keyfile },
+                      { "api_cafile", config->api_cafile } };
+
+        for (size_t i = 0; i < ELEMENTSOF(files); i++)
+                if (!*files[i].path != !*config->api_listen)
+                        return diag_set(diag, -EINVAL, "%s is set, but %s is not: set both or none",
+                                        *files[i].path ? files[i].key : "api_listen",
+                                        *files[i].path ? "api_listen" : files[i].key);
+        if (*config->api_cafile && streq(config->api_cafile, config->store_cafile))
+                return diag_set(
+                        diag, -EINVAL,
+                        "api_cafile and store_cafile are the same, so people could write to the "
+                        "store whatever their role is: give them an authority of their own");
+        return 0;
+}
+
 /* Checks settings that depend on each other. */
 static int check(const Config *config, Diag *diag) {
         int r;
@@ -452,6 +508,8 @@ static int check(const Config *config, Diag *diag) {
                         : config->etcd_servers.n_items > 0 ? "etcd_servers is set"
                                                            : "etcd_username is set");
         r = check_served(config, diag);
+        if (r == 0)
+                r = check_api(config, diag);
         return r < 0 ? r : check_tls(config, diag);
 }
 
@@ -579,6 +637,11 @@ void config_done(Config *config) {
         free(config->etcd_certfile);
         free(config->etcd_keyfile);
         free(config->etcd_key_prefix);
+        free(config->access_file);
+        free(config->api_listen);
+        free(config->api_certfile);
+        free(config->api_keyfile);
+        free(config->api_cafile);
         free(config->public_ip);
         metadata_done(&config->metadata);
         free(config->units_directory);

@@ -41,6 +41,11 @@ typedef struct Config {
         char *etcd_certfile;   /* absolute path; empty exactly if etcd_keyfile is */
         char *etcd_keyfile;    /* absolute path, or empty */
         char *etcd_key_prefix; /* prefix of all our keys */
+        char *access_file;     /* absolute path */
+        char *api_listen;      /* address of the API over TLS; empty = none */
+        char *api_certfile;    /* like the next two, empty exactly if api_listen is */
+        char *api_keyfile;
+        char *api_cafile;
         char *public_ip;       /* IPv4 or IPv6 address; empty = detected */
         Metadata metadata;     /* of this machine */
         uint64_t agent_ttl_us; /* a machine that is silent for this long counts as lost; >= 2 s */

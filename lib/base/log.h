@@ -11,14 +11,18 @@
 #include <stddef.h>
 #include <syslog.h>
 
-/* What a line is about; either may be NULL. They become FLEET_UNIT= and FLEET_MACHINE= in the
- * journal. */
+/* What a line is about; each may be NULL. They become FLEET_UNIT=, FLEET_MACHINE=, FLEET_USER= and FLEET_ACTION= in the journal. */
 typedef struct LogSubject {
-        const char *unit;    /* unit name */
-        const char *machine; /* machine ID */
+        const char *unit;         /* unit name */
+        const char *machine;      /* machine ID */
+        const char *user;         /* the client of the API... */
+        const char *action;       /* ...and what it has done */
+        const char *const *units; /* further units, LOG_UNITS_MAX at most */
+        size_t n_units;
 } LogSubject;
 
 enum {
+        LOG_UNITS_MAX = 32,                    /* of LogSubject.units */
         LOG_TEXT_BYTES = 2048,                 /* longer text is cut */
         LOG_LINE_BYTES = LOG_TEXT_BYTES + 512, /* with level and unit */
 };

@@ -33,7 +33,7 @@ typedef struct TlsIdentity {
         bool is_protocol_implied; /* a peer without ALPN is taken to speak it */
 } TlsIdentity;
 
-enum { TLS_NAME_MAX_BYTES = 120 };
+enum { TLS_NAME_MAX_BYTES = 120 /* longest name of a holder */ };
 
 /* Whom a certificate names. Each name is UTF-8 without control characters, of 1 to TLS_NAME_MAX_BYTES bytes. */
 typedef struct TlsHolder {

@@ -17,6 +17,8 @@ void unit_versions_done(UnitVersions *versions) {
         free(versions->versions);
         free_text(versions->name);
         free_text(versions->set);
+        free_text(versions->asked_by);
+        free_text(versions->asked_for);
         *versions = (UnitVersions){ 0 };
 }
 
@@ -35,6 +37,8 @@ int unit_versions_encode(const UnitVersions *versions, Buf *out) {
         JsonOut json = json_out_begin(out);
 
         json_out_open(&json, '{');
+        json_out_string(&json, "askedBy", versions->asked_by);
+        json_out_string(&json, "askedFor", versions->asked_for);
         json_out_string(&json, "name", versions->name);
         json_out_string(&json, "set", versions->set);
         json_out_key(&json, "versions");
@@ -93,6 +97,10 @@ int unit_versions_decode(const char *json, size_t n_bytes, UnitVersions *ret_ver
                 r = json_in_get_string(root, "name", &versions.name, diag);
         if (r == 0)
                 r = json_in_get_string(root, "set", &versions.set, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "askedBy", &versions.asked_by, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "askedFor", &versions.asked_for, diag);
         if (r == 0)
                 r = versions_read(root, &versions, diag);
         if (r < 0)

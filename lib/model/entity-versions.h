@@ -23,6 +23,8 @@ typedef struct UnitVersion {
 typedef struct UnitVersions {
         const char *name;
         const char *set;       /* or NULL */
+        const char *asked_by;  /* who made the last request, or NULL */
+        const char *asked_for; /* the desired state since then; NULL if `asked_by` is */
         UnitVersion *versions; /* owned array */
         size_t n_versions;
 } UnitVersions;

@@ -44,6 +44,9 @@ void report_record_done(ReportRecord *record) {
         free_text(record->store);
         free_text(record->store_version);
         free_text(record->why);
+        free_text(record->access);
+        free_text(record->access_fault);
+        free_text(record->certificate);
         *record = (ReportRecord){ 0 };
 }
 
@@ -52,8 +55,13 @@ int report_record_encode(const ReportRecord *record, char **ret_json) {
         JsonOut out = json_out_begin(&buf);
 
         json_out_open(&out, '{');
+        json_out_string(&out, "access", record->access);
+        json_out_string(&out, "accessFault", record->access_fault);
         json_out_string(&out, "address", record->address);
         json_out_number(&out, "asked", record->asked);
+        json_out_string(&out, "certificate", record->certificate);
+        if (record->expires_s > 0)
+                json_out_number(&out, "expires", record->expires_s);
         json_out_true(&out, "hostLost", record->is_host_lost);
         json_out_string(&out, "hostname", record->hostname);
         json_out_number(&out, "late", record->n_late);
@@ -72,9 +80,15 @@ static int report_read_texts(const json_t *root, ReportRecord *record, Diag *dia
                 const char *key;
                 const char **text;
         } texts[] = {
-                { "address", &record->address }, { "hostname", &record->hostname },
-                { "store", &record->store },     { "storeVersion", &record->store_version },
-                { "version", &record->version }, { "why", &record->why },
+                { "address", &record->address },
+                { "hostname", &record->hostname },
+                { "store", &record->store },
+                { "storeVersion", &record->store_version },
+                { "version", &record->version },
+                { "why", &record->why },
+                { "access", &record->access },
+                { "accessFault", &record->access_fault },
+                { "certificate", &record->certificate },
         };
         int r = 0;
 
@@ -88,6 +102,8 @@ static int report_read(const json_t *root, ReportRecord *record, Diag *diag) {
 
         if (r == 0)
                 r = json_in_get_number(root, "asked", &record->asked, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "expires", &record->expires_s, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "hostLost", &record->is_host_lost, diag);
         if (r == 0)

@@ -77,6 +77,7 @@ uint64_t unit_record_last_generation(const UnitRecord *record) {
 void unit_record_done(UnitRecord *record) {
         restarts_done(&record->restarts);
         free(record->rollout);
+        free_text(record->by);
         *record = (UnitRecord){ 0 };
 }
 
@@ -84,6 +85,7 @@ int unit_record_copy(const UnitRecord *record, UnitRecord *ret_copy) {
         const UnitRollout *rollout = record->rollout;
         UnitRecord copy = *record;
 
+        copy.by = NULL;
         if (rollout) {
                 copy.rollout = unit_rollout_new(rollout->former, rollout->upto,
                                                 rollout->generation);
@@ -118,6 +120,7 @@ int unit_record_encode(const UnitRecord *record, char **ret_json) {
         JsonOut out = json_out_begin(&buf);
 
         json_out_open(&out, '{');
+        json_out_string(&out, "by", record->by);
         json_out_string(&out, "desired", job_state_to_string(record->desired));
         json_out_string(&out, "file", record->file);
         if (record->rollout) {
@@ -185,6 +188,8 @@ int unit_record_decode(const char *json, size_t n_bytes, UnitRecord *ret_record,
                 r = json_in_get_restarts(root, "restarts", &record.restarts, diag);
         if (r == 0)
                 r = get_scope(root, &record, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "by", &record.by, diag);
         if (r == 0)
                 r = get_rollout(root, &record.rollout, diag);
         if (r < 0)

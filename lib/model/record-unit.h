@@ -44,6 +44,7 @@ typedef struct UnitRecord {
         Restarts restarts;    /* restarts of a global unit on single machines; these do not change
                                 `generation`, so other machines are not affected */
         UnitRollout *rollout; /* owned; NULL = all machines have `file` */
+        const char *by;       /* owned: who made the last request; NULL = not known */
 } UnitRecord;
 
 /* Returns the hash of the content that the unit has on this machine. Borrowed. */
@@ -58,10 +59,10 @@ uint64_t unit_record_restart_on(const UnitRecord *record, const char *machine);
 /* Returns the largest generation of any request for this unit. */
 uint64_t unit_record_last_generation(const UnitRecord *record);
 
-/* Are the two records equal? */
+/* Are the two records equal, apart from `by`? */
 bool unit_record_equals(const UnitRecord *a, const UnitRecord *b);
 
-/* Copy. Returns 0 or -ENOMEM. */
+/* Copy all but `by`, which is for people: a leader keeps a copy of every record. Returns 0 or -ENOMEM. */
 int unit_record_copy(const UnitRecord *record, UnitRecord *ret_copy);
 
 /* Free the members and zero them; to JSON; from JSON. */

@@ -192,8 +192,12 @@ typedef struct ReportRecord {
         const char *why;           /* why it is not a cluster member; NULL if it is */
         bool is_host_lost;         /* its systemd does not answer */
         uint64_t n_units;          /* scheduled to the machine or present on it */
-        uint64_t n_late; /* how many of them have had an outdated state in the store for some
+        uint64_t n_late;    /* how many of them have had an outdated state in the store for some
                                 seconds */
+        const char *access; /* hash of the rules of its access.conf; NULL without any */
+        const char *access_fault; /* what is wrong with that file, api_listen or a certificate */
+        const char *certificate;  /* path of the one that expires first... */
+        uint64_t expires_s;       /* ...and when, since 1970 */
 } ReportRecord;
 
 /* Free the members and zero them; to JSON; from JSON. As described above. */

@@ -83,6 +83,13 @@ HttpMethod http_exchange_method(const HttpExchange *exchange) {
         return exchange->method;
 }
 
+const HttpPeer *http_exchange_peer(const HttpExchange *exchange) {
+        static const HttpPeer root = { .kind = HTTP_PEER_OWNER };
+
+        (void)exchange;
+        return &root;
+}
+
 const char *http_exchange_path(const HttpExchange *exchange) {
         return exchange->path;
 }

@@ -29,7 +29,7 @@ static void sink(int priority, const LogSubject *subject, const char *text) {
         n_relieved += strstr(text, "The lease is held and renewed again") != NULL;
 }
 
-static void listen(int priority) {
+static void hear(int priority) {
         says_wiped = false;
         n_troubles = n_relieved = 0;
         log_set_sink(sink);
@@ -329,7 +329,7 @@ START_TEST(test_outage_is_told_once) {
         Sim sim;
 
         set_up(&sim);
-        listen(LOG_DEBUG);
+        hear(LOG_DEBUG);
         for (unsigned i = 1; i <= 2; i++) {
                 sim_cut(&sim, 0, true);
                 rig_run_ms(&sim.rig, 600000);
@@ -340,7 +340,7 @@ START_TEST(test_outage_is_told_once) {
                 ck_assert_uint_eq(n_relieved, i);
         }
 
-        listen(LOG_WARNING);
+        hear(LOG_WARNING);
         memory_store_set_full(sim.rig.memory, true);
         update(&sim, "192.0.2.1", "", 60);
         rig_run_ms(&sim.rig, 600000);
@@ -364,7 +364,7 @@ START_TEST(test_wiped_store) {
                 if (is_restored)
                         rig_set(&sim.rig, "unit/other.service",
                                 "{\"desired\":\"inactive\",\"file\":\"x\",\"generation\":1}");
-                listen(LOG_ERR);
+                hear(LOG_ERR);
                 sim_cut(&sim, 0, false);
                 rig_run_ms(&sim.rig, 600000);
                 listen_no_more();
@@ -399,7 +399,7 @@ START_TEST(test_store_is_put_back_a_little) {
         memory_store_wipe(sim.rig.memory);
         while (rig_revision(&sim.rig) < revision + 10)
                 rig_set(&sim.rig, "unit/other.service", "");
-        listen(LOG_ERR);
+        hear(LOG_ERR);
         sim_cut(&sim, 0, false);
         rig_run_ms(&sim.rig, 60000);
         listen_no_more();

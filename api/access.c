@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A line is WHO ROLE, and perhaps a comment. The syntax is strict, because a line that is misread may be the one that revokes a key. */
+
+#include "api/access.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/config-text.h"
+
+struct AccessRule {
+        HttpPeerKind kind;
+        bool is_group; /* or organisation */
+        Role role;
+        char *name; /* owned; empty for anonymous clients */
+};
+
+static const char blanks[] = " \t";
+
+static const char *const role_names[_ROLE_MAX] = {
+        [ROLE_NONE] = "none",
+        [ROLE_VIEW] = "view",
+        [ROLE_OPERATE] = "operate",
+        [ROLE_ADMIN] = "admin",
+};
+
+const char *role_to_string(Role role) {
+        return role_names[role];
+}
+
+/* Parsing */
+
+/* Moves past `word` if the text begins with it. */
+static bool skip(char **text, const char *word) {
+        if (!begins_with(*text, word))
+                return false;
+        *text += strlen(word);
+        return true;
+}
+
+/* Cuts a name, bare or in quotes, and the blank after it off the text. */
+static int parse_name(char **text, char **ret_name, Diag *diag) {
+        bool is_quoted = skip(text, "\"");
+        char *name = *text, *end = name + strcspn(name, is_quoted ? "\"" : " \t\"',*");
+
+        *text = end;
+        if (is_quoted && !skip(text, "\""))
+                return diag_set(diag, -EINVAL, "the quote is not closed");
+        if (end == name || (**text && !skip(text, " ") && !skip(text, "\t")))
+                return diag_set(diag, -EINVAL,
+                                "write one name, without patterns; one with blanks or signs goes "
+                                "in double quotes");
+        *end = '\0';
+        *ret_name = name;
+        return 0;
+}
+
+static int parse_role(char *text, Role *ret_role, Diag *diag) {
+        text += strspn(text, blanks);
+        for (Role role = 0; role < _ROLE_MAX; role++) {
+                char *rest = text;
+
+                if (skip(&rest, role_names[role]) &&
+                    (!*rest || rest[strspn(rest, blanks)] == '#')) {
+                        *ret_role = role;
+                        return 0;
+                }
+        }
+        return diag_set(diag, -EINVAL,
+                        "the name must be followed by one role: none, view, operate or admin");
+}
+
+static int access_add(Access *access, AccessRule rule, const char *name) {
+        AccessRule *rules = reallocarray(access->rules, access->n_rules + 1, sizeof(*rules));
+
+        if (!rules)
+                return -ENOMEM;
+        access->rules = rules;
+
+        rule.name = strdup(name ? name : "");
+        if (!rule.name)
+                return -ENOMEM;
+        rules[access->n_rules++] = rule;
+        return 0;
+}
+
+static int parse_rule(char *line, unsigned number, void *userdata, Diag *diag) {
+        AccessRule rule = { .kind = HTTP_PEER_ANONYMOUS };
+        char *name = NULL;
+        int r = 0;
+
+        (void)number;
+        if (skip(&line, "cert:"))
+                rule.kind = HTTP_PEER_CERT;
+        else if (skip(&line, "user:"))
+                rule.kind = HTTP_PEER_USER;
+        else if (!skip(&line, "anonymous") || strcspn(line, blanks) > 0)
+                return diag_set(diag, -EINVAL,
+                                "a line begins with cert:NAME, cert:@ORGANISATION, user:NAME, "
+                                "user:@GROUP or anonymous");
+
+        if (rule.kind != HTTP_PEER_ANONYMOUS) {
+                rule.is_group = skip(&line, "@");
+                r = parse_name(&line, &name, diag);
+        }
+        if (r == 0)
+                r = parse_role(line, &rule.role, diag);
+        return r < 0 ? r : access_add(userdata, rule, name);
+}
+
+static int compare_rules(const void *left, const void *right) {
+        const AccessRule *a = left, *b = right;
+
+        if (a->kind != b->kind)
+                return a->kind < b->kind ? -1 : 1;
+        if (a->is_group != b->is_group)
+                return b->is_group ? -1 : 1;
+        if (a->role != b->role)
+                return a->role < b->role ? -1 : 1;
+        return strcmp(a->name, b->name);
+}
+
+int access_parse(Access *ret_access, const char *path, char *text, size_t n_bytes, Diag *diag) {
+        Access access = { 0 };
+        int r = config_text_lines(path, text, n_bytes, parse_rule, &access, diag);
+
+        if (r < 0) {
+                access_done(&access);
+                return r;
+        }
+        if (access.n_rules > 0)
+                qsort(access.rules, access.n_rules, sizeof(AccessRule), compare_rules);
+        *ret_access = access;
+        return 0;
+}
+
+void access_done(Access *access) {
+        for (size_t i = 0; i < access->n_rules; i++)
+                free(access->rules[i].name);
+        free(access->rules);
+        *access = (Access){ 0 };
+}
+
+/* Deciding */
+
+static const char *kind_to_string(HttpPeerKind kind) {
+        if (kind == HTTP_PEER_UNKNOWN || kind == HTTP_PEER_ANONYMOUS)
+                return "anonymous";
+        return kind == HTTP_PEER_CERT ? "cert:" : "user:";
+}
+
+int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]) {
+        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+
+        for (size_t i = 0; i < access->n_rules; i++) {
+                const AccessRule *rule = &access->rules[i];
+
+                if (buf_printf(&text, "%s%s\"%s\" %s\n", kind_to_string(rule->kind),
+                               rule->is_group ? "@" : "", rule->name, role_names[rule->role]) < 0)
+                        return -ENOMEM;
+        }
+        unit_text_hash(text.data ? text.data : "", text.n_bytes, ret_hash);
+        return 0;
+}
+
+static bool rule_matches(const AccessRule *rule, const HttpPeer *peer) {
+        if (rule->kind != peer->kind)
+                return false;
+        if (rule->is_group)
+                return strlist_has(&peer->groups, rule->name);
+        return rule->kind == HTTP_PEER_ANONYMOUS || streq(rule->name, peer->name);
+}
+
+Role access_role(const Access *access, const HttpPeer *peer) {
+        Role role = ROLE_NONE;
+
+        if (peer->kind == HTTP_PEER_UNKNOWN)
+                return ROLE_NONE;
+        if (peer->kind == HTTP_PEER_OWNER || (access->is_open && peer->kind != HTTP_PEER_CERT))
+                return ROLE_ADMIN;
+
+        for (size_t i = 0; i < access->n_rules; i++) {
+                const AccessRule *rule = &access->rules[i];
+
+                if (!rule_matches(rule, peer))
+                        continue;
+                if (rule->role == ROLE_NONE)
+                        return ROLE_NONE;
+                role = rule->role > role ? rule->role : role;
+        }
+        return role;
+}
+
+const char *access_user(const HttpPeer *peer, char ret_text[static ACCESS_USER_BYTES]) {
+        const char *kind = kind_to_string(peer->kind);
+
+        if (peer->kind != HTTP_PEER_OWNER && peer->kind != HTTP_PEER_UID)
+                (void)snprintf(ret_text, ACCESS_USER_BYTES, "%s%s", kind,
+                               peer->name ? peer->name : "");
+        else if (peer->uid == 0)
+                (void)snprintf(ret_text, ACCESS_USER_BYTES, "%sroot", kind);
+        else
+                (void)snprintf(ret_text, ACCESS_USER_BYTES, "%s%u", kind, (unsigned)peer->uid);
+        return ret_text;
+}

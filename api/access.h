@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The rules of access.conf, and the role that they give a client (docs/access.md). Pure. */
+
+#include "api/role.h"
+#include "lib/base/diag.h"
+#include "lib/base/macro.h"
+#include "lib/http/peer.h"
+#include "lib/unit/unit-file.h"
+
+enum {
+        ACCESS_FILE_MAX_BYTES = 256 * 1024, /* a larger file counts as broken */
+        ACCESS_USER_BYTES = 128,            /* a client's name in logs and records, and NUL */
+};
+
+typedef struct AccessRule AccessRule;
+
+/* Zeroed, it admits root and nobody else. */
+typedef struct Access {
+        AccessRule *rules; /* owned; sorted */
+        size_t n_rules;
+        bool is_open; /* there is no file: all clients of the sockets are admins */
+} Access;
+
+/* Parse the text of the file at `path`; it is modified, and must have a NUL at text[n_bytes]. Returns 0, -ENOMEM, or -EINVAL with a message that names the line. */
+int access_parse(Access *ret_access, const char *path, char *text, size_t n_bytes, Diag *diag);
+
+/* Free the members and zero them. */
+void access_done(Access *access);
+
+/* Hash the rules, regardless of their order and of comments. Returns 0 or -ENOMEM. */
+int access_hash(const Access *access, char ret_hash[static UNIT_HASH_BYTES]);
+
+/* The highest role of the rules that match the client; but none if one of them says so. */
+Role access_role(const Access *access, const HttpPeer *peer);
+
+/* Write "cert:anna", "user:ben" or "anonymous", and return `ret_text`. */
+const char *access_user(const HttpPeer *peer, char ret_text[static ACCESS_USER_BYTES]);
+
+/* The word for a role; static. */
+const char *role_to_string(Role role);

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Refuses what a client may not do, and logs who changed something or was refused.
+ *
+ * A change is logged when its call ends, also if the client has gone by then: disconnecting hides nothing. Refusals are limited, those of strangers separately, so that a port scan cannot drown the use of a revoked key.
+ */
+
+#include <stdio.h>
+
+#include "api/api-private.h"
+#include "lib/unit/unit-name.h"
+
+enum { REFUSAL_LINES_MAX = 20 /* lines per minute */ };
+
+Role api_role(const Api *api, const HttpExchange *exchange) {
+        return access_role(api->options.access, http_exchange_peer(exchange));
+}
+
+unsigned api_share(const HttpExchange *exchange, unsigned n_max) {
+        return http_exchange_peer(exchange)->kind == HTTP_PEER_CERT ? n_max - n_max / 8 : n_max;
+}
+
+/* Paths and machine IDs come from clients, and must not forge lines or steer a terminal. */
+static void mask_unprintable(char *text) {
+        for (; *text; text++)
+                if (*text < ' ' || *text > '~')
+                        *text = '?';
+}
+
+/* Refusals */
+
+static void log_refusal(Api *api, RateLimit *limit, const HttpPeer *peer, const char *unit,
+                        const char *why) {
+        char user[ACCESS_USER_BYTES], more[64] = "";
+        const LogSubject subject = { .unit = unit,
+                                     .user = access_user(peer, user),
+                                     .action = "refused" };
+        unsigned n_dropped;
+
+        if (!rate_limit_pass(limit, REFUSAL_LINES_MAX, loop_now_us(registry_loop(api->registry)),
+                             &n_dropped))
+                return;
+        if (n_dropped > 0)
+                (void)snprintf(more, sizeof(more), " (%u earlier refusals were not logged)",
+                               n_dropped);
+        log_about(LOG_WARNING, &subject, "Refused %s%s%s: %s%s", user, *peer->address ? " at " : "",
+                  peer->address, why, more);
+}
+
+void api_handle_stranger(const HttpPeer *peer, const char *why, void *userdata) {
+        Api *api = userdata;
+
+        log_refusal(api, &api->strangers, peer, NULL, why);
+}
+
+void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what) {
+        const HttpPeer *peer = http_exchange_peer(exchange);
+        Role role = api_role(api, exchange);
+        char user[ACCESS_USER_BYTES], why[512];
+
+        (void)snprintf(why, sizeof(why), "%.400s needs the role %s", what, role_to_string(needed));
+        mask_unprintable(why);
+        log_refusal(api, &api->refusals, peer,
+                    unit && unit_name_check(unit, NULL) == 0 ? unit : NULL, why);
+
+        if (role == ROLE_NONE)
+                (void)http_exchange_add_header(exchange, "Connection", "close");
+        if (peer->kind == HTTP_PEER_UID)
+                api_reply_error(
+                        api, exchange, 403,
+                        "%s, but the machine could not look up the name and the groups of %s", why,
+                        access_user(peer, user));
+        else
+                api_reply_error(api, exchange, 403, "%s, but %s has %s", why,
+                                access_user(peer, user), role_to_string(role));
+}
+
+/* Changes */
+
+void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
+        char what[LOG_TEXT_BYTES];
+        size_t n = (size_t)snprintf(what, sizeof(what), "%s", object ? object : "");
+
+        for (size_t i = 0; i < subject.n_units && n < sizeof(what); i++)
+                n += (size_t)snprintf(what + n, sizeof(what) - n, "%s%s", n > 0 ? " " : "",
+                                      subject.units[i]);
+        mask_unprintable(what);
+
+        subject.user = call->user;
+        log_about(LOG_INFO, &subject, "Request of %s%s%s%s: %s %s", call->user,
+                  *call->address ? " at " : "", call->address,
+                  call->change == API_CHANGE_MADE ? "" : ", perhaps not carried out",
+                  subject.action, what);
+}
+
+void api_call_audit(ApiCall *call, bool is_made) {
+        if (call->change == API_CHANGE_NONE || !call->vtable->audit)
+                return;
+
+        if (is_made)
+                call->change = API_CHANGE_MADE;
+        call->vtable->audit(call);
+        call->change = API_CHANGE_NONE;
+}

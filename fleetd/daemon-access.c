@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Who gets in: access.conf, the API over TLS, and the certificates in use.
+ *
+ * A fault in any of these closes a door, but never ends the daemon, whose units would then move. It is logged and shown by checkups, and each reload tries again.
+ */
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "fleetd/daemon-private.h"
+#include "fleetd/listen.h"
+#include "lib/base/file.h"
+#include "lib/base/log.h"
+
+/* The rules */
+
+static int rules_read(Access *ret_access, const char *path, Diag *diag) {
+        _cleanup_(freep) char *text = NULL;
+        struct stat st;
+        size_t n_bytes;
+        int r;
+
+        /* A link that leads nowhere is a broken file, not a missing one. */
+        if (lstat(path, &st) < 0 && errno == ENOENT) {
+                *ret_access = (Access){ .is_open = true };
+                return 0;
+        }
+        if (stat(path, &st) == 0 && !S_ISREG(st.st_mode))
+                return diag_set(diag, -EINVAL, "%s is not a regular file", path);
+
+        r = file_read(path, ACCESS_FILE_MAX_BYTES, &text, &n_bytes);
+        if (r < 0)
+                return diag_set(diag, r, "cannot read %s: %s", path, strerror(-r));
+        r = access_parse(ret_access, path, text, n_bytes, diag);
+        return r == -ENOMEM ? diag_set(diag, r, "out of memory for %s", path) : r;
+}
+
+/* The rules before and after a reload. */
+typedef struct RulesChange {
+        const Access *before, *after;
+} RulesChange;
+
+static bool is_demoted(const HttpPeer *peer, void *userdata) {
+        const RulesChange *change = userdata;
+
+        return access_role(change->after, peer) < access_role(change->before, peer);
+}
+
+static int rules_renew(Daemon *daemon, Diag *diag) {
+        _cleanup_(access_done) Access before = daemon->access;
+        RulesChange change = { .before = &before, .after = &daemon->access };
+        const char *path = daemon->config->access_file;
+        int r;
+
+        daemon->access = (Access){ 0 };
+        *daemon->access_hash = '\0';
+        r = rules_read(&daemon->access, path, diag);
+        http_server_expel(daemon->http, is_demoted, &change);
+        if (daemon->https)
+                http_server_expel(daemon->https, is_demoted, &change);
+        if (r < 0)
+                return diag_wrap(diag, r, "only root on the socket is admitted");
+
+        if (!daemon->access.is_open) {
+                (void)access_hash(&daemon->access, daemon->access_hash);
+                log_line(LOG_INFO, "Rules in force from %s: %zu", path, daemon->access.n_rules);
+        } else if (*daemon->config->api_listen)
+                return diag_set(diag, -ENOENT, "api_listen admits nobody, since there is no %s",
+                                path);
+        return 0;
+}
+
+/* The API over TLS */
+
+static StreamTlsServer api_files(const Config *config) {
+        return (StreamTlsServer){ .cert_path = config->api_certfile,
+                                  .key_path = config->api_keyfile,
+                                  .client_ca_path = config->api_cafile,
+                                  .protocol = "http/1.1" };
+}
+
+static int https_open(Daemon *daemon, Diag *diag) {
+        const HttpTls tls = { .files = api_files(daemon->config), .refused = api_handle_stranger };
+        const char *address = daemon->config->api_listen;
+        _cleanup_(http_server_freep) HttpServer *server = NULL;
+        int r;
+
+        if (daemon->https || !*address)
+                return 0;
+
+        r = daemon_make_server(daemon, HTTPS_CONNECTIONS_MAX, &server);
+        if (r == 0) {
+                http_server_use_tls(server, &tls);
+                r = listen_at(server, address);
+        }
+        if (r < 0)
+                return diag_set(diag, r, "cannot listen at api_listen=%s: %s", address,
+                                strerror(-r));
+
+        daemon->https = TAKE(server);
+        log_line(LOG_NOTICE, "Serving the API at %s, by TLS, to clients with a certificate",
+                 address);
+        return 0;
+}
+
+static int https_check_files(const Daemon *daemon, Diag *diag) {
+        const StreamTlsServer files = api_files(daemon->config);
+        int r = daemon->https ? stream_tls_server_check(&files, diag) : 0;
+
+        return r < 0 ? diag_wrap(diag, r, "api_listen admits nobody") : 0;
+}
+
+void daemon_renew_access(Daemon *daemon) {
+        Diag *fault = &daemon->access_fault;
+
+        *fault->message = '\0';
+        daemon->certificates_us = 0;
+        if (https_open(daemon, fault) < 0 || https_check_files(daemon, fault) < 0)
+                log_line(LOG_ERR, "API: %s", fault->message);
+        if (rules_renew(daemon, fault) < 0)
+                log_line(LOG_ERR, "API: %s", fault->message);
+}
+
+/* Certificates */
+
+/* Of a chain each certificate is needed; of several authorities, any. Returns 0 if the file cannot be read: those who use it say why. */
+static uint64_t read_expiry_s(const Certificate *file) {
+        TlsExpiry expiry;
+
+        if (!*file->path || stream_tls_expiry(NULL, file->path, &expiry, NULL) < 0)
+                return 0;
+        return file->is_authority ? expiry.last_s : expiry.first_s;
+}
+
+size_t daemon_certificates(Daemon *daemon, uint64_t max_age_us,
+                           Certificate ret_certificates[static CERTIFICATES_MAX]) {
+        const Config *config = daemon->config;
+        const Certificate files[CERTIFICATES_MAX] = {
+                { "api_certfile", config->api_certfile },
+                { "api_cafile", config->api_cafile, .is_authority = true },
+                { "etcd_certfile", config->etcd_certfile },
+                { "etcd_cafile", config->etcd_cafile, .is_authority = true },
+                { "store_certfile", config->store_certfile },
+                { "store_cafile", config->store_cafile, .is_authority = true },
+        };
+        uint64_t now_us = loop_now_us(daemon->loop);
+        size_t n = 0;
+
+        if (daemon->certificates_us == 0 || now_us - daemon->certificates_us >= max_age_us) {
+                daemon->certificates_us = now_us;
+                for (size_t i = 0; i < CERTIFICATES_MAX; i++)
+                        daemon->expires_s[i] = read_expiry_s(&files[i]);
+        }
+        for (size_t i = 0; i < CERTIFICATES_MAX; i++) {
+                if (daemon->expires_s[i] == 0)
+                        continue;
+                ret_certificates[n] = files[i];
+                ret_certificates[n++].expires_s = daemon->expires_s[i];
+        }
+        return n;
+}
+
+void daemon_report_access(Daemon *daemon, ReportRecord *report) {
+        Certificate certificates[CERTIFICATES_MAX];
+        size_t n = daemon_certificates(daemon, 0, certificates);
+
+        if (*daemon->access_hash)
+                report->access = daemon->access_hash;
+        /* The files may have been renewed since the last reload, and badly. */
+        if (*daemon->access_fault.message || https_check_files(daemon, &daemon->access_fault) < 0)
+                report->access_fault = daemon->access_fault.message;
+        for (size_t i = 0; i < n; i++) {
+                if (report->certificate && report->expires_s <= certificates[i].expires_s)
+                        continue;
+                report->certificate = certificates[i].path;
+                report->expires_s = certificates[i].expires_s;
+        }
+}
