@@ -21,6 +21,7 @@ void cli_done(Cli *cli) {
         strlist_done(&cli->unreached);
         cli->client = client_free(cli->client);
         cli->ssh = ssh_free(cli->ssh);
+        settings_done(&cli->settings);
 }
 
 int cli_unknown_command(const char *name, Diag *diag) {
@@ -43,6 +44,7 @@ int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag) {
         int r;
 
         flags_set_defaults(&global_flags, &cli->options);
+        settings_apply(&cli->settings, &cli->options);
         flags_read_environment(&global_flags, &cli->options);
 
         r = flags_parse(&parse, &cli->options, &cli->args, &n_taken, diag);

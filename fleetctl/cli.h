@@ -6,6 +6,7 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/command.h"
 #include "fleetctl/options/options.h"
+#include "fleetctl/options/settings.h"
 #include "fleetctl/ssh/ssh.h"
 #include "lib/base/diag.h"
 #include "lib/base/strlist.h"
@@ -18,6 +19,7 @@ struct Cli {
         Client *client;         /* owned; NULL until cli_client() creates it */
         Ssh *ssh;               /* owned; NULL until cli_ssh() creates it */
         StrList unreached;      /* IDs of machines whose own API did not answer */
+        Settings settings;      /* owned; load them before cli_parse() */
 };
 
 /* Free everything it owns. */

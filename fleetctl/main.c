@@ -77,6 +77,9 @@ int main(int argc, char **argv) {
                 return cli_fail("Error opening /dev/null: %s", strerror(errno));
 
         log_set_sink(log_with_time);
+        r = settings_load(&cli.settings, &diag);
+        if (r < 0)
+                return cli_fail_because("Error", r, &diag);
         r = cli_parse(&cli, argv + 1, argc > 0 ? (size_t)argc - 1 : 0, &diag);
         if (r < 0)
                 return cli_fail_usage(&cli, r, &diag);

@@ -1,7 +1,7 @@
 # Everything but main(), so that unit tests link what the program links.
 fleetctl_parts = static_library('fleetctl-parts',
   'cli.c', 'commands.c', 'help.c',
-  'options/flags.c', 'options/suggest.c',
+  'options/flags.c', 'options/settings.c', 'options/suggest.c',
   'print/label.c', 'print/output.c', 'print/progress.c', 'print/table.c', 'print/text.c',
   'client/api.c', 'client/attached.c', 'client/author.c', 'client/client.c', 'client/endpoint.c', 'client/http-curl.c', 'client/http-explain.c', 'client/http-tls.c',
   'client/lines.c', 'client/lists.c', 'client/machines.c', 'client/order.c', 'client/readout.c', 'client/surplus.c', 'client/wait.c',

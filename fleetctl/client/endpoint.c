@@ -114,3 +114,45 @@ int endpoint_append_target(const Endpoint *endpoint, Buf *out) {
                           : endpoint->is_tls ? ":443"
                                              : ":80");
 }
+
+/* Returns a new, zeroed last item; NULL if out of memory. */
+static Endpoint *queue_grow(EndpointQueue *queue) {
+        Endpoint *items = reallocarray(queue->items, queue->n_items + 1, sizeof(*items));
+
+        if (!items)
+                return NULL;
+        queue->items = items;
+        items[queue->n_items] = (Endpoint){ 0 };
+        return &items[queue->n_items++];
+}
+
+int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag) {
+        static const char separators[] = ", \t";
+
+        for (Endpoint *endpoint = first; endpoint; endpoint = queue_grow(others)) {
+                size_t n_bytes = strcspn(text, separators);
+                int r;
+
+                endpoint->text = strndup(text, n_bytes);
+                r = endpoint->text ? parse_one(endpoint, diag) : -ENOMEM;
+                text += n_bytes + strspn(text + n_bytes, separators);
+                if (r < 0 || !*text)
+                        return r;
+        }
+        return -ENOMEM;
+}
+
+void endpoint_queue_rotate(EndpointQueue *queue, Endpoint *current) {
+        Endpoint head = queue->items[0];
+
+        memmove(queue->items, queue->items + 1, (queue->n_items - 1) * sizeof(Endpoint));
+        queue->items[queue->n_items - 1] = *current;
+        *current = head;
+}
+
+void endpoint_queue_done(EndpointQueue *queue) {
+        for (size_t i = 0; i < queue->n_items; i++)
+                endpoint_done(&queue->items[i]);
+        free(queue->items);
+        *queue = (EndpointQueue){ 0 };
+}

@@ -27,3 +27,18 @@ int endpoint_parse(const char *text, Endpoint *ret_endpoint, Diag *diag);
 /* Append HOST:PORT of a TCP endpoint. The port defaults to that of the scheme. Errors as
  * buf_append(). */
 int endpoint_append_target(const Endpoint *endpoint, Buf *out);
+
+/* Endpoints that wait for their turn; zeroed is none. */
+typedef struct EndpointQueue {
+        Endpoint *items; /* owned */
+        size_t n_items;
+} EndpointQueue;
+
+/* Parse a list, separated by commas or blanks: its first endpoint, and the others. Returns as endpoint_parse(); the caller frees both, also after an error. */
+int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag);
+
+/* Put `current` at the end of a queue that is not empty, and replace it by the head. */
+void endpoint_queue_rotate(EndpointQueue *queue, Endpoint *current);
+
+/* Free the members and zero them. */
+void endpoint_queue_done(EndpointQueue *queue);

@@ -55,6 +55,8 @@ typedef struct Slot {
         Batch *batch;         /* borrowed */
         curl_off_t n_moved;   /* bytes of bodies transferred, both ways */
         unsigned n_tries;
+        unsigned n_rotations;        /* Http.n_rotations when it was last sent... */
+        unsigned n_first_rotations;  /* ...and first */
         uint64_t retry_us;           /* when to retry; 0 = the request is in progress */
         Buf refusal;                 /* body of the last 503, kept during retries */
         int stream_result;           /* what the stream's callback returned, if not 0 */
@@ -64,6 +66,8 @@ typedef struct Slot {
 
 struct Http {
         Endpoint endpoint;
+        EndpointQueue spares;       /* further ones of fleetctl.conf */
+        unsigned n_rotations;       /* how often a spare has taken over */
         HttpRelay *relay;           /* borrowed; NULL = connect directly */
         const Options *options;     /* borrowed */
         uint64_t patience_us;       /* longest silence allowed */
@@ -81,6 +85,7 @@ Http *http_free(Http *http) {
         (void)curl_multi_cleanup(http->multi);
         curl_slist_free_all(http->headers);
         endpoint_done(&http->endpoint);
+        endpoint_queue_done(&http->spares);
         free(http);
         return NULL;
 }
@@ -94,6 +99,21 @@ static int http_add_header(Http *http, const char *header) {
         return 0;
 }
 
+/* Through a relay a connection is always made, so only the first endpoint counts. */
+static int http_take_endpoints(Http *http, const Options *options, const HttpRelay *relay,
+                               Diag *diag) {
+        int r = options->endpoint == options->remembered_endpoint
+                        ? endpoint_parse_list(options->endpoint, &http->endpoint, &http->spares,
+                                              diag)
+                        : endpoint_parse(options->endpoint, &http->endpoint, diag);
+
+        if (relay)
+                endpoint_queue_done(&http->spares);
+        for (size_t i = 0; r == 0 && i < http->spares.n_items; i++)
+                r = http_tls_check(options, &http->spares.items[i], diag);
+        return r < 0 ? r : http_tls_check(options, &http->endpoint, diag);
+}
+
 int http_new(const Options *options, HttpRelay *relay, Http **ret_http, Diag *diag) {
         _cleanup_(http_freep) Http *http = NULL;
         int r;
@@ -102,9 +122,7 @@ int http_new(const Options *options, HttpRelay *relay, Http **ret_http, Diag *di
         if (!http)
                 return -ENOMEM;
 
-        r = endpoint_parse(options->endpoint, &http->endpoint, diag);
-        if (r == 0)
-                r = http_tls_check(options, &http->endpoint, diag);
+        r = http_take_endpoints(http, options, relay, diag);
         if (r < 0)
                 return r;
 
@@ -244,6 +262,7 @@ static int slot_send(Slot *slot) {
 
         slot->n_moved = 0;
         slot->n_tries++;
+        slot->n_rotations = http->n_rotations;
         slot->retry_us = 0;
         slot->stream_result = slot->reply_error = 0;
         slot->error[0] = '\0';
@@ -265,6 +284,7 @@ static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batc
         slot->stream = stream;
         slot->batch = batch;
         slot->n_tries = 0;
+        slot->n_first_rotations = slot->http->n_rotations;
         batch->n_open++;
 
         r = slot_send(slot);
@@ -371,6 +391,26 @@ static bool slot_retry(Slot *slot, CURLcode code, const HttpFailure *failure) {
         return true;
 }
 
+/* Sends a request of which no byte has left to the next endpoint, unless it has had them all. Each endpoint gets the full patience. */
+static bool slot_move_on(Slot *slot, const HttpFailure *failure) {
+        Http *http = slot->http;
+        Diag cause = { 0 };
+
+        if (failure->is_sent || slot->n_rotations - slot->n_first_rotations >= http->spares.n_items)
+                return false;
+
+        if (slot->n_rotations == http->n_rotations) {
+                http_cause(failure, &cause);
+                log_line(LOG_WARNING, "%s: %s; trying %s", http->endpoint.text, cause.message,
+                         http->spares.items[0].text);
+                endpoint_queue_rotate(&http->spares, &http->endpoint);
+                http->n_rotations++;
+        }
+        slot->n_tries = 0;
+        slot->retry_us = slot->batch->life_us = env_now_us(env_system());
+        return true;
+}
+
 /* Handles the end of a transfer: retry it or settle it. */
 static void slot_finish(Slot *slot, CURLcode code) {
         HttpRequest *request = slot->request;
@@ -395,7 +435,7 @@ static void slot_finish(Slot *slot, CURLcode code) {
                                            slot->http->endpoint.text));
         } else if (code != CURLE_OK) {
                 failure = slot_failure(slot, code);
-                if (!slot_retry(slot, code, &failure))
+                if (!slot_move_on(slot, &failure) && !slot_retry(slot, code, &failure))
                         slot_settle(slot, slot_explain(slot, &failure));
         } else if (request->status != HTTP_STATUS_UNAVAILABLE || !slot_retry(slot, code, NULL)) {
                 slot_settle(slot, 0);
@@ -408,6 +448,8 @@ static void slot_give_up(Slot *slot, uint64_t limit_us) {
         HttpFailure failure = slot_failure(slot, CURLE_OPERATION_TIMEDOUT);
 
         (void)curl_multi_remove_handle(slot->http->multi, slot->easy);
+        if (slot_move_on(slot, &failure))
+                return;
         if (slot->refusal.n_bytes > 0) {
                 buf_done(&slot->request->reply);
                 slot->request->reply = slot->refusal;

@@ -12,6 +12,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/print/output.h"
 #include "fleetctl/print/table.h"
+#include "fleetctl/print/text.h"
 
 enum {
         TEXT_MAX_BYTES = 64 * 1024 * 1024,
@@ -91,6 +92,21 @@ static const Column columns[] = {
         { "hash", append_hash },       { "changed", append_changed },
 };
 
+static int print_request(const UnitVersions *versions) {
+        _cleanup_(buf_done) Buf by = buf_make(TEXT_MAX_BYTES);
+        JobState desired;
+        int r;
+
+        if (!versions->asked_by || !*versions->asked_by || !versions->asked_for)
+                return 0;
+
+        desired = job_state_from_string(versions->asked_for);
+        r = text_append(&by, versions->asked_by, strlen(versions->asked_by), "");
+        if (r == 0 && desired >= 0)
+                (void)printf("\nLast request: %s, by %s\n", job_state_to_string(desired), by.data);
+        return r;
+}
+
 static int print_table(const UnitVersions *versions, Diag *diag) {
         _cleanup_(table_done) Table table = { 0 };
         int r = table_init(&table, columns, ELEMENTSOF(columns), "version,when,by,hash,changed",
@@ -100,7 +116,7 @@ static int print_table(const UnitVersions *versions, Diag *diag) {
                 r = table_add_row(&table, &(Row){ versions, i }, NULL);
         if (r == 0)
                 table_print(&table, true, stdout);
-        return r;
+        return r < 0 ? r : print_request(versions);
 }
 
 static int print_json(const UnitVersions *versions) {
@@ -139,7 +155,8 @@ const Command cmd_history = {
         .usage = "[-o json] UNIT",
         .summary = "List the latest contents of a unit, and who brought them",
         .description = "Version 0 is the present content. The cluster keeps five former ones:\n"
-                       "'fleetctl diff' compares them, and 'fleetctl rollback' returns to one.\n",
+                       "'fleetctl diff' compares them, and 'fleetctl rollback' returns to one.\n"
+                       "With access.conf, a last line says who made the latest request.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,

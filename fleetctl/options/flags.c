@@ -284,6 +284,13 @@ static const char *kind_expects(FlagKind kind) {
         return expectations[kind];
 }
 
+int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag) {
+        if (flag_set(flag, value, options) < 0)
+                return diag_set(diag, -EINVAL, "invalid value \"%s\" for flag --%s: expected %s",
+                                value, flag->name, kind_expects(flag->kind));
+        return 0;
+}
+
 /* Parses the flag at parse->words[*at] and moves past it and past its value, if that is a separate
  * word. */
 static int flag_take(const FlagParse *parse, size_t *at, Options *options, Diag *diag) {
@@ -309,10 +316,7 @@ static int flag_take(const FlagParse *parse, size_t *at, Options *options, Diag 
         if (!value)
                 value = parse->words[(*at)++];
 
-        if (flag_set(flag, value, options) < 0)
-                return diag_set(diag, -EINVAL, "invalid value \"%s\" for flag --%s: expected %s",
-                                value, flag->name, kind_expects(flag->kind));
-        return 0;
+        return flag_assign(flag, value, options, diag);
 }
 
 int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, size_t *ret_n_taken,

@@ -40,6 +40,9 @@ typedef struct FlagTable {
 /* The flags that all commands accept. */
 extern const FlagTable global_flags;
 
+/* Set one flag; `options` borrows the value. Returns 0, or -EINVAL with a message. */
+int flag_assign(const Flag *flag, const char *value, Options *options, Diag *diag);
+
 /* Set the defaults of a table in `options`. */
 void flags_set_defaults(const FlagTable *table, Options *options);
 

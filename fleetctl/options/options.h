@@ -13,11 +13,13 @@ typedef struct Count {
         bool is_given;
 } Count;
 
-/* The flags of all commands. Strings are borrowed from argv, the environment or the flag tables. */
+/* The flags of all commands. Strings are borrowed from argv, the environment, the settings or the flag tables. */
 typedef struct Options {
         /* global */
         const char *endpoint; /* URL of the API; of a comma-separated list the first counts */
-        const char *driver;   /* how to reach the cluster: "API" */
+        /* What fleetctl.conf says, or NULL. While `endpoint` is this very pointer, all of its list counts. */
+        const char *remembered_endpoint;
+        const char *driver;          /* how to reach the cluster: "API" */
         const char *etcd_key_prefix; /* accepted and ignored: only fleetd talks to etcd */
         const char *ca_file; /* PEM: authorities trusted to sign the endpoint's certificate; NULL or
                                 empty = those of the system */

@@ -2,22 +2,26 @@
 # tests. With -Dfuzz=true and clang, each is built as a libFuzzer binary, too; tests/fuzz/run builds and runs them.
 fuzz_replay = static_library('fuzz-replay', 'replay.c', include_directories: root)
 fuzz_require = static_library('fuzz-require', 'require.c', include_directories: root)
+tls_holder = static_library('tls-holder', '../../lib/tls/holder.c', dependencies: openssl, include_directories: root)
 
 api_libraries = [api, http, registry, store, model, unit, loop, base]
 
 # Each target NAME has a fuzz-NAME.c and a corpus/NAME; listed with the libraries that it links.
 fuzz_targets = {
+  'access': api_libraries,
   'arguments': [fleetctl_parts, model, unit, base],
   'content-type': api_libraries,
   'config': [fleetd_parts, serve, etcd, store, model, unit, loop, base],
   'entity': [model, unit, base],
   'grpc-frame': [etcd, loop, base],
   'grpc-server': [grpc, loop, base],
+  'holder': [tls_holder, unit, base],
   'metadata': [model, unit, base],
   'page-token': api_libraries,
   'record': [model, unit, base],
   'requirements': [model, unit, base],
   'served': [serve, store, loop, base],
+  'settings': [fleetctl_parts, model, unit, base],
   'unit-file': [model, unit, base],
   'unit-name': [model, unit, base],
   'url-path': api_libraries,

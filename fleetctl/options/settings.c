@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The file can set the flags that the environment can. Unlike there, a mistake is an error: ignoring it could send a command to the wrong cluster. */
+
+#include "fleetctl/options/settings.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetctl/options/flags.h"
+#include "fleetctl/options/suggest.h"
+#include "lib/base/config-text.h"
+#include "lib/base/file.h"
+#include "lib/base/macro.h"
+
+enum { FILE_MAX_BYTES = 64 * 1024 };
+
+/* All borrowed. */
+typedef struct Reader {
+        Settings *settings;
+        const char *path, *home;
+} Reader;
+
+static const Flag *flag_of(const char *name, Diag *diag) {
+        Suggestions near = { .typed = name, .n_typed = strlen(name) };
+
+        for (size_t i = 0; i < global_flags.n_flags; i++) {
+                const Flag *flag = &global_flags.flags[i];
+
+                if (!flag->has_environment)
+                        continue;
+                if (streq(flag->name, name))
+                        return flag;
+                suggestions_offer(&near, flag->name);
+        }
+        (void)diag_set(diag, 0, "\"%s\" is no global flag that can be set here", name);
+        (void)suggestions_append(&near, "", diag, 0);
+        return NULL;
+}
+
+/* Paths are relative to the file's folder. Returns NULL if out of memory. */
+static char *value_resolve(const Reader *reader, const Flag *flag, const char *value) {
+        int n_folder_bytes = (int)(strrchr(reader->path, '/') - reader->path);
+        char *path;
+
+        if (!streq_optional(flag->metavar, "FILE") || !*value || *value == '/')
+                return strdup(value);
+        if (reader->home && begins_with(value, "~/"))
+                return asprintf(&path, "%s%s", reader->home, value + 1) < 0 ? NULL : path;
+        return asprintf(&path, "%.*s/%s", n_folder_bytes, reader->path, value) < 0 ? NULL : path;
+}
+
+static int on_assignment(const char *name, const char *value, unsigned line, void *userdata,
+                         Diag *diag) {
+        const Reader *reader = userdata;
+        const Flag *flag = flag_of(name, diag);
+        _cleanup_(freep) char *resolved = NULL;
+
+        (void)line;
+        if (!flag || flag_assign(flag, value, &(Options){ 0 }, diag) < 0)
+                return -EINVAL;
+
+        resolved = value_resolve(reader, flag, value);
+        if (!resolved || strlist_add(&reader->settings->values, resolved) < 0)
+                return -ENOMEM;
+        return strlist_add(&reader->settings->names, name);
+}
+
+int settings_parse(Settings *settings, const char *path, const char *home, char *text,
+                   size_t n_bytes, Diag *diag) {
+        return config_text_parse(path, text, n_bytes, on_assignment,
+                                 &(Reader){ settings, path, home }, diag);
+}
+
+static const char *folder_in(const char *variable) {
+        const char *folder = getenv(variable);
+
+        return folder && *folder == '/' ? folder : NULL;
+}
+
+int settings_load(Settings *settings, Diag *diag) {
+        const char *folder = folder_in("XDG_CONFIG_HOME"), *home = folder_in("HOME");
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX] = "";
+        size_t n_bytes;
+        int r;
+
+        if (folder)
+                (void)snprintf(path, sizeof(path), "%s/fleetctl.conf", folder);
+        else if (home)
+                (void)snprintf(path, sizeof(path), "%s/.config/fleetctl.conf", home);
+        /* Also if the home is somebody else's, as after su(1). */
+        if (access(path, F_OK) < 0)
+                return 0;
+
+        r = file_read(path, FILE_MAX_BYTES, &text, &n_bytes);
+        if (r < 0)
+                return diag_set(diag, r, "unable to read %s: %s", path, strerror(-r));
+        return settings_parse(settings, path, home, text, n_bytes, diag);
+}
+
+void settings_apply(const Settings *settings, Options *options) {
+        for (size_t i = 0; i < settings->names.n_items; i++) {
+                const Flag *flag = flag_of(settings->names.items[i], NULL);
+
+                (void)flag_assign(flag, settings->values.items[i], options, NULL);
+                if (flag->offset == offsetof(Options, endpoint))
+                        options->remembered_endpoint = options->endpoint;
+        }
+}
+
+void settings_done(Settings *settings) {
+        strlist_done(&settings->names);
+        strlist_done(&settings->values);
+}

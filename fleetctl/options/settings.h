@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* ~/.config/fleetctl.conf: the user's own defaults for global flags, as lines of FLAG=VALUE. */
+
+#include "fleetctl/options/options.h"
+#include "lib/base/diag.h"
+#include "lib/base/strlist.h"
+
+/* The file's assignments, all valid; zeroed is none. */
+typedef struct Settings {
+        StrList names;  /* of flags */
+        StrList values; /* one for each; paths do not depend on the working directory */
+} Settings;
+
+/* Add what the user's file says, if there is one. Returns 0, -ENOMEM, or a negative errno with a message. */
+int settings_load(Settings *settings, Diag *diag);
+
+/* The same for the text of the file at the absolute `path`; it is modified, and must have a NUL at text[n_bytes]. `home` is what "~" stands for, or NULL. */
+int settings_parse(Settings *settings, const char *path, const char *home, char *text,
+                   size_t n_bytes, Diag *diag);
+
+/* Set the options, which then borrow from the settings. */
+void settings_apply(const Settings *settings, Options *options);
+
+/* Free the members and zero them. */
+void settings_done(Settings *settings);
