@@ -13,7 +13,6 @@
 
 #include "api/api.h"
 #include "lib/base/diag.h"
-#include "lib/base/log.h"
 #include "lib/base/rate-limit.h"
 #include "lib/registry/write.h"
 
@@ -195,17 +194,6 @@ void api_call_ended_one(ApiCall *call);
  * once that has ended. */
 void api_call_cancel(ApiCall *call);
 void api_fetch_cancel(ApiFetch *fetch);
-
-/* gate.c: the client's role. */
-Role api_role(const Api *api, const HttpExchange *exchange);
-/* Up to how many of `n_max` places the client is given one: the last are kept for the socket. */
-unsigned api_share(const HttpExchange *exchange, unsigned n_max);
-/* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or no valid name. */
-void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
-/* Have the call log what it has written since the last time. Ending a call does that. */
-void api_call_audit(ApiCall *call, bool is_made);
-/* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
-void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
 
 /* Is it application/json, ignoring case and parameters? */
 bool api_type_is_json(const char *content_type);

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "lib/model/entity.h"
 
 static const char json_type[] = "application/json";

@@ -18,6 +18,7 @@
 #include <inttypes.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "lib/registry/changes.h"
 
 enum {
@@ -320,7 +321,7 @@ void api_events(Api *api, HttpExchange *exchange, const char *name) {
                 api_reply_error(api, exchange, 400, "%s", diag.message);
                 return;
         }
-        if (api->n_event_streams >= API_EVENT_STREAMS_MAX) {
+        if (api->n_event_streams >= api_share(exchange, API_EVENT_STREAMS_MAX)) {
                 api_reply_error(api, exchange, 503,
                                 "%d clients read events here already: ask another machine",
                                 API_EVENT_STREAMS_MAX);

@@ -10,6 +10,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 
 /* GET evictions */
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "lib/unit/attached.h"
 
 typedef struct FileCall {

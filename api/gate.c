@@ -5,9 +5,10 @@
  * A change is logged when its call ends, also if the client has gone by then: disconnecting hides nothing. Refusals are limited, those of strangers separately, so that a port scan cannot drown the use of a revoked key.
  */
 
+#include "api/gate.h"
+
 #include <stdio.h>
 
-#include "api/api-private.h"
 #include "lib/unit/unit-name.h"
 
 enum { REFUSAL_LINES_MAX = 20 /* lines per minute */ };

@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "api/gate.h"
 #include "api/list.h"
 #include "lib/model/entity.h"
 

@@ -10,6 +10,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "api/readout-wire.h"
 #include "lib/loop/program.h"
 
@@ -141,7 +142,8 @@ static void on_rows(ApiCall *call) {
         if (readout->stranger)
                 api_call_error(call, 404, "unit %s is not scheduled on this machine",
                                readout->stranger);
-        else if (call->api->n_readouts >= call->api->options.max_readouts)
+        else if (call->api->n_readouts >=
+                 api_share(call->exchange, call->api->options.max_readouts))
                 api_call_error(call, 503,
                                "this machine serves %u readers of journals at a time: try again",
                                call->api->options.max_readouts);

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "api/role.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };

@@ -5,6 +5,7 @@
  * Content is code that runs as root, and so is an instance's name, which systemd puts into command lines (%i, %I). Clients create an instance by sending a copy of its template. So content passes if it is exactly what the store has: for that unit or, if the unit is new, for its template.
  */
 
+#include "api/gate.h"
 #include "api/unit-rollout.h"
 #include "api/unit-write.h"
 #include "lib/unit/unit-name.h"

@@ -12,6 +12,7 @@
 #include <errno.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "lib/unit/unit-name.h"
 
 typedef struct DeleteCall {

@@ -20,6 +20,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/gate.h"
 #include "api/unit-versions.h"
 #include "lib/unit/unit-name.h"
 

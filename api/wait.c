@@ -16,6 +16,7 @@
 
 #include <errno.h>
 
+#include "api/gate.h"
 #include "lib/unit/unit-name.h"
 
 enum {

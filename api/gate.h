@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* For handlers: what the client may do, and the log of who did what. */
+
+#include "api/api-private.h"
+#include "lib/base/log.h"
+
+/* The client's role. */
+Role api_role(const Api *api, const HttpExchange *exchange);
+
+/* Up to how many of `n_max` places the client is given one: the last are kept for the socket. */
+unsigned api_share(const HttpExchange *exchange, unsigned n_max);
+
+/* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or no valid name. */
+void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
+
+/* Have the call log what it has written since the last time. Ending a call does that. */
+void api_call_audit(ApiCall *call, bool is_made);
+
+/* Log the subject's action on `object` (may be NULL) and on the subject's `units`. */
+void api_call_log(const ApiCall *call, LogSubject subject, const char *object);
