@@ -148,11 +148,57 @@ START_TEST(test_without_a_lease_there_is_no_answer) {
 }
 END_TEST
 
+/* Neither a new list nor a removal is a checkup. A hidden status does not prevent the answer. */
+START_TEST(test_what_is_no_checkup) {
+        int64_t asked;
+        Fixture f;
+
+        set_up(&f);
+        memory_store_hide_status(f.rig.memory);
+        asked = ask(&f);
+        rig_run_ms(&f.rig, 100);
+        expect_answer(&f, asked);
+        rig_cut(&f.rig, 0, true);
+        for (int i = 0; i < 3; i++)
+                rig_set(&f.rig, "other", "");
+        memory_store_compact(f.rig.memory, rig_revision(&f.rig));
+        rig_cut(&f.rig, 0, false);
+        rig_run_ms(&f.rig, 5000);
+        rig_remove(&f.rig, "checkup/ask");
+        rig_run_ms(&f.rig, 100);
+        ck_assert_uint_eq(f.n_fills, 1);
+        tear_down(&f);
+}
+END_TEST
+
+START_TEST(test_no_answer_after_the_stop) {
+        for (unsigned ms = 15; ms < 50; ms += 20) {
+                uint64_t n_requests;
+                Fixture f;
+
+                set_up(&f);
+                store_memory_set_faults(f.rig.stores[0],
+                                        &(StoreFaults){ .latency_us = 10 * US_PER_MS });
+                (void)ask(&f);
+                (void)ask(&f);
+                rig_run_ms(&f.rig, ms);
+                n_requests = store_stats(f.rig.stores[0]).n_requests;
+                checkup_stop(f.checkup);
+                rig_run_ms(&f.rig, 1);
+                ck_assert_uint_eq(store_stats(f.rig.stores[0]).n_pending, 0);
+                ck_assert_uint_eq(store_stats(f.rig.stores[0]).n_requests, n_requests);
+                tear_down(&f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_each_checkup_is_answered,
                 test_after_a_failed_answer_the_next_checkup_is_answered,
                 test_without_a_lease_there_is_no_answer,
+                test_what_is_no_checkup,
+                test_no_answer_after_the_stop,
         };
 
         return tests_run("agent checkup", tests, ELEMENTSOF(tests));

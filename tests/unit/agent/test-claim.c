@@ -153,12 +153,52 @@ START_TEST(test_reactions) {
 }
 END_TEST
 
+/* A reaction that comes while the claim asks about the other lease still counts. */
+START_TEST(test_reaction_at_the_last_moment) {
+        Fixture f;
+
+        set_up(&f, 0);
+        rig_run_ms(&f.rig, 1990);
+        ck_assert_int_eq(f.claim.state, CLAIM_ASKING);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = US_PER_S });
+        rig_run_ms(&f.rig, 20);
+        ck_assert_int_eq(f.claim.state, CLAIM_LOOKING);
+        claim_on_record(&f.claim, rig_revision(&f.rig) + 1, false);
+        rig_run_ms(&f.rig, 5000);
+        claim_lapse(&f.claim);
+        ck_assert_int_eq(f.claim.state, CLAIM_REFUSED);
+        tear_down(&f);
+}
+END_TEST
+
+/* The record changes, or the store is closed, before the claim arrives; or the record goes after it. */
+START_TEST(test_claim_that_comes_to_nothing) {
+        for (int i = 0; i < 3; i++) {
+                Fixture f;
+
+                set_up(&f, 0);
+                if (i < 2)
+                        rig_set(&f.rig, i == 0 ? key : "closed", "{}");
+                rig_run_ms(&f.rig, 100);
+                if (i == 2)
+                        claim_on_record(&f.claim, 0, false);
+                rig_run_ms(&f.rig, 5000);
+                ck_assert_int_eq(f.claim.state, CLAIM_NONE);
+                ck_assert_uint_eq(f.n_changes, i < 2);
+                ck_assert_uint_eq(f.claim.alone_us, 0);
+                tear_down(&f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_the_other_lease_is_waited_for_to_its_end,
                 test_the_other_lease_is_gone_or_unknown,
                 test_who_must_give_way,
                 test_reactions,
+                test_reaction_at_the_last_moment,
+                test_claim_that_comes_to_nothing,
         };
 
         return tests_run("agent claim", tests, ELEMENTSOF(tests));

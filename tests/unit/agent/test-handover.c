@@ -285,6 +285,38 @@ START_TEST(test_handover_survives_oom) {
 }
 END_TEST
 
+/* For 30 s after joining, a unit that is to run waits for the leader to write its row again. */
+START_TEST(test_wait_for_a_row_has_an_end) {
+        for (int is_destroyed = 0; is_destroyed < 2; is_destroyed++) {
+                Sim sim;
+
+                set_up(&sim, "");
+                rig_set_unit(&sim.rig, "a.service", "", JOB_STATE_LAUNCHED, 3);
+                lose_row(&sim);
+                rig_run_ms(&sim.rig, is_destroyed ? 0 : 26500);
+                ck_assert(runs(&sim));
+                if (is_destroyed)
+                        rig_remove(&sim.rig, "unit/a.service");
+                rig_run_ms(&sim.rig, STEP_MS);
+                expect_gone(&sim);
+        }
+}
+END_TEST
+
+/* An Exclusive successor cannot start before the copy here has ended. */
+START_TEST(test_exclusive_successor) {
+        Sim sim;
+
+        set_up(&sim, "");
+        set(&sim, "placement", NULL, placed);
+        set(&sim, "schedule", successor,
+            "{\"desired\":\"launched\",\"exclusive\":5,\"file\":"
+            "\"1111111111111111111111111111111111111111\",\"generation\":3}");
+        lose_row(&sim);
+        expect_gone(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_situations,
@@ -294,6 +326,8 @@ int main(void) {
                 test_copies_that_are_not_up,
                 test_cut_off_and_restarted,
                 test_handover_survives_oom,
+                test_wait_for_a_row_has_an_end,
+                test_exclusive_successor,
         };
 
         return tests_run("agent handover", tests, ELEMENTSOF(tests));

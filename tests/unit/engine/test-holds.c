@@ -211,12 +211,53 @@ START_TEST(test_a_late_removal_is_refused) {
 }
 END_TEST
 
+/* A new list does not restart the time of a hold, and one that it lacks is forgotten. */
+START_TEST(test_holds_through_a_new_list) {
+        uint64_t n_all, n_lost;
+        Fixture f;
+
+        set_up(&f);
+        rig_remove(&f.rig, "machine/m1");
+        rig_run_ms(&f.rig, 5000);
+        set_hold(&f, "later.service", "m1");
+        registry_follow_restart(&f.follow);
+        rig_remove(&f.rig, "hold/b.service");
+        rig_run_ms(&f.rig, 5000);
+        holds_count(&f.holds, &n_all, &n_lost);
+        ck_assert_uint_eq(n_all, 2);
+        rig_run_ms(&f.rig, STOP_S * 1000 - 10000 + 10);
+        ck_assert(n_holds(&f) == 0 && rig_has(&f.rig, "hold/later.service"));
+        rig_run_ms(&f.rig, STOP_S * 1000);
+        tear_down(&f);
+}
+END_TEST
+
+/* Both holds are written again while one is being removed and the other is next. */
+START_TEST(test_holds_that_are_renewed_when_due) {
+        Fixture f;
+
+        set_up(&f);
+        rig_remove(&f.rig, "machine/m1");
+        rig_run_ms(&f.rig, STOP_S * 1000 - 100);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = 300 * US_PER_MS });
+        set_hold(&f, "a.service", "m1");
+        set_hold(&f, "b.service", "m1");
+        rig_run_ms(&f.rig, STOP_S * 1000);
+        ck_assert_uint_eq(n_holds(&f), 2);
+        rig_run_ms(&f.rig, 3000);
+        ck_assert_uint_eq(n_holds(&f), 0);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_removed_when_the_unit_must_have_ended,
                 test_time_begins_again,
                 test_a_failed_removal_is_tried_again,
                 test_a_late_removal_is_refused,
+                test_holds_through_a_new_list,
+                test_holds_that_are_renewed_when_due,
         };
 
         return tests_run("engine holds", tests, ELEMENTSOF(tests));

@@ -150,15 +150,91 @@ START_TEST(test_deposed_leader_keeps_all) {
         keep(&f, 0);
         rig_remove(&f.rig, "engine/leader");
         rig_set(&f.rig, "engine/leader", "{\"machine\":\"m2\"}");
-        rig_run_ms(&f.rig, HOUR_MS + 1000);
+        rig_run_ms(&f.rig, 3 * HOUR_MS);
+        ck_assert_uint_eq(count_kept(&f, 1), 1);
+        tear_down(&f);
+}
+END_TEST
+
+/* Every version counts, and every file that it brings along, on whichever page its record is. */
+START_TEST(test_all_references_to_contents_count) {
+        char hashes[4][UNIT_HASH_BYTES], text[512];
+        Fixture f;
+
+        set_up(&f);
+        for (unsigned i = 0; i < 4; i++)
+                memcpy(hashes[i], keep(&f, i) + strlen("kept/"), UNIT_HASH_BYTES);
+        (void)snprintf(
+                text, sizeof(text),
+                "{\"versions\":[{\"file\":\"%s\"},{\"file\":\"%s\",\"files\":[\"%s\",\"%s\"]}]}",
+                hashes[0], hashes[1], hashes[2], hashes[3]);
+        rig_set(&f.rig, "versions/z.service", text);
+        for (unsigned i = 0; i < 1000; i++) {
+                (void)snprintf(text, sizeof(text), "0%u.service", i);
+                refer(&f, text, keep(&f, 4));
+        }
+        keep(&f, 5);
+        rig_run_ms(&f.rig, 2 * HOUR_MS + 10000);
+        ck_assert_uint_eq(count_kept(&f, 5), 5);
+        ck_assert_uint_eq(count_kept(&f, 6), 5);
+        tear_down(&f);
+}
+END_TEST
+
+/* Whichever request of a look fails or meets the end of the term, nothing that is in use goes, and the
+ * next look does the work. */
+START_TEST(test_interrupted_look_at_contents) {
+        for (unsigned i = 0; i < 2 * 3; i++) {
+                StoreFaults faults = { .latency_us = 10 * US_PER_MS };
+                int64_t fence;
+                Fixture f;
+
+                set_up(&f);
+                fence = f.kept.fence;
+                refer(&f, "a.service", keep(&f, 0));
+                keep(&f, 1);
+                store_memory_set_faults(f.rig.stores[f.client], &faults);
+                rig_run_ms(&f.rig, 2 * HOUR_MS + 15 + i * 10);
+                if (i % 2) {
+                        ck_assert(kept_is_busy(&f.kept));
+                        kept_end(&f.kept);
+                        rig_run_ms(&f.rig, 1);
+                        ck_assert(!kept_is_busy(&f.kept) && !timer_is_set(&f.kept.timer));
+                        kept_begin(&f.kept, fence);
+                }
+                faults.unreachable_ppm = 1000000;
+                store_memory_set_faults(f.rig.stores[f.client], &faults);
+                rig_run_ms(&f.rig, 20);
+                store_memory_set_faults(f.rig.stores[f.client], &(StoreFaults){ 0 });
+                rig_run_ms(&f.rig, HOUR_MS + 10000);
+                ck_assert(count_kept(&f, 1) == 1 && count_kept(&f, 2) == 1);
+                tear_down(&f);
+        }
+}
+END_TEST
+
+START_TEST(test_closed_store_keeps_contents) {
+        Fixture f;
+
+        set_up(&f);
+        keep(&f, 0);
+        rig_set(&f.rig, "closed", "{}");
+        rig_run_ms(&f.rig, 3 * HOUR_MS);
         ck_assert_uint_eq(count_kept(&f, 1), 1);
         tear_down(&f);
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_unused_contents_go, test_content_is_needed_again,
-                                       test_damaged_versions, test_deposed_leader_keeps_all };
+        const TTest *const tests[] = {
+                test_unused_contents_go,
+                test_content_is_needed_again,
+                test_damaged_versions,
+                test_deposed_leader_keeps_all,
+                test_all_references_to_contents_count,
+                test_interrupted_look_at_contents,
+                test_closed_store_keeps_contents,
+        };
 
         return tests_run("engine kept", tests, ELEMENTSOF(tests));
 }

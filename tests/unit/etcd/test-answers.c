@@ -268,6 +268,36 @@ START_TEST(test_large_revision_stays_whole) {
 }
 END_TEST
 
+/* A progress notification between the fragments of a revision is not the last of them. */
+START_TEST(test_progress_between_fragments) {
+        Fixture f;
+        Watch w;
+        int32_t stream = set_up_watch(&f, &w);
+
+        send_events(&f, stream, 1, true, (int64_t[]){ 5, 0 }, 1);
+        send_events(&f, stream, 1, false, (int64_t[]){ 0 }, 1);
+        send_events(&f, stream, 1, false, (int64_t[]){ 5, 0 }, 1);
+        turn_until(f.loop, &w.was_told);
+        ck_assert_uint_eq(w.n_events, 2);
+        tear_down(&f);
+}
+END_TEST
+
+/* A proxy that turns a login away says nothing about the password. */
+START_TEST(test_login_refused_by_a_proxy) {
+        Request put;
+        Fixture f;
+
+        set_up(&f, "u");
+        f.holds_logins = true;
+        start_put(&f, &put);
+        fake_server_end_http(f.server, wait_seen(&f, 1)->stream, "403");
+        pass_ms(&f, 0);
+        ck_assert(!put.has_ended);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_usable_tokens,
@@ -281,6 +311,8 @@ int main(void) {
                 test_no_gap_after_an_unreadable_message,
                 test_revision_beyond_all_limits,
                 test_large_revision_stays_whole,
+                test_progress_between_fragments,
+                test_login_refused_by_a_proxy,
         };
 
         return tests_run("etcd answers", tests, ELEMENTSOF(tests));

@@ -427,6 +427,62 @@ START_TEST(test_interrupted_in_any_turn) {
 }
 END_TEST
 
+/* Neither a cancelled write nor one that is too large is sent, and each ends once. */
+START_TEST(test_writes_that_are_never_sent) {
+        _cleanup_(freep) char *value = calloc(2, STORE_REQUEST_MAX_BYTES);
+        const StoreOp op = { .kind = STORE_OP_PUT,
+                             .key = store_bytes("k"),
+                             .value = { value, 2 * STORE_REQUEST_MAX_BYTES } };
+        Request put, large = { 0 };
+        Fixture f;
+
+        set_up(&f, NULL);
+        start_put(&f, &put);
+        store_push(f.store); /* there is no connection yet */
+        ck_assert_int_eq(store_txn(f.store, &large.request, &(StoreTxn){ .ops = &op, .n_ops = 1 },
+                                   US_PER_S, on_done),
+                         0);
+        store_cancel(&put.request);
+        store_cancel(&put.request);
+        pass_ms(&f, 0);
+        ck_assert(put.n_ends == 1 && put.status == -ECANCELED && f.n_seen == 0);
+        ck_assert_int_eq(large.status, STORE_E_TOO_LARGE);
+        tear_down(&f);
+}
+END_TEST
+
+/* A push sends a write before the loop's next turn. */
+START_TEST(test_push_does_not_wait_for_the_loop) {
+        Request put;
+        Fixture f;
+
+        set_up(&f, NULL);
+        ask_status(&f);
+        start_put(&f, &put);
+        store_push(f.store);
+        store_cancel(&put.request);
+        ck_assert_str_eq(wait_seen(&f, 1)->method, "Txn");
+        tear_down(&f);
+}
+END_TEST
+
+/* Nobody waits for a cancelled renewal, so its refusal is not worth a login. */
+START_TEST(test_refusal_of_a_cancelled_renewal) {
+        Request keep;
+        Fixture f;
+
+        set_up(&f, "u");
+        ask_status(&f);
+        start_keep_alive(&f, &keep, 7);
+        (void)wait_seen(&f, 1);
+        store_cancel(&keep.request);
+        refuse_token(&f, 1);
+        pass_ms(&f, 0);
+        ck_assert_uint_eq(f.n_authenticates, 1);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_last_moment_to_send,
@@ -446,6 +502,9 @@ int main(void) {
                 test_configured_with_other_tls_files,
                 test_configured_again_with_a_token,
                 test_interrupted_in_any_turn,
+                test_writes_that_are_never_sent,
+                test_push_does_not_wait_for_the_loop,
+                test_refusal_of_a_cancelled_renewal,
         };
 
         tests_ignore_leaks();

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The brake by itself, with more machines than a simulated cluster has, and with exact times. */
+
+#include <stdio.h>
+
+#include "engine/brake.h"
+#include "lib/base/log.h"
+#include "tests/sim/rig.h"
+#include "tests/unit/engine/view.h"
+#include "tests/unit/fault.h"
+
+enum { TTL_S = 16, MACHINES_MAX = 600 };
+
+/* A leader m0 that runs nothing but the brake. */
+typedef struct Fixture {
+        Rig rig;
+        Cluster cluster;
+        Brake brake;
+        LoopHook hook;
+        StoreRequest grant;
+        int64_t lease; /* granted last */
+} Fixture;
+
+static void on_granted(StoreRequest *request, int status, const StoreReply *reply) {
+        ck_assert_int_eq(status, 0);
+        container_of(request, Fixture, grant)->lease = reply->lease;
+}
+
+static int64_t grant(Fixture *f) {
+        ck_assert_int_eq(
+                store_lease_grant(f->rig.stores[0], &f->grant, TTL_S, US_PER_S, on_granted), 0);
+        rig_run_ms(&f->rig, 1);
+        return f->lease;
+}
+
+static void on_pulse_ended(Brake *brake) {
+        (void)brake;
+}
+
+static void on_turn(LoopHook *hook) {
+        Fixture *f = container_of(hook, Fixture, hook);
+
+        brake_turn(&f->brake, &f->cluster);
+}
+
+/* Reports such a record for the machines from `first` to `last`. */
+static void tell(Fixture *f, unsigned first, unsigned last, Record record) {
+        for (unsigned i = first; i <= last; i++) {
+                char id[16];
+
+                (void)snprintf(id, sizeof(id), "m%u", i);
+                record.key.machine = id;
+                ck_assert_int_eq(brake_on_record(&f->brake, &record), 0);
+        }
+}
+
+static void join(Fixture *f, unsigned first, unsigned last, int64_t lease) {
+        tell(f, first, last, (Record){ .key.kind = RECORD_MACHINE, .lease = lease });
+}
+
+static void vanish(Fixture *f, unsigned first, unsigned last) {
+        tell(f, first, last, (Record){ .key.kind = RECORD_MACHINE, .is_deleted = true });
+}
+
+/* The leases of the machines have ended, unless a test gives them others. */
+static void set_up(Fixture *f, unsigned n_machines, unsigned limit) {
+        *f = (Fixture){ .hook.prepare = on_turn };
+        log_set_max_priority(LOG_CRIT);
+        rig_init(&f->rig, 1);
+        cluster_init(&f->cluster, 1);
+        brake_init(&f->brake, f->rig.registries[rig_connect(&f->rig)], "m0", 1, on_pulse_ended);
+        brake_set(&f->brake, (EvictRule){ .count = limit }, TTL_S * US_PER_S);
+        brake_begin(&f->brake, NULL);
+        join(f, 0, n_machines - 1, 4711);
+        ck_assert_int_eq(brake_on_synced(&f->brake, &f->cluster), 0);
+        loop_hook_add(f->rig.loop, &f->hook);
+}
+
+static void tear_down(Fixture *f) {
+        loop_hook_remove(&f->hook);
+        brake_end(&f->brake);
+        ck_assert(!timer_is_set(&f->brake.timer) && !timer_is_set(&f->brake.pause));
+        rig_run_ms(&f->rig, 1);
+        ck_assert(!brake_is_pending(&f->brake));
+        ck_assert_uint_eq(brake_n_retained(&f->brake), 0);
+        brake_done(&f->brake);
+        cluster_done(&f->cluster);
+        rig_done(&f->rig);
+}
+
+/* For how many whole seconds from now do missing machines keep their units? */
+static unsigned seconds_retained(Fixture *f) {
+        unsigned n = 0;
+
+        for (rig_run_ms(&f->rig, 100); brake_n_retained(&f->brake) > 0 && n < 100; n++)
+                rig_run_ms(&f->rig, 1000);
+        return n;
+}
+
+/* Takes what the brake has to write. Returns the number of operations. */
+static size_t take_news(Fixture *f) {
+        bool has_news = brake_has_news(&f->brake, &f->cluster);
+        RegistryWrite write = { 0 };
+        size_t n;
+
+        registry_write_begin(&write, f->rig.registries[0]);
+        brake_fill(&f->brake, &f->cluster, &write);
+        n = registry_write_size(&write);
+        registry_write_clear(&write);
+        ck_assert_int_eq(has_news, n > 0);
+        return n;
+}
+
+/* Others are overdue if less than half of their lease is left. If they and the missing one are more
+ * than the limit, it waits until their leases must have ended. */
+START_TEST(test_overdue_machines_are_waited_for) {
+        static const struct {
+                unsigned age_ms, n_old, wait_s;
+        } rows[] = { { 7500, 2, 0 }, { 8500, 1, 0 }, { 8500, 2, 7 + 2 }, { 20000, 2, 2 } };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Fixture f;
+
+                set_up(&f, 6, 2);
+                join(&f, 2, 5, grant(&f));
+                rig_run_ms(&f.rig, rows[i].age_ms);
+                join(&f, 2 + rows[i].n_old, 5, grant(&f));
+                vanish(&f, 1, 1);
+                ck_assert_uint_eq(seconds_retained(&f), rows[i].wait_s);
+                tear_down(&f);
+        }
+}
+END_TEST
+
+/* A look is a sample, which stands for all machines. */
+START_TEST(test_sample_of_leases) {
+        for (unsigned limit = MACHINES_MAX - 2; limit < MACHINES_MAX; limit++) {
+                Fixture f;
+
+                set_up(&f, MACHINES_MAX, limit);
+                vanish(&f, 1, 1);
+                ck_assert_uint_eq(seconds_retained(&f), limit < MACHINES_MAX - 1 ? 2 : 0);
+                ck_assert_uint_eq(store_stats(f.rig.stores[0]).n_requests, PULSE_LOOKS_MAX);
+                tear_down(&f);
+        }
+}
+END_TEST
+
+/* A record that is deleted during a look gets a look of its own, which finds its lease alive. */
+START_TEST(test_machine_vanishes_during_a_look) {
+        Fixture f;
+
+        set_up(&f, 4, 3);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .latency_us = 10 * US_PER_MS });
+        (void)grant(&f);
+        rig_run_ms(&f.rig, 500);
+        vanish(&f, 1, 1);
+        rig_run_ms(&f.rig, 5);
+        join(&f, 2, 2, f.lease);
+        vanish(&f, 2, 2);
+        ck_assert_uint_eq(seconds_retained(&f), TTL_S - 1 + 2);
+
+        vanish(&f, 3, 3);
+        rig_run_ms(&f.rig, 5);
+        ck_assert(brake_is_pending(&f.brake));
+        tear_down(&f);
+}
+END_TEST
+
+/* Machines get time to reconnect after the leader has lost its connection or its lease. Its first
+ * lease, or one with another TTL, is no such sign. */
+START_TEST(test_signs_that_the_store_was_away) {
+        enum { NONE, LEASE, CONNECTION, LONG_AGO, SIGNS };
+
+        for (int sign = 0; sign < SIGNS; sign++) {
+                Fixture f;
+
+                set_up(&f, 2, 2);
+                brake_set_lease(&f.brake, 1);
+                brake_set_lease(&f.brake, sign == LEASE ? 0 : 1);
+                brake_set_lease(&f.brake, 2);
+                if (sign >= CONNECTION)
+                        f.brake.connection.fn(&f.brake.connection, false, "");
+                f.brake.connection.fn(&f.brake.connection, true, "");
+                rig_run_ms(&f.rig, sign == LONG_AGO ? ROLL_RETURN_US / US_PER_MS : 1000);
+                vanish(&f, 1, 1);
+                ck_assert_uint_eq(seconds_retained(&f), sign == NONE || sign == LONG_AGO
+                                                                ? 0
+                                                                : ROLL_RETURN_US / US_PER_S - 1);
+                tear_down(&f);
+        }
+}
+END_TEST
+
+/* A record that no machine wrote is no machine. One that left is not missed; one that a list lacks is. */
+START_TEST(test_which_machines_are_missed) {
+        Fixture f;
+
+        set_up(&f, 3, 9);
+        tell(&f, 3, 3, (Record){ .key.kind = RECORD_MACHINE, .is_bad = true });
+        tell(&f, 4, 4, (Record){ .key.kind = RECORD_MACHINE, .is_bad = true, .lease = 1 });
+        tell(&f, 2, 2, (Record){ .key.kind = RECORD_MACHINE, .machine.is_leaving = true });
+        vanish(&f, 2, 4);
+        vanish(&f, 2, 4);
+        ck_assert_uint_eq(f.brake.roll.n_missing, 1);
+        brake_on_reset(&f.brake);
+        join(&f, 0, 0, 1);
+        ck_assert_int_eq(brake_on_synced(&f.brake, &f.cluster), 0);
+        ck_assert_uint_eq(seconds_retained(&f), 0);
+        rig_run_ms(&f.rig, 2 * TTL_S * 1000 - 101);
+        ck_assert_uint_eq(f.brake.roll.n_missing, 2);
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(f.brake.roll.n_missing, 0);
+        ck_assert_uint_eq(f.brake.roll.n_present, 1);
+        tear_down(&f);
+}
+END_TEST
+
+/* The record follows each change, but while 500 machines are missing, only once a second. */
+START_TEST(test_when_the_brake_is_written) {
+        Fixture f;
+
+        set_up(&f, MACHINES_MAX, 2);
+        vanish(&f, 1, 500);
+        rig_run_ms(&f.rig, 3000);
+        ck_assert_uint_eq(take_news(&f), 1);
+        join(&f, 1, 1, 1);
+        rig_run_ms(&f.rig, 999);
+        ck_assert_uint_eq(take_news(&f), 0);
+        rig_run_ms(&f.rig, 1);
+        for (int i = 0; i < 5; i++) {
+                ck_assert_uint_eq(take_news(&f), 1);
+                ck_assert_uint_eq(take_news(&f), 0);
+                if (i == 0)
+                        brake_set(&f.brake, (EvictRule){ .count = 3 }, TTL_S * US_PER_S);
+                else if (i == 1)
+                        tell(&f, 2, 2,
+                             (Record){ .key.kind = RECORD_MACHINE, .machine.is_leaving = true });
+                else if (i == 2)
+                        vanish(&f, 1, 1);
+                else if (i == 3)
+                        join(&f, 2, 500, 1);
+                else
+                        brake_unwritten(&f.brake);
+                rig_run_ms(&f.rig, 1);
+        }
+        ck_assert_uint_eq(take_news(&f), 1);
+        ck_assert_uint_eq(seconds_retained(&f), ROLL_RETURN_US / US_PER_S);
+        vanish(&f, 1, 500);
+        rig_run_ms(&f.rig, 3000);
+        ck_assert_uint_eq(take_news(&f), 1);
+        tear_down(&f);
+}
+END_TEST
+
+/* An eviction counts once, can be taken back, and its record stays while the machine has rows. */
+START_TEST(test_records_of_evictions) {
+        const Record evict = { .key.kind = RECORD_EVICT };
+        Fixture f;
+
+        set_up(&f, 200, 2);
+        view_row(&f.cluster, "m7", "a", "", 1);
+        vanish(&f, 1, 150);
+        rig_run_ms(&f.rig, 3000);
+        ck_assert_uint_eq(take_news(&f), 1);
+        tell(&f, 1, 120, evict);
+        tell(&f, 5, 6, evict);
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(brake_n_retained(&f.brake), 30);
+        tell(&f, 5, 5, (Record){ .key.kind = RECORD_EVICT, .is_deleted = true });
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(brake_n_retained(&f.brake), 31);
+        ck_assert_uint_eq(take_news(&f), 100);
+        ck_assert_uint_eq(take_news(&f), 18);
+        ck_assert_uint_eq(take_news(&f), 0);
+        brake_on_reset(&f.brake);
+        join(&f, 0, 0, 1);
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(brake_n_retained(&f.brake), 150);
+        tear_down(&f);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_overdue_machines_are_waited_for,
+                test_sample_of_leases,
+                test_machine_vanishes_during_a_look,
+                test_signs_that_the_store_was_away,
+                test_which_machines_are_missed,
+                test_when_the_brake_is_written,
+                test_records_of_evictions,
+        };
+
+        return tests_run("engine brake", tests, ELEMENTSOF(tests));
+}
