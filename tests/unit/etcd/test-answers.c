@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Answers that etcd rarely gives, or never should. */
+/* Answers that etcd rarely gives, or never should; and a lack of memory. */
+
+#include <errno.h>
 
 #include "lib/store/address.h"
 
@@ -298,6 +300,47 @@ START_TEST(test_login_refused_by_a_proxy) {
 }
 END_TEST
 
+/* A request that cannot be made for lack of memory leaves nothing behind, and never ends. */
+START_TEST(test_request_without_memory) {
+        for (size_t n = 0; n < 2; n++) {
+                Request range = { 0 };
+                Fixture f;
+                int r;
+
+                set_up(&f, NULL);
+                fault_arm(n);
+                r = store_range(f.store, &range.request, &(StoreRange){ .key = store_bytes("k") },
+                                US_PER_S, on_done);
+                ck_assert(fault_disarm() && r == -ENOMEM);
+                tear_down(&f);
+                ck_assert_uint_eq(range.n_ends, 0);
+        }
+}
+END_TEST
+
+/* A watch that was accepted reaches etcd, even if there was no memory to send it at first. */
+START_TEST(test_watch_without_memory) {
+        for (size_t n = 0; n < 2; n++) {
+                StoreWatch late = { 0 };
+                Fixture f;
+                Watch w;
+                int r;
+
+                (void)set_up_watch(&f, &w);
+                fault_arm(n);
+                r = store_watch_start(f.store, &late, store_bytes("ab"), store_bytes("c"), 1,
+                                      w.watch.fn);
+                ck_assert(fault_disarm() && r == (n == 0 ? -ENOMEM : 0));
+                pass_ms(&f, 400);
+                if (r == 0) {
+                        ck_assert_mem_eq(wait_seen(&f, 3)->watch->create->key.data, "ab", 2);
+                        ck_assert_mem_eq(f.seen[2].watch->create->range_end.data, "c", 1);
+                }
+                tear_down(&f);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_usable_tokens,
@@ -313,6 +356,8 @@ int main(void) {
                 test_large_revision_stays_whole,
                 test_progress_between_fragments,
                 test_login_refused_by_a_proxy,
+                test_request_without_memory,
+                test_watch_without_memory,
         };
 
         return tests_run("etcd answers", tests, ELEMENTSOF(tests));

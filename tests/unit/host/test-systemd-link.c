@@ -235,6 +235,43 @@ START_TEST(test_patience_with_systemd) {
 }
 END_TEST
 
+static void on_end(HostEnd end, void *userdata) {
+        *(int *)userdata = (int)end;
+}
+
+/* The question why this process ends gets an answer, whenever the connection is lost. */
+START_TEST(test_question_about_the_end_is_cut_off) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        fake_systemd_set_own_job(harness->systemd, "stop");
+        for (unsigned n_ms = 0; n_ms < 4; n_ms++) {
+                int end = -1;
+
+                host_ask_end(harness->host, on_end, &end);
+                harness_pass(harness, n_ms);
+                harness_set_connected(harness, false);
+                harness_set_connected(harness, true);
+                harness_pass(harness, 200);
+                ck_assert_int_eq(end, HOST_END_UNKNOWN);
+                harness_check_idle(harness);
+        }
+        harness_close(harness);
+}
+END_TEST
+
+/* Only linking waits for the probes of other loads. */
+START_TEST(test_unload_does_not_wait_for_probes) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+        Ask ask = { 0 };
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        fake_systemd_hold(harness->systemd, "GetUnit");
+        ask_load(harness, &ask, "b.service", plain);
+        ck_assert_int_eq(do_unload(harness, "a.service"), 0);
+        harness_close(harness);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_message_bus_as_second_way,
@@ -244,6 +281,8 @@ int main(void) {
                 test_links_are_healed_on_every_connection,
                 test_more_units_than_a_batch,
                 test_patience_with_systemd,
+                test_question_about_the_end_is_cut_off,
+                test_unload_does_not_wait_for_probes,
         };
 
         return tests_run("host systemd link", tests, ELEMENTSOF(tests));
