@@ -140,6 +140,13 @@ int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes) 
         return buf_append(&exchange->reply, bytes, n_bytes);
 }
 
+/* Only readers of the journal wait for this, and simulated machines have none. */
+void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken) {
+        (void)exchange;
+        (void)taken;
+        ck_abort();
+}
+
 void http_reply_end(HttpExchange *exchange) {
         exchange_end(exchange, exchange->status);
 }
