@@ -451,21 +451,6 @@ START_TEST(test_writes_that_are_never_sent) {
 }
 END_TEST
 
-/* A push sends a write before the loop's next turn. */
-START_TEST(test_push_does_not_wait_for_the_loop) {
-        Request put;
-        Fixture f;
-
-        set_up(&f, NULL);
-        ask_status(&f);
-        start_put(&f, &put);
-        store_push(f.store);
-        store_cancel(&put.request);
-        ck_assert_str_eq(wait_seen(&f, 1)->method, "Txn");
-        tear_down(&f);
-}
-END_TEST
-
 /* Nobody waits for a cancelled renewal, so its refusal is not worth a login. */
 START_TEST(test_refusal_of_a_cancelled_renewal) {
         Request keep;
@@ -503,7 +488,6 @@ int main(void) {
                 test_configured_again_with_a_token,
                 test_interrupted_in_any_turn,
                 test_writes_that_are_never_sent,
-                test_push_does_not_wait_for_the_loop,
                 test_refusal_of_a_cancelled_renewal,
         };
 

@@ -138,6 +138,13 @@ class Plans(PlanTest):
         self.cluster.refuse[("GET", "/fleet/v1/versions/a.service")] = (500, "disk full")
         self.refused("apply --set=s f", "disk full")
 
+    def test_an_empty_folder_and_an_empty_plan(self):
+        self.file("f/fleet.set", "s\n")
+        self.refused("apply f", "There are no unit files in f")
+        self.unit("a", PLAIN, PLAIN)
+        self.do("plan --set= --exit-code --out=kept f")
+        self.assertIn("Nothing to do", self.do("apply kept").stdout)
+
     def test_a_kept_plan_finds_each_file_from_anywhere(self):
         for content in "12":
             self.file("f/%s.env" % content, content)
@@ -190,6 +197,12 @@ class Rollouts(PlanTest):
         self.do("apply --parallel=9 f")
         self.assertEqual(self.asked("name")[::4], ["b.service", "a.service", "c.service"])
         self.assertEqual(self.asked("upto"), [*IDS, None] * 3)
+
+    def test_instances_go_in_parallel_once_the_new_ones_are_up(self):
+        for name, has in (("w@1", PLAIN), ("w@2", PLAIN), ("w@3", None)):
+            self.unit(name, has, NEW)
+        self.do("apply --parallel=2 f")
+        self.assertEqual([len(body["units"]) for body in self.sent(*UNITS)], [1, 2])
 
     def test_a_rival_counts_only_in_a_service_that_goes_on(self):
         for rival, code in (("a.service", 0), ("w@1.service", 1)):

@@ -48,7 +48,7 @@ def describe_unit(unit):
 def describe(request):
     method, path, body = request
     if not body:
-        return "%s %.60s" % (method, path.removeprefix("/fleet/v1/"))
+        return "%s %s" % (method, path.removeprefix("/fleet/v1/").partition("?")[0])
     words = ["%s=%s" % member for member in sorted(body.items()) if member[1] and member[0] != "units"]
     return "%s: %s" % (" ".join(["set" if path == UNITS[1] else "wait", *words]), ", ".join(map(describe_unit, body["units"])))
 
