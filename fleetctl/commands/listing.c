@@ -249,7 +249,8 @@ static int fetch_context(const Run *run, const Table *table, const Page *page, P
 }
 
 static int print_table(const Run *run, Table *table, Diag *diag) {
-        _cleanup_(page_done) Page page = { 0 }, machines = { 0 }, states = { 0 };
+        static Page page; /* left to exit(): freeing 150,000 rows takes as long as sorting them */
+        _cleanup_(page_done) Page machines = { 0 }, states = { 0 };
         const ListContext context = { .machines = &machines,
                                       .states = &states,
                                       .full = run->cli->options.full };
