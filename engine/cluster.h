@@ -53,6 +53,7 @@ struct ClusterMachine {
         size_t n_conflicts;    /* of these rows, those of units with Conflicts */
         size_t n_replaces;     /* of these rows, those of units with Replaces */
         bool is_retained;      /* missing, but keeps its units for now (engine/brake.h) */
+        bool is_overdue;       /* present, but probably dead (engine/census.h) */
         uint32_t rank;         /* its index in Cluster.by_id, while present */
         bool has_record;       /* it has a machine record, so Exclusive units may run there */
         ClusterRow *mark;      /* scratch of planning a global unit */

@@ -30,6 +30,7 @@
 
 #include "engine/brake.h"
 #include "engine/catch-up.h"
+#include "engine/census.h"
 #include "engine/cluster.h"
 #include "engine/commit.h"
 #include "engine/election.h"
@@ -58,6 +59,7 @@ struct Engine {
         Holds holds; /* of Exclusive units (engine/holds.h) */
         Brake brake;
         CatchUp catch_up;
+        Census census;
         Kept kept;
         RegistryFollow follow; /* the whole view, while leading */
         RegistryWrite commit;
@@ -115,7 +117,7 @@ static void engine_maybe_closed(Engine *engine) {
         if (engine->is_election_closed && !registry_write_is_pending(&engine->commit) &&
             !left_is_busy(&engine->left) && !holds_is_busy(&engine->holds) &&
             !brake_is_pending(&engine->brake) && !kept_is_busy(&engine->kept) &&
-            !catch_up_is_busy(&engine->catch_up))
+            !catch_up_is_busy(&engine->catch_up) && !census_is_busy(&engine->census))
                 loop_defer(engine->loop, &engine->closing);
 }
 
@@ -125,6 +127,10 @@ static void on_left_read_ended(LeftCheck *check) {
 
 static void on_catch_up_read_ended(CatchUp *catch_up) {
         engine_maybe_closed(container_of(catch_up, Engine, catch_up));
+}
+
+static void on_census_look_ended(Census *census) {
+        engine_maybe_closed(container_of(census, Engine, census));
 }
 
 static void on_kept_ended(Kept *kept) {
@@ -336,6 +342,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 r = holds_apply(&engine->holds, record);
         if (r == 0)
                 r = brake_on_record(&engine->brake, record);
+        if (r == 0 && record->key.kind == RECORD_MACHINE && record->is_deleted)
+                census_on_loss(&engine->census);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot update the view of the cluster: %s", strerror(-r));
                 engine_read_again(engine);
@@ -449,6 +457,7 @@ static void engine_end(Engine *engine) {
         holds_end(&engine->holds);
         brake_end(&engine->brake);
         kept_end(&engine->kept);
+        census_stop(&engine->census);
         cluster_done(&engine->cluster);
 }
 
@@ -476,6 +485,10 @@ static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
                 .catch_up = { .registry = registry,
                               .done = on_caught_up,
                               .read_ended = on_catch_up_read_ended },
+                .census = { .registry = registry,
+                            .cluster = &engine->cluster,
+                            .roll = &engine->brake.roll,
+                            .look_ended = on_census_look_ended },
                 .left = { .registry = registry,
                           .cluster = &engine->cluster,
                           .read_ended = on_left_read_ended },

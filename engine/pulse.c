@@ -42,12 +42,12 @@ static void pulse_end(Pulse *pulse) {
         pulse_clear(pulse);
 }
 
-static void pulse_count(Pulse *pulse, const PulseLook *look, int64_t ttl_s) {
+static void pulse_count(Pulse *pulse, const PulseLook *look) {
         if (look->is_missing)
                 return;
 
         pulse->n_others++;
-        if (look->is_alive && 2 * look->left_s >= ttl_s)
+        if (look->is_alive && !look->is_overdue)
                 return;
         pulse->n_silent++;
         if (look->left_s > pulse->silent_left_s)
@@ -60,7 +60,9 @@ static void on_looked(StoreRequest *request, int status, const StoreReply *reply
 
         look->is_alive = status == 0;
         look->left_s = status == 0 ? reply->lease_left_s : 0;
-        pulse_count(pulse, look, status == 0 ? reply->lease_ttl_s : 0);
+        look->is_overdue = status == 0 ? 2 * look->left_s < reply->lease_ttl_s
+                                       : status == STORE_E_NO_LEASE;
+        pulse_count(pulse, look);
         if (--pulse->n_pending == 0)
                 pulse_end(pulse);
 }
@@ -80,11 +82,23 @@ int pulse_go(Pulse *pulse) {
         return r < 0 ? r : -ENODATA;
 }
 
-int64_t pulse_left_s(const Pulse *pulse, int64_t lease) {
+static const PulseLook *pulse_find(const Pulse *pulse, int64_t lease) {
         for (size_t i = 0; i < pulse->n_looks; i++)
-                if (pulse->looks[i].lease == lease && pulse->looks[i].is_alive)
-                        return pulse->looks[i].left_s;
-        return 0;
+                if (pulse->looks[i].lease == lease)
+                        return &pulse->looks[i];
+        return NULL;
+}
+
+int64_t pulse_left_s(const Pulse *pulse, int64_t lease) {
+        const PulseLook *look = pulse_find(pulse, lease);
+
+        return look ? look->left_s : 0;
+}
+
+bool pulse_is_overdue(const Pulse *pulse, int64_t lease) {
+        const PulseLook *look = pulse_find(pulse, lease);
+
+        return look && look->is_overdue;
 }
 
 void pulse_drop(Pulse *pulse) {

@@ -23,6 +23,7 @@ typedef struct PulseLook {
         int64_t lease;
         bool is_missing; /* its machine has vanished */
         bool is_alive;   /* the lease has not ended */
+        bool is_overdue; /* the store says that it has ended, or was not renewed in time */
         int64_t left_s;  /* seconds left */
 } PulseLook;
 
@@ -55,6 +56,9 @@ int pulse_go(Pulse *pulse);
 
 /* The seconds that a vanished machine's lease has left; 0 if it has ended. For use in `fn`. */
 int64_t pulse_left_s(const Pulse *pulse, int64_t lease);
+
+/* Was this lease looked at, and found overdue? For use in `fn`. */
+bool pulse_is_overdue(const Pulse *pulse, int64_t lease);
 
 /* Drop the look: its result is no longer wanted. If it is in flight, `fn` still runs, once. */
 void pulse_drop(Pulse *pulse);

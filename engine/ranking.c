@@ -3,7 +3,7 @@
 /* A ranking is a tournament: a binary tree whose leaves are the machines, in which each domain is a
  * subtree. All criteria are fields of one number, the score, and the lowest score wins:
  *
- *   passed over | instances by key 1 | by key 2 | by key 3 | on the machine | load | rank
+ *   passed over | overdue | instances by key 1 | by key 2 | by key 3 | on the machine | load | rank
  *
  * A node has the better score of its two children. If it is the root of a domain, it adds the
  * instances below it in that domain's field. So a new instance changes a single path of the tree,
@@ -26,12 +26,13 @@ enum {
         FIELD_LOAD = 1,
         FIELD_MACHINE = 2,
         FIELD_FIRST_KEY = FIELD_MACHINE + REQUIREMENTS_SPREAD_MAX,
+        OVERDUE_BIT = 126,
         PASSED_OVER_BIT = 127,
-        NO_NODE = 0, /* nodes are numbered from 1 */
+        REPLAY_NODES = 16, /* a replay and its undoing visit about so many nodes */
+        NO_NODE = 0,       /* nodes are numbered from 1 */
 };
 
-static_assert((FIELD_FIRST_KEY + 1) * FIELD_BITS < PASSED_OVER_BIT,
-              "a score has room for all keys");
+static_assert((FIELD_FIRST_KEY + 1) * FIELD_BITS <= OVERDUE_BIT, "a score has room for all keys");
 
 typedef struct Node {
         Score best;
@@ -64,7 +65,8 @@ static Score in_field(size_t number, size_t field) {
 }
 
 static Score machine_score(const ClusterMachine *machine) {
-        return in_field(machine->n_wanted, FIELD_LOAD) | machine->rank;
+        return (Score)machine->is_overdue << OVERDUE_BIT | in_field(machine->n_wanted, FIELD_LOAD) |
+               machine->rank;
 }
 
 static ClusterMachine *score_machine(const Ranking *ranking, Score score) {
@@ -223,8 +225,46 @@ static void forget_family(Ranking *ranking) {
         ranking->counted = NULL;
 }
 
+/* Plays every match once: the leaves come first among the nodes, and each node before its parent. */
+static void play_all(Ranking *ranking) {
+        const uint32_t n_leaves = (ranking->root + 1) / 2;
+        Node *nodes = ranking->nodes;
+
+        for (uint32_t i = 1; i <= ranking->root; i++) {
+                Node *node = &nodes[i];
+
+                if (i <= n_leaves)
+                        node->best = machine_score(score_machine(ranking, node->best));
+                node->best += node->n_instances * node->weight;
+                if (node->parent != NO_NODE && node->sibling < i) {
+                        nodes[node->parent].best = better(node->best, nodes[node->sibling].best);
+                        nodes[node->parent].n_instances = node->n_instances +
+                                                          nodes[node->sibling].n_instances;
+                }
+        }
+}
+
+static void count_anew(Ranking *ranking, const ClusterFamily *family) {
+        ranking->counted = NULL;
+        for (uint32_t i = NO_NODE; i <= ranking->root; i++)
+                ranking->nodes[i].n_instances = 0;
+        for (const ListNode *node = list_first(&family->rows); node;
+             node = row_after(family, node)) {
+                const ClusterMachine *machine =
+                        container_of(node, ClusterRow, family_node)->machine;
+
+                if (machine->is_present) {
+                        ranking->nodes[ranking->leaves[machine->rank]].n_instances++;
+                        ranking->counted = node;
+                }
+        }
+        play_all(ranking);
+}
+
 void ranking_count(Ranking *ranking, const ClusterFamily *family) {
-        if (family != ranking->family)
+        if (family != ranking->family && family && family->n_units * REPLAY_NODES > ranking->root)
+                count_anew(ranking, family);
+        else if (family != ranking->family)
                 forget_family(ranking);
         ranking->family = family;
         if (!family)

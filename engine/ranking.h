@@ -4,13 +4,14 @@
 /* Orders machines by how well they suit the next instance of a template. The first machine is the one
  * with, in this order:
  *
+ *   a lease that is not known to be overdue (engine/census.h),
  *   the fewest instances in its domain of the first key of Spread (its zone, say),
  *   the fewest in its domain of the next key within that (its rack), and so on,
  *   the fewest instances itself,
  *   the fewest units,
  *   the lowest ID.
  *
- * Machines that lack a key are one domain. For a unit that is no instance, only the last two count.
+ * Machines that lack a key are one domain. For a unit that is no instance, no instances count.
  * A ranking is valid as long as no record is applied, and no present machine loses a row.
  */
 

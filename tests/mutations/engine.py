@@ -57,7 +57,7 @@ MUTATIONS = [
      "weight = in_field(1, FIELD_MACHINE);", "weight = 0;",
      "tests/sim/simulate", "instances are spread over machines before the load counts"),
     ("spread-counts-twice", "engine/ranking.c",
-     "ranking->counted = node;", "continue;",
+     "1))\n                        ranking->counted = node;", "1))\n                        continue;",
      "tests/sim/simulate", "instances that are started together are spread"),
     ("spread-counts-other-templates", "engine/ranking.c",
      "(void)count_row(ranking, node, -1);", "",

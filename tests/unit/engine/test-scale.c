@@ -199,6 +199,49 @@ START_TEST(test_large_first_wave_of_a_cut_keeps_its_units) {
 }
 END_TEST
 
+/* Starts a unit, and returns the lease of the machine that gets it. */
+static unsigned lease_that_gets(Fixture *f, const char *unit) {
+        char key[64];
+
+        rig_set_unit(&f->rig, unit, "[Service]\nExecStart=/bin/true\n", JOB_STATE_LAUNCHED, 1);
+        rig_run_ms(&f->rig, 100);
+        (void)snprintf(key, sizeof(key), "placement/%s", unit);
+        return (unsigned)strstr(rig_get(&f->rig, key), "000000000000000")[15] - '0';
+}
+
+static void renew(Fixture *f, int64_t lease) {
+        StoreRequest request = { 0 };
+
+        ck_assert_int_eq(store_lease_keep_alive(f->rig.stores[f->observer], &request, lease,
+                                                US_PER_S, on_stored),
+                         0);
+        rig_run_ms(&f->rig, 10);
+}
+
+/* Among equals, the lowest ID wins, which begins with the lease. */
+START_TEST(test_overdue_machines_get_no_units_for_a_while) {
+        enum { OVERDUE = 1, LOST, WELL };
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        engine_set_evictions(f.nodes[0].engine, (EvictRule){ .percent = 100 }, 60 * US_PER_S);
+        add_silent_machines(&f, OVERDUE, 200);
+        add_silent_machines(&f, LOST, 2);
+        rig_run_ms(&f.rig, 35000);
+        add_silent_machines(&f, WELL, 2);
+        ck_assert_uint_eq(lease_that_gets(&f, "a.service"), OVERDUE);
+
+        memory_store_expire_lease(f.rig.memory, LOST);
+        rig_run_ms(&f.rig, 1000);
+        ck_assert_uint_eq(lease_that_gets(&f, "b.service"), WELL);
+
+        renew(&f, OVERDUE);
+        rig_run_ms(&f.rig, 30000);
+        ck_assert_uint_eq(lease_that_gets(&f, "c.service"), OVERDUE);
+        tear_down(&f);
+}
+END_TEST
+
 START_TEST(test_missing_machines_without_room_are_counted) {
         static Machine machines[30000];
         const BrakeRecord all = { .machines = machines, .n_machines = ELEMENTSOF(machines) };
@@ -221,6 +264,7 @@ int main(void) {
                 test_catching_up_without_an_answer,
                 test_many_unused_files_go_together,
                 test_five_thousand_missing_machines,
+                test_overdue_machines_get_no_units_for_a_while,
                 test_large_first_wave_of_a_cut_keeps_its_units,
                 test_missing_machines_without_room_are_counted,
         };
