@@ -172,7 +172,7 @@ static void add_silent_machines(Fixture *f, int64_t lease, unsigned n_machines) 
         for (unsigned i = 0; i < n_machines; i++) {
                 StoreOp put = { .value = store_bytes("{}"), .lease = lease };
 
-                (void)snprintf(key, sizeof(key), "/fleet/machine/%016x%016x", (unsigned)lease, i);
+                (void)snprintf(key, sizeof(key), "/fleet/machine/lease%u-%u", (unsigned)lease, i);
                 put.key = store_bytes(key);
                 ck_assert_int_eq(store_txn(store, &request, &(StoreTxn){ .ops = &put, .n_ops = 1 },
                                            US_PER_S, on_stored),
@@ -206,7 +206,7 @@ static unsigned lease_that_gets(Fixture *f, const char *unit) {
         rig_set_unit(&f->rig, unit, "[Service]\nExecStart=/bin/true\n", JOB_STATE_LAUNCHED, 1);
         rig_run_ms(&f->rig, 100);
         (void)snprintf(key, sizeof(key), "placement/%s", unit);
-        return (unsigned)strstr(rig_get(&f->rig, key), "000000000000000")[15] - '0';
+        return (unsigned)strstr(rig_get(&f->rig, key), "lease")[strlen("lease")] - '0';
 }
 
 static void renew(Fixture *f, int64_t lease) {
