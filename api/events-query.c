@@ -7,16 +7,12 @@
 #include "api/events.h"
 #include "lib/http/server.h"
 
-enum { NUMBER_DIGITS_MAX = 18 /* any such number fits an int64_t */ };
-
 static int parse_number(const char *query, const char *name, int64_t *number, Diag *diag) {
         _cleanup_(freep) char *text = http_query_parameter(query, name, 0);
 
-        if (!text)
+        if (!text || events_number_parse(text, number) == 0)
                 return 0;
-        if (text[strspn(text, "0123456789")] == '\0' && strlen(text) <= NUMBER_DIGITS_MAX)
-                *number = strtoll(text, NULL, 10);
-        return *number > 0 ? 0 : diag_set(diag, -EINVAL, "%s must be a number from 1 up", name);
+        return diag_set(diag, -EINVAL, "%s must be a number from 1 up", name);
 }
 
 static int parse_switch(const char *query, const char *name, bool *ret_is_on, Diag *diag) {

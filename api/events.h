@@ -6,14 +6,6 @@
 #include "lib/model/entity-event.h"
 #include "lib/registry/registry.h"
 
-/* What a client asks for. */
-typedef struct EventsQuery {
-        int64_t after; /* begin after this revision; 0 = see `back` */
-        int64_t back;  /* begin at most this many revisions ago */
-        bool lists;    /* first say how things stood then */
-        bool follows;  /* do not end at the present */
-} EventsQuery;
-
 /* Parse the text after '?', which may be NULL. Returns 0, or -EINVAL with a message. */
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
 

@@ -294,6 +294,11 @@ static int api_get_states(Client *client, const char *unit, Page *ret_page, Diag
         return api_read_states(api_client(client)->http, unit, ret_page, diag);
 }
 
+static int api_events(Client *client, const EventsQuery *query, ClientListener *listener,
+                      Diag *diag) {
+        return api_read_events(api_client(client)->http, query, listener, diag);
+}
+
 /* A server that does not know the route has nothing to say about the unit. */
 static int versions_not_found(const HttpRequest *request, const char *unit, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
@@ -408,6 +413,7 @@ static const ClientVtable api_vtable = {
         .wait_units = api_wait_units,
         .list = api_list,
         .get_states = api_get_states,
+        .read_events = api_events,
         .retained = api_retained,
         .evict = api_evict,
         .checkup = api_checkup,

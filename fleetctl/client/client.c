@@ -74,6 +74,11 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
         return client->vtable->get_states(client, unit, ret_page, diag);
 }
 
+int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
+                       Diag *diag) {
+        return client->vtable->read_events(client, query, listener, diag);
+}
+
 int client_retained(Client *client, BrakeRecord *ret_retained, Diag *diag) {
         return client->vtable->retained(client, ret_retained, diag);
 }

@@ -16,11 +16,13 @@
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
+#include "lib/model/entity-event.h"
 #include "lib/model/entity-versions.h"
 #include "lib/model/entity.h"
 #include "lib/model/record.h"
 
 typedef struct Client Client;
+typedef struct ClientListener ClientListener;
 typedef struct ClientWaiter ClientWaiter;
 
 /* Which list to read. */
@@ -50,6 +52,13 @@ struct ClientWaiter {
         void (*on_break)(ClientWaiter *waiter, const Diag *cause, uint64_t resume_ms);
 };
 
+/* Callbacks of client_read_events(); embed it. A result other than 0 ends the reading, as above. */
+struct ClientListener {
+        int (*on_event)(ClientListener *listener, Event *event); /* may take its strings */
+        int (*on_tick)(
+                ClientListener *listener); /* called several times a second; may use the client */
+};
+
 /* The operations of a client, described at the functions below. */
 typedef struct ClientVtable {
         int (*get_units)(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
@@ -63,6 +72,8 @@ typedef struct ClientVtable {
         int (*list)(Client *client, ListKind kind, const ListScope *scope, Page *ret_page,
                     Diag *diag);
         int (*get_states)(Client *client, const char *unit, Page *ret_page, Diag *diag);
+        int (*read_events)(Client *client, const EventsQuery *query, ClientListener *listener,
+                           Diag *diag);
         int (*retained)(Client *client, BrakeRecord *ret_retained, Diag *diag);
         int (*evict)(Client *client, const char *machine, Diag *diag);
         int (*checkup)(Client *client, CheckupOutcome *ret_outcome, Diag *diag);
@@ -105,6 +116,11 @@ int client_get_versions(Client *client, const char *unit, UnitVersions *ret_vers
 /* Wait as `request` describes (POST /fleet/v1/wait). Returns 0 once the server has reported all
  * outcomes. */
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
+
+/* Read one reply of GET /fleet/v1/events to its end. Also returns -ESTALE if the store does not have
+ * the revision, and -EOPNOTSUPP if the server is of an earlier version. */
+int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
+                       Diag *diag);
 
 /* Read a list, sorted as order.h says. It has at least the entries within the scope, and may have others.
  * The caller calls page_done(), even after an error. */

@@ -66,6 +66,11 @@ typedef struct Options {
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
 
+        /* events, ui */
+        const char *after; /* revision to begin after, or NULL */
+        Count back;        /* how many revisions ago to begin */
+        Count port;        /* of the page; 0 = any free one */
+
         /* lists */
         const char *fields; /* comma-separated columns */
         bool full;          /* do not shorten IDs and hashes */

@@ -9,6 +9,17 @@
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
 
+enum { NUMBER_DIGITS_MAX = 18 /* any such number fits an int64_t */ };
+
+int events_number_parse(const char *text, int64_t *ret_number) {
+        size_t n_digits = strspn(text, "0123456789");
+
+        if (text[n_digits] || n_digits > NUMBER_DIGITS_MAX || strspn(text, "0") == n_digits)
+                return -EINVAL;
+        *ret_number = strtoll(text, NULL, 10);
+        return 0;
+}
+
 /* The kinds, and the members without which each makes no sense. */
 static const struct {
         const char *word;

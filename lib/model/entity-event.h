@@ -12,6 +12,17 @@
 
 enum { EVENTS_HEARTBEAT_S = 5 /* the longest time without a line, while all is well */ };
 
+/* What a client asks for. */
+typedef struct EventsQuery {
+        int64_t after; /* begin after this revision; 0 = see `back` */
+        int64_t back;  /* begin at most this many revisions ago */
+        bool lists;    /* first say how things stood then */
+        bool follows;  /* do not end at the present */
+} EventsQuery;
+
+/* Parse the digits of an `after` or a `back`, from 1 up. Returns 0 or -EINVAL. */
+int events_number_parse(const char *text, int64_t *ret_number);
+
 /* What has happened. */
 typedef enum EventKind {
         EVENT_UNKNOWN,   /* of a later version */

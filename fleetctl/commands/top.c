@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* top: the cluster on one screen of a terminal, kept current by its events. */
+
+#include <locale.h>
+#include <stdio.h>
+
+#include "fleetctl/cli.h"
+#include "fleetctl/top/frame.h"
+#include "fleetctl/top/terminal.h"
+#include "lib/base/env.h"
+
+enum {
+        PRINTED_COLUMNS = 512, /* without a terminal */
+        LOST_PACE_US = US_PER_S,
+        CLOSED = 1, /* ends the feed */
+};
+
+typedef struct Top {
+        Live live;
+        View view;
+        Terminal terminal;
+        uint64_t drawn_us;
+        uint64_t n_drawn_changes;
+        bool was_current; /* when it was last drawn */
+} Top;
+
+static int top_draw(Top *top) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        int r = frame_draw(&top->live, &top->view, &lines);
+
+        /* While the connection is in trouble, the ssh of a tunnel may say so on our screen. */
+        if (!top->was_current)
+                terminal_forget(&top->terminal);
+        terminal_show(&top->terminal, &lines);
+        top->drawn_us = env_now_us(env_system());
+        top->n_drawn_changes = top->live.n_changes;
+        top->was_current = top->live.feed.state == FEED_CURRENT;
+        return r;
+}
+
+static bool top_is_due(const Top *top) {
+        uint64_t age_us = env_now_us(env_system()) - top->drawn_us;
+        bool is_current = top->live.feed.state == FEED_CURRENT;
+
+        if (is_current != top->was_current)
+                return true;
+        if (age_us < live_pace_us(&top->live))
+                return false;
+        return is_current ? top->live.n_changes != top->n_drawn_changes : age_us >= LOST_PACE_US;
+}
+
+static int on_tick(Feed *feed) {
+        Top *top = container_of(feed, Top, live.feed);
+        bool must_draw;
+
+        if (!feed->query.follows)
+                return 0;
+        must_draw = terminal_poll(&top->terminal, &top->view);
+        if (top->view.mode == VIEW_CLOSED)
+                return CLOSED;
+        return must_draw || top_is_due(top) ? top_draw(top) : 0;
+}
+
+static int top_follow(Top *top, Client *client) {
+        int r = terminal_open(&top->terminal);
+
+        if (r < 0)
+                return r;
+        top->view.has_colours = streq(getenv("NO_COLOR") ?: "", "");
+        r = feed_run(&top->live.feed, client);
+        terminal_close(&top->terminal);
+        return r;
+}
+
+static int top_print_once(Top *top, Client *client) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        int r;
+
+        top->live.feed.query.follows = false;
+        top->view.n_columns = PRINTED_COLUMNS;
+        r = feed_run(&top->live.feed, client);
+        if (r == 0)
+                r = frame_draw(&top->live, &top->view, &lines);
+        for (size_t i = 0; r == 0 && i < lines.n_items; i++)
+                (void)puts(lines.items[i]);
+        return r;
+}
+
+static int run(Cli *cli) {
+        Top top = { 0 };
+        Client *client;
+        int r;
+
+        if (cli_client(cli, &client) < 0)
+                return EXIT_FAILED;
+
+        (void)setlocale(LC_CTYPE, "");
+        live_init(&top.live, on_tick);
+        r = terminal_is_there() ? top_follow(&top, client) : top_print_once(&top, client);
+        live_done(&top.live);
+        return r < 0 ? cli_fail_because("Error watching the cluster", r, &top.live.feed.trouble)
+                     : EXIT_OK;
+}
+
+const Command cmd_top = {
+        .name = "top",
+        .usage = "",
+        .summary = "Watch machines, units and events in the terminal",
+        .description = "Shows what is wrong first, and what changed last. It reads the cluster\n"
+                       "once and then only its changes, so a slow --tunnel will do.\n"
+                       "\n"
+                       "'/' filters by unit, machine or state, Tab gives the screen to one\n"
+                       "table after the other, the arrow and page keys scroll, and 'q' quits.\n"
+                       "NO_COLOR in the environment turns colours off. Without a terminal,\n"
+                       "machines and units are printed once.\n",
+        .args_message = "fleetctl top takes no arguments",
+        .args_exit = EXIT_USAGE,
+        .run = run,
+};

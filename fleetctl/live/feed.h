@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The cluster's events, each exactly once, across broken connections and restarted daemons. */
+
+#include "fleetctl/client/client.h"
+
+typedef struct Feed Feed;
+
+/* A feed. Embed it, zero it, and set the members above the gap. A callback that returns anything but 0
+ * ends feed_run() with that result. */
+struct Feed {
+        EventsQuery query;
+        int (*on_event)(Feed *feed, Event *event); /* gets no marks; may take the strings */
+        int (*on_tick)(Feed *feed);                /* several times a second; may use the client */
+        /* Events are missing, because the store no longer has them: the query is asked anew. If this
+         * is NULL, feed_run() fails instead. */
+        void (*on_gap)(Feed *feed);
+
+        /* How current the events are. */
+        enum {
+                FEED_STARTING, /* on the way to the present */
+                FEED_CURRENT,
+                FEED_LOST, /* was current, and tries to get there again */
+        } state;
+        Diag trouble; /* why it was lost, or has failed */
+
+        /* Private. */
+        ClientListener listener;
+        uint64_t complete; /* all events up to this revision were told; 0 = the list is not over */
+        size_t n_told;     /* events of the next revision */
+        size_t n_seen;     /* the same, in the current reply */
+};
+
+/* Tell events up to the present, or for ever if the query follows. Once the present is reached, a
+ * daemon that cannot answer is asked again without limit. Returns 0, the result of a callback, or a
+ * negative errno with a message in `trouble`. */
+int feed_run(Feed *feed, Client *client);

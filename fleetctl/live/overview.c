@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Makes the rows of an overview from the picture. */
+
+#include "fleetctl/live/overview.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "lib/unit/unit-name.h"
+
+void overview_done(Overview *overview) {
+        free(TAKE(overview->units));
+        free(TAKE(overview->machines));
+}
+
+/* Orders rows of either kind by their first member: a unit's name, or a machine's ID. */
+static int compare_keys(const void *a, const void *b) {
+        return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static int compare_units(const void *first, const void *second) {
+        const OverviewUnit *a = first, *b = second;
+
+        if (a->verdict.health != b->verdict.health)
+                return a->verdict.health < b->verdict.health ? -1 : 1;
+        return strverscmp(a->name, b->name)
+                       ?: strverscmp(a->machine_name ?: "", b->machine_name ?: "");
+}
+
+/* Only failures change the order, so that machines stay in place while units come and go. */
+static int machine_rank(const OverviewMachine *machine) {
+        if (machine->verdict.health == HEALTH_FAILING)
+                return 0;
+        return machine->n_units[HEALTH_FAILING] > 0 ? 1 : 2;
+}
+
+static int compare_machines(const void *first, const void *second) {
+        const OverviewMachine *a = first, *b = second;
+
+        if (machine_rank(a) != machine_rank(b))
+                return machine_rank(a) - machine_rank(b);
+        return strverscmp(a->name, b->name) ?: strcmp(a->id, b->id);
+}
+
+static void add_unit(Overview *overview, const Picture *picture, const Event *event,
+                     Verdict verdict) {
+        overview->totals[verdict.health]++;
+        overview->units[overview->n_units++] = (OverviewUnit){
+                .name = event->unit,
+                .machine = event->machine,
+                .machine_name = event->machine ? picture_machine_name(picture, event->machine)
+                                               : NULL,
+                .verdict = verdict,
+                .since_ms = event->at_ms,
+        };
+}
+
+/* A row for each state, and for each unit that has none where it should be. */
+static void add_units(Overview *overview, const Picture *picture) {
+        const Event *event = NULL;
+        size_t n_states;
+
+        while ((event = picture_next(picture, PICTURE_STATES, event)))
+                add_unit(overview, picture, event, verdict_of_state(picture, event));
+        n_states = overview->n_units;
+        qsort(overview->units, n_states, sizeof(OverviewUnit), compare_keys);
+
+        while ((event = picture_next(picture, PICTURE_UNITS, event))) {
+                const Event *place = picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL);
+                bool has_state;
+
+                if (place)
+                        has_state = place->machine && picture_find(picture, PICTURE_STATES,
+                                                                   place->unit, place->machine);
+                else
+                        has_state = bsearch(&event->unit, overview->units, n_states,
+                                            sizeof(OverviewUnit), compare_keys);
+                if (!has_state && !unit_name_is_template(event->unit))
+                        add_unit(overview, picture, place ?: event,
+                                 verdict_of_request(picture, event));
+        }
+}
+
+static void add_machines(Overview *overview, const Picture *picture) {
+        const Event *event = NULL;
+
+        while ((event = picture_next(picture, PICTURE_MACHINES, event))) {
+                if (event->kind == EVENT_EVICTED)
+                        continue;
+                overview->n_lost += event->kind == EVENT_GONE;
+                overview->machines[overview->n_machines++] = (OverviewMachine){
+                        .id = event->machine,
+                        .name = picture_machine_name(picture, event->machine),
+                        .address = event->address,
+                        .verdict = verdict_of_machine(picture, event),
+                };
+        }
+        overview->n_present = overview->n_machines - overview->n_lost;
+        qsort(overview->machines, overview->n_machines, sizeof(OverviewMachine), compare_keys);
+}
+
+static bool matches(const char *name, const Verdict *verdict, const char *match) {
+        return strcasestr(name, match) || strcasestr(verdict->word, match) ||
+               streq(health_to_string(verdict->health), match);
+}
+
+static void count_on_machine(Overview *overview, const OverviewUnit *unit) {
+        OverviewMachine *machine = bsearch(&unit->machine, overview->machines, overview->n_machines,
+                                           sizeof(*machine), compare_keys);
+
+        if (!machine)
+                return;
+        machine->n_units[unit->verdict.health]++;
+        machine->n_all_units++;
+}
+
+static void select_units(Overview *overview, const char *match) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < overview->n_units; i++) {
+                const OverviewUnit *unit = &overview->units[i];
+
+                if (!matches(unit->name, &unit->verdict, match) &&
+                    !strcasestr(unit->machine_name ?: "", match))
+                        continue;
+                if (unit->machine)
+                        count_on_machine(overview, unit);
+                overview->units[n++] = *unit;
+        }
+        overview->n_units = n;
+        qsort(overview->units, n, sizeof(OverviewUnit), compare_units);
+}
+
+static void select_machines(Overview *overview, const char *match) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < overview->n_machines; i++) {
+                const OverviewMachine *machine = &overview->machines[i];
+
+                if (machine->n_all_units > 0 || matches(machine->name, &machine->verdict, match))
+                        overview->machines[n++] = *machine;
+        }
+        overview->n_machines = n;
+        qsort(overview->machines, n, sizeof(OverviewMachine), compare_machines);
+}
+
+static void select_news(Overview *overview, const Live *live, const char *match) {
+        const News *news;
+
+        for (size_t i = 0; (news = live_news(live, i)); i++)
+                if (matches(news->subject, &(Verdict){ news->health, news->text }, match))
+                        overview->news[overview->n_news++] = news;
+}
+
+static void find_alarm(const Live *live, Diag *alarm) {
+        const Event *retained = picture_next(&live->picture, PICTURE_RETAINED, NULL);
+
+        if (live->feed.state == FEED_LOST)
+                (void)diag_set(alarm, 0, "Out of date, trying again: %s",
+                               live->feed.trouble.message);
+        else if (retained)
+                (void)diag_set(alarm, 0,
+                               "Too many machines vanished at once, so the units of %" PRIu64
+                               " stay there. See: fleetctl evict --help",
+                               retained->n_machines);
+        else if (!picture_next(&live->picture, PICTURE_LEADER, NULL))
+                (void)diag_set(alarm, 0,
+                               "No machine leads, so no unit is placed. See: fleetctl doctor");
+}
+
+int overview_make(const Live *live, const char *match, Overview *ret_overview) {
+        const HashMap *parts = live->picture.parts;
+
+        *ret_overview = (Overview){ 0 };
+        if (live->feed.state == FEED_STARTING)
+                return 0;
+        ret_overview->units = calloc(parts[PICTURE_STATES].n_nodes + parts[PICTURE_UNITS].n_nodes +
+                                             1,
+                                     sizeof(OverviewUnit));
+        ret_overview->machines = calloc(parts[PICTURE_MACHINES].n_nodes + 1,
+                                        sizeof(OverviewMachine));
+        if (!ret_overview->units || !ret_overview->machines)
+                return -ENOMEM;
+
+        add_units(ret_overview, &live->picture);
+        add_machines(ret_overview, &live->picture);
+        select_units(ret_overview, match);
+        select_machines(ret_overview, match);
+        select_news(ret_overview, live, match);
+        find_alarm(live, &ret_overview->alarm);
+        return 0;
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Keeps the latest event about each thing. */
+
+#include "fleetctl/live/picture.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "lib/unit/unit-name.h"
+
+enum { KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1) };
+
+typedef struct Entry {
+        HashNode node;
+        Event event;
+        char key[];
+} Entry;
+
+static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const char *unit,
+                     const char *machine) {
+        bool has_unit = part == PICTURE_UNITS || part == PICTURE_PLACEMENTS ||
+                        part == PICTURE_STATES;
+        bool has_machine = part == PICTURE_STATES || part == PICTURE_MACHINES;
+
+        (void)snprintf(ret_key, KEY_BYTES, "%s/%s", has_unit ? unit : "",
+                       has_machine ? machine : "");
+}
+
+static Entry *entry_find(const Picture *picture, PicturePart part, const char *unit,
+                         const char *machine) {
+        char key[KEY_BYTES];
+        HashNode *node;
+
+        key_make(key, part, unit, machine);
+        node = hash_map_get(&picture->parts[part], key);
+        return node ? container_of(node, Entry, node) : NULL;
+}
+
+static void entry_free(HashMap *map, Entry *entry) {
+        hash_map_remove(map, &entry->node);
+        event_done(&entry->event);
+        free(entry);
+}
+
+void picture_done(Picture *picture) {
+        for (HashMap *map = picture->parts; map < picture->parts + _PICTURE_PART_MAX; map++) {
+                for (HashNode *node = hash_map_first(map), *next; node; node = next) {
+                        next = hash_map_next(map, node);
+                        entry_free(map, container_of(node, Entry, node));
+                }
+                hash_map_done(map);
+        }
+}
+
+/* Forgets the thing that the event is about, and keeps the event in its place if the thing exists. */
+static int picture_set(Picture *picture, PicturePart part, Event *event, bool exists) {
+        Entry *entry = entry_find(picture, part, event->unit, event->machine);
+        char key[KEY_BYTES];
+
+        if (entry)
+                entry_free(&picture->parts[part], entry);
+        if (!exists)
+                return 0;
+
+        key_make(key, part, event->unit, event->machine);
+        entry = calloc(1, sizeof(*entry) + strlen(key) + 1);
+        if (!entry)
+                return -ENOMEM;
+        memcpy(entry->key, key, strlen(key) + 1);
+        if (hash_map_put(&picture->parts[part], &entry->node, entry->key) < 0) {
+                free(entry);
+                return -ENOMEM;
+        }
+        entry->event = *event;
+        *event = (Event){ 0 };
+        return 0;
+}
+
+static void picture_miss_machine(Picture *picture, const Event *event) {
+        Entry *entry = entry_find(picture, PICTURE_MACHINES, NULL, event->machine);
+
+        if (!entry)
+                return;
+        entry->event.kind = entry->event.kind == EVENT_LEAVING ? EVENT_EVICTED : event->kind;
+        entry->event.at_ms = event->at_ms;
+}
+
+int picture_apply(Picture *picture, Event *event) {
+        switch (event->kind) {
+        case EVENT_REQUESTED:
+        case EVENT_DESTROYED:
+                return picture_set(picture, PICTURE_UNITS, event, event->kind == EVENT_REQUESTED);
+        case EVENT_PLACED:
+        case EVENT_UNPLACED:
+                return picture_set(picture, PICTURE_PLACEMENTS, event,
+                                   event->machine || event->why);
+        case EVENT_STATE:
+        case EVENT_REMOVED:
+                return picture_set(picture, PICTURE_STATES, event, event->kind == EVENT_STATE);
+        case EVENT_MEMBER:
+        case EVENT_LEAVING:
+                return picture_set(picture, PICTURE_MACHINES, event, true);
+        case EVENT_GONE:
+        case EVENT_EVICTED:
+                picture_miss_machine(picture, event);
+                return 0;
+        case EVENT_LEADER:
+                return picture_set(picture, PICTURE_LEADER, event, event->machine);
+        case EVENT_RETAINED:
+                return picture_set(picture, PICTURE_RETAINED, event, event->n_machines > 0);
+        default:
+                return 0;
+        }
+}
+
+const Event *picture_find(const Picture *picture, PicturePart part, const char *unit,
+                          const char *machine) {
+        const Entry *entry = entry_find(picture, part, unit, machine);
+
+        return entry ? &entry->event : NULL;
+}
+
+const Event *picture_next(const Picture *picture, PicturePart part, const Event *event) {
+        const HashMap *map = &picture->parts[part];
+        HashNode *node = event ? hash_map_next(map, &container_of(event, Entry, event)->node)
+                               : hash_map_first(map);
+
+        return node ? &container_of(node, Entry, node)->event : NULL;
+}
+
+bool picture_has_machine(const Picture *picture, const char *machine) {
+        const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
+
+        return known && (known->kind == EVENT_MEMBER || known->kind == EVENT_LEAVING);
+}
+
+const char *picture_machine_name(const Picture *picture, const char *machine) {
+        const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
+
+        return known && known->hostname ? known->hostname : machine;
+}

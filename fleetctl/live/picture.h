@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The cluster as its events have described it: the latest event about each thing. No I/O. */
+
+#include "lib/base/hash-map.h"
+#include "lib/model/entity-event.h"
+
+/* The things. */
+typedef enum PicturePart {
+        PICTURE_UNITS,      /* by unit */
+        PICTURE_PLACEMENTS, /* by unit */
+        PICTURE_STATES,     /* by unit and machine */
+        PICTURE_MACHINES, /* by machine. One that is lost stays as EVENT_GONE, one that has left or was given up as EVENT_EVICTED, for the sake of their names */
+        PICTURE_LEADER,   /* one at most */
+        PICTURE_RETAINED, /* one at most */
+        _PICTURE_PART_MAX,
+} PicturePart;
+
+/* The picture; zeroed is empty. */
+typedef struct Picture {
+        HashMap parts[_PICTURE_PART_MAX];
+} Picture;
+
+/* Free everything; the picture is empty afterwards. */
+void picture_done(Picture *picture);
+
+/* Enter an event, which may be zeroed afterwards: the picture takes its strings. Returns 0 or -ENOMEM. */
+int picture_apply(Picture *picture, Event *event);
+
+/* The latest event about a thing, or NULL. Names that the part does not go by are ignored. Borrowed
+ * until the next change, like all results below. */
+const Event *picture_find(const Picture *picture, PicturePart part, const char *unit,
+                          const char *machine);
+
+/* The event after this one in a walk through a part, in no order; NULL begins and ends the walk. */
+const Event *picture_next(const Picture *picture, PicturePart part, const Event *event);
+
+/* Is this machine in the cluster, even if it is leaving? */
+bool picture_has_machine(const Picture *picture, const char *machine);
+
+/* The machine's host name, or else `machine` itself. */
+const char *picture_machine_name(const Picture *picture, const char *machine);

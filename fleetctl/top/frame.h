@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Draws the screen of top as lines of text. No I/O. */
+
+#include "fleetctl/live/live.h"
+#include "fleetctl/top/view.h"
+#include "lib/base/strlist.h"
+
+/* Append the lines, which fit the view; its position is kept within the table. Returns 0 or an error
+ * of buf_append(). */
+int frame_draw(const Live *live, View *view, StrList *lines);
