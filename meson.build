@@ -37,9 +37,9 @@ assert(get_option('daemon') or not get_option('tests'), 'the tests need the daem
 
 jansson = dependency('jansson')
 libcurl = dependency('libcurl', version: '>=7.87')
+libevent = dependency('libevent_core')
+libevent_extra = dependency('libevent_extra')
 if get_option('daemon')
-  libevent = dependency('libevent_core')
-  libevent_extra = dependency('libevent_extra')
   libsystemd = dependency('libsystemd', static: false) # every machine has its own
   nghttp2 = dependency('libnghttp2')
   protobuf_c = dependency('libprotobuf-c')
@@ -57,7 +57,7 @@ if get_option('daemon')
   directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve',
                  'lib/registry', 'lib/host', 'lib/http', 'agent', 'engine', 'api', 'fleetd', 'fleetctl', 'units', 'docs']
 else
-  directories = ['lib/base', 'lib/unit', 'lib/model', 'fleetctl', 'docs']
+  directories = ['lib/base', 'lib/loop', 'lib/unit', 'lib/model', 'lib/http', 'fleetctl', 'docs']
 endif
 foreach directory : directories
   subdir(directory)

@@ -29,6 +29,7 @@ const Command *const commands[] = {
         &cmd_list_machines,
         &cmd_events,
         &cmd_top,
+        &cmd_ui,
         &cmd_doctor,
         &cmd_evict,
         &cmd_fd_forward,

@@ -1,3 +1,6 @@
+ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js'], output: 'ui-page.c',
+  command: [find_program('ui/embed'), '@INPUT@'], capture: true)
+
 # Everything but main(), so that unit tests link what the program links.
 fleetctl_parts = static_library('fleetctl-parts',
   'cli.c', 'commands.c', 'help.c',
@@ -16,12 +19,13 @@ fleetctl_parts = static_library('fleetctl-parts',
   'apply/outcome.c', 'apply/plan-json.c', 'apply/rivals.c', 'apply/show.c', 'apply/versions.c',
   'live/feed.c', 'live/live.c', 'live/news.c', 'live/overview.c', 'live/picture.c', 'live/verdict.c',
   'top/frame.c', 'top/terminal.c', 'top/view.c',
+  'ui/data.c', 'ui/gate.c', 'ui/site.c', ui_page,
   'commands/apply.c', 'commands/cat.c', 'commands/destroy.c', 'commands/doctor.c', 'commands/evict.c', 'commands/fd-forward.c', 'commands/help.c',
   'commands/journal.c', 'commands/list-machines.c', 'commands/list-unit-files.c', 'commands/list-units.c', 'commands/listing.c',
-  'commands/diff.c', 'commands/events.c', 'commands/history.c', 'commands/top.c',
+  'commands/diff.c', 'commands/events.c', 'commands/history.c', 'commands/top.c', 'commands/ui.c',
   'commands/load.c', 'commands/plan.c', 'commands/restart.c', 'commands/rollback.c', 'commands/ssh.c', 'commands/ssh-all.c', 'commands/start.c', 'commands/status.c', 'commands/status-json.c',
   'commands/stop.c', 'commands/submit.c', 'commands/unload.c', 'commands/verify.c', 'commands/verify-folder.c', 'commands/version.c',
-  include_directories: root, dependencies: libcurl)
+  include_directories: root, link_with: http, dependencies: libcurl)
 
 fleetctl = executable('fleetctl', 'main.c', include_directories: root,
   link_with: [fleetctl_parts, model, unit, base], dependencies: [libcurl, jansson], install: true)

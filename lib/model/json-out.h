@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Writes JSON directly into a Buf. Private to lib/model. The caller writes members in alphabetical
+/* Writes JSON directly into a Buf. The caller writes members in alphabetical
  * order of their keys; the writer adds the commas. After an error, all further calls do nothing,
  * and json_out_end() returns the first error. */
 

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* ui: the cluster on a page for the workstation's browser, kept current by its events. */
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/ui/site.h"
+
+typedef struct Ui {
+        Live live;
+        Site *site;
+        bool has_said_url;
+} Ui;
+
+static int on_tick(Feed *feed) {
+        Ui *ui = container_of(feed, Ui, live.feed);
+
+        if (feed->state == FEED_STARTING)
+                return 0;
+        if (!ui->has_said_url) {
+                ui->has_said_url = true;
+                (void)fputs(
+                        "Open this address in a browser on this computer. Ctrl-C ends the page.\n",
+                        stderr);
+                if (puts(site_url(ui->site)) < 0 || fflush(stdout) != 0)
+                        return -errno;
+        }
+        return site_serve(ui->site);
+}
+
+static int run(Cli *cli) {
+        Diag diag = { 0 };
+        Client *client;
+        Ui ui = { 0 };
+        int r;
+
+        if (cli_client(cli, &client) < 0)
+                return EXIT_FAILED;
+        r = site_new(&ui.site, cli, &ui.live, (uint16_t)cli->options.port.value, &diag);
+        if (r < 0)
+                return cli_fail_because("Error serving the page", r, &diag);
+
+        live_init(&ui.live, on_tick);
+        r = feed_run(&ui.live.feed, client);
+        site_free(ui.site);
+        live_done(&ui.live);
+        return cli_fail_because("Error watching the cluster", r, &ui.live.feed.trouble);
+}
+
+static const Flag rows[] = {
+        { .name = "port",
+          .metavar = "PORT",
+          .help = "Port of the page on 127.0.0.1; by default any free one",
+          .offset = offsetof(Options, port),
+          .kind = FLAG_PORT },
+};
+static const FlagTable flags = { rows, ELEMENTSOF(rows) };
+
+const Command cmd_ui = {
+        .name = "ui",
+        .usage = "[--port=PORT]",
+        .summary = "Watch machines, units and events in a browser",
+        .description = "Serves one page on this computer, and prints its address. The page shows\n"
+                       "failures first, then the machines with their units. A click on a unit\n"
+                       "shows reasons, history and journal. It uses fleetctl's own connection\n"
+                       "to the cluster, and changes nothing.\n"
+                       "\n"
+                       "The address contains a secret: on this computer, whoever has it can\n"
+                       "read unit files and journals as you can, until fleetctl ends.\n",
+        .flags = &flags,
+        .args_message = "fleetctl ui takes no arguments",
+        .args_exit = EXIT_USAGE,
+        .run = run,
+};

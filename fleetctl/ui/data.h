@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The JSON that page.js reads. Control characters in texts are made visible as on terminals. Errors
+ * as buf_append(). */
+
+#include "fleetctl/live/live.h"
+
+enum {
+        DATA_UNITS_MAX = 3000, /* of an overview, worst first: a browser draws so many with ease */
+        DATA_MACHINES_MAX = 300,
+};
+
+/* A number that changes whenever the overview may have. */
+uint64_t data_edition(const Live *live);
+
+/* Append the overview of what matches (overview.h). */
+int data_append_overview(Buf *out, const Live *live, const char *match);
+
+/* Append a unit's description and its latest contents. */
+int data_append_unit(Buf *out, const UnitVersions *versions);

@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The page's files say nothing about the cluster, so they need no token. All data does. The token
+ * stands after '#' in the address, which a browser sends to nobody; page.js puts it in a header, which
+ * a page of another origin cannot send without a consent that is never given (CORS). No request is
+ * passed on to the API, so nothing can be changed from here. */
+
+#include "fleetctl/ui/site.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "fleetctl/print/text.h"
+#include "fleetctl/reach/tail.h"
+#include "fleetctl/ui/data.h"
+#include "fleetctl/ui/gate.h"
+#include "lib/base/address.h"
+#include "lib/http/server.h"
+
+enum {
+        BODY_MAX_BYTES = 64 * 1024 * 1024,
+        JOURNAL_LINES = 100,
+        SERVE_TURNS = 64, /* of the loop at a time; each accepts, reads, or writes 16 KiB */
+};
+
+/* The files beside this one, which the build turns into strings. */
+extern const char page_html[], page_css[], page_js[];
+
+struct Site {
+        Cli *cli;         /* borrowed */
+        const Live *live; /* borrowed */
+        Loop *loop;
+        HttpServer *server;
+        char token[33];
+        char url[64];
+};
+
+/* The body stays empty if the page has this edition already. */
+static int get_overview(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+        _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
+        _cleanup_(freep) char *seen = http_exchange_parameter(exchange, "seen", 0);
+
+        (void)diag;
+        if (seen && strtoull(seen, NULL, 10) == data_edition(site->live))
+                return 0;
+        return data_append_overview(body, site->live, match ?: "");
+}
+
+static int get_unit(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+        _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        int r;
+
+        if (!name || !picture_find(&site->live->picture, PICTURE_UNITS, name, NULL))
+                return diag_set(diag, -ENOENT, "The cluster has no such unit.");
+        r = client_get_versions(site->cli->client, name, &versions, diag);
+        return r < 0 ? r : data_append_unit(body, &versions);
+}
+
+static int get_journal(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+        _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
+        _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
+        _cleanup_(buf_done) Buf lines = buf_make(BODY_MAX_BYTES);
+        int r;
+
+        if (!name || !machine || !picture_find(&site->live->picture, PICTURE_STATES, name, machine))
+                return diag_set(diag, -ENOENT,
+                                "No machine has this unit now, so there is no journal to read.");
+        r = tail_read(site->cli, name, machine, JOURNAL_LINES, &lines, diag);
+        return r < 0 ? r : text_append(body, lines.data, lines.n_bytes, "\t\n");
+}
+
+static const char text_type[] = "text/plain; charset=utf-8";
+
+typedef struct Route {
+        const char *path, *type;
+        const char *file; /* or NULL: data */
+        int (*get)(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag);
+} Route;
+
+static const Route routes[] = {
+        { "/", "text/html; charset=utf-8", page_html },
+        { "/page.css", "text/css; charset=utf-8", page_css },
+        { "/page.js", "text/javascript; charset=utf-8", page_js },
+        { "/overview", "application/json", .get = get_overview },
+        { "/unit", "application/json", .get = get_unit },
+        { "/journal", text_type, .get = get_journal },
+};
+
+static const Route *route_find(const char *path) {
+        for (size_t i = 0; i < ELEMENTSOF(routes); i++)
+                if (streq(routes[i].path, path))
+                        return &routes[i];
+        return NULL;
+}
+
+static void reply(HttpExchange *exchange, int status, const char *type, const Buf *body) {
+        static const char *const headers[][2] = {
+                { "Content-Security-Policy",
+                  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+                  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+                  "require-trusted-types-for 'script'" },
+                { "Cross-Origin-Opener-Policy", "same-origin" },
+                { "Cross-Origin-Resource-Policy", "same-origin" },
+                { "X-Content-Type-Options", "nosniff" },
+                { "Cache-Control", "no-store" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(headers); i++)
+                if (http_exchange_add_header(exchange, headers[i][0], headers[i][1]) < 0) {
+                        http_reply(exchange, 500, NULL, NULL);
+                        return;
+                }
+        http_reply(exchange, status, type, body);
+}
+
+static void refuse(HttpExchange *exchange, int status, const char *why) {
+        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+
+        (void)text_append(&body, why, strlen(why), "\n");
+        reply(exchange, status, text_type, &body);
+}
+
+static void answer(Site *site, HttpExchange *exchange, const Route *route) {
+        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+        Diag diag = { 0 };
+        int r = route->file ? buf_append_string(&body, route->file)
+                            : route->get(site, exchange, &body, &diag);
+
+        if (r < 0)
+                refuse(exchange, r == -ENOENT ? 404 : 502,
+                       *diag.message ? diag.message : strerror(-r));
+        else
+                reply(exchange, 200, route->type, &body);
+}
+
+static void on_request(HttpExchange *exchange, void *userdata) {
+        const Route *route = route_find(http_exchange_path(exchange));
+        Site *site = userdata;
+
+        if (!gate_is_own_origin(http_exchange_header(exchange, "Host"),
+                                http_exchange_header(exchange, "Origin")))
+                refuse(exchange, 403,
+                       "Only fleetctl's own page at 127.0.0.1 or localhost is served.");
+        else if (http_exchange_method(exchange) != HTTP_GET)
+                refuse(exchange, 405, "This page only reads.");
+        else if (!route)
+                refuse(exchange, 404, "There is no such page.");
+        else if (route->get &&
+                 !gate_is_token(http_exchange_header(exchange, "Fleet-Token"), site->token))
+                refuse(exchange, 403,
+                       "Open the whole address that fleetctl ui has printed, with the part after "
+                       "#.");
+        else
+                answer(site, exchange, route);
+}
+
+static int site_listen(Site *site, uint16_t port) {
+        Address address = { .v4 = { AF_INET, htons(port), { htonl(INADDR_LOOPBACK) } } };
+        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), r;
+        socklen_t n_bytes = address_size(&address);
+
+        if (fd < 0)
+                return -errno;
+        if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
+            bind(fd, &address.any, n_bytes) < 0 || listen(fd, SOMAXCONN) < 0 ||
+            getsockname(fd, &address.any, &n_bytes) < 0) {
+                r = -errno;
+                (void)close(fd);
+                return r;
+        }
+        (void)snprintf(site->url, sizeof(site->url), "http://127.0.0.1:%u/#%s",
+                       ntohs(address.v4.sin_port), site->token);
+        return http_server_listen(site->server, fd);
+}
+
+DEFINE_CLEANUP(Site, site_free)
+
+int site_new(Site **ret_site, Cli *cli, const Live *live, uint16_t port, Diag *diag) {
+        static const HttpLimits limits = { .max_header_bytes = 64 * 1024,
+                                           .max_body_bytes = 1024,
+                                           .max_connections = 64,
+                                           .max_output_bytes = BODY_MAX_BYTES,
+                                           .max_input_bytes = 1024 * 1024,
+                                           .idle_timeout_s = 60,
+                                           .request_timeout_s = 60,
+                                           .reply_timeout_s = 60 };
+        _cleanup_(site_freep) Site *site = calloc(1, sizeof(*site));
+        uint64_t secret[2];
+        int r;
+
+        if (!site || loop_new(&site->loop, env_system()) < 0 ||
+            http_server_new(&site->server, site->loop, "fleetctl", &limits, on_request, site) < 0)
+                return -ENOMEM;
+        site->cli = cli;
+        site->live = live;
+        env_random_bytes(env_system(), secret, sizeof(secret));
+        (void)snprintf(site->token, sizeof(site->token), "%016" PRIx64 "%016" PRIx64, secret[0],
+                       secret[1]);
+
+        r = site_listen(site, port);
+        if (r < 0)
+                return diag_set(diag, r,
+                                "unable to listen at 127.0.0.1:%u: %s; choose another --port", port,
+                                strerror(-r));
+        *ret_site = TAKE(site);
+        return 0;
+}
+
+Site *site_free(Site *site) {
+        if (!site)
+                return NULL;
+        http_server_free(site->server);
+        loop_free(site->loop);
+        free(site);
+        return NULL;
+}
+
+const char *site_url(const Site *site) {
+        return site->url;
+}
+
+int site_serve(Site *site) {
+        int r = loop_turn(site->loop, 0);
+
+        for (int i = 1; r == 0 && i < SERVE_TURNS && http_server_connections(site->server) > 0; i++)
+                r = loop_turn(site->loop, 0);
+        return r;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The web server of `fleetctl ui`: one page on a loopback port, and the data that it asks for. */
+
+#include "fleetctl/cli.h"
+#include "fleetctl/live/live.h"
+
+typedef struct Site Site;
+
+/* Listen on a port of 127.0.0.1; 0 = any free one. `cli`, which must have its client, and `live` are
+ * borrowed. Returns 0, -ENOMEM, or another negative errno with a message. */
+int site_new(Site **ret_site, Cli *cli, const Live *live, uint16_t port, Diag *diag);
+
+/* Takes NULL; returns NULL. */
+Site *site_free(Site *site);
+
+/* The page's address, with the token that opens its data. Borrowed. */
+const char *site_url(const Site *site);
+
+/* Answer the requests that have arrived. Returns 0 or a negative errno. */
+int site_serve(Site *site);
