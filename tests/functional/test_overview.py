@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What is going on, as people see it: fleetctl events, top in a real terminal (tmux), and ui in a real browser."""
+
+import json
+import os
+import re
+import time
+
+from browser import Browser
+from harness import ClusterTest, service, wait_for
+
+MARKUP = "<img src=x onerror=document.title=1>"
+ESCAPE, ESCAPE_SHOWN = "\x1b[2J", r"\x1b[2J"
+PAGE = "http://127.0.0.1:8800"
+
+
+def wait_match(read, pattern):
+    def matches():
+        assert (found := re.search(pattern, text := read(), re.MULTILINE)), text
+        return found
+
+    return wait_for(matches, what=pattern)
+
+
+class Watching(ClusterTest):
+    """The operator works on m1."""
+
+    def background(self, name, *command):
+        """Run a command until the test ends. Return a function that reads its output."""
+        home = self.machines[0]
+        home.exec("systemd-run", "--collect", f"--unit={name}", "-p", f"StandardOutput=truncate:/run/{name}.out", *command).ok()
+        self.addCleanup(home.exec, "systemctl", "stop", name)
+        return (home.root / f"run/{name}.out").read_text
+
+    def crash(self, unit):
+        self.machines[0].exec("systemctl", "kill", "--signal=KILL", "--kill-whom=main", unit).ok()
+
+
+class Events(Watching):
+    n_machines = 2
+
+    def test_events_tell_the_story_once_across_a_restart(self):
+        m1, m2 = self.machines
+        output = self.background("events", "fleetctl", "events", "-f")
+        wait_match(output, r" m2 +has joined$")
+        self.cluster.start({"a.service": service(), "b.service": service()}).ok()
+        moved, stays = ("a", "b") if m2.is_active("a.service") else ("b", "a")
+        m1.exec("systemctl", "restart", "fleet").ok()
+        self.crash(f"{stays}.service")
+        wait_match(output, "^Resumed")
+        wait_match(output, rf" {stays}.service +failed on m1")
+        m2.power_off()
+
+        lost = wait_match(output, r"^(\d+) +\w+ \d+ [\d:]+ +m2 +is lost$")[1]
+        wait_match(output, rf" {moved}.service +running on m1$")
+        for line in ("asked to start", "placed on m2", "moved to m1: m2 is gone"):
+            self.assertEqual(len(re.findall(rf" {moved}.service +{line}", output())), 1, output())
+
+        later = [json.loads(line) for line in m1.fleetctl("events", f"--after={lost}", "-o", "json", moved).ok().splitlines()]
+        self.assertEqual({event["name"] for event in later}, {f"{moved}.service"})
+        self.assertGreater(later[0]["revision"], int(lost))
+        self.cluster.etcdctl("compact", later[-1]["revision"])
+        self.assertIn("is not in the store's history", m1.fleetctl("events", f"--after={lost}").err)
+        self.assertRegex(m1.fleetctl("top").ok(), rf"\nUNIT .*\n{stays}.service +m1 +failed .*\n{moved}.service +m1 +running")
+
+
+class Overviews(Watching):
+    n_machines = 1
+
+    def test_top_in_a_terminal(self):
+        def tmux(*words):
+            return self.machines[0].exec("tmux", *words).ok()
+
+        def screen():
+            return tmux("capture-pane", "-p")
+
+        self.cluster.start({"a.service": service(), "b.service": service()}).ok()
+        tmux("new-session", "-d", "-x", 160, "-y", 24, 'was=$(stty -g); fleetctl top && [ "$was" = "$(stty -g)" ] && echo as it was; cat')
+        self.addCleanup(tmux, "kill-server")
+        wait_match(screen, r"^a.service +m1 +running.*\nb.service +m1 +running")
+        self.crash("b.service")
+        wait_match(screen, r"^b.service +m1 +failed.*\na.service +m1 +running")
+
+        self.cluster.put_unit("odd.service", service(fleet_lines=[f"MachineMetadata=disk={ESCAPE}"]))
+        self.cluster.fleetctl("start", "--no-block", "odd.service").ok()
+        tmux("send-keys", "/odd", "Enter")
+        wait_match(screen, rf"^UNIT .*\nodd.service +- +unplaced .*{re.escape(ESCAPE_SHOWN)}.*\n\n")
+        tmux("send-keys", "q")
+        wait_match(screen, r"\Aas it was\s*\Z")
+
+    def open_page(self):
+        home = self.machines[0]
+        url = wait_match(self.background("ui", "fleetctl", "ui", "--port=8800"), r"^http://\S+#\w{32}$")[0]
+        browser = Browser(["nsenter", "-n", "-t", str(home.lab.pid("machine", home.name))])
+        self.addCleanup(browser.close)
+        browser.open(url)
+        browser.wait_text("#hint", "No units yet")
+        return browser, url.partition("#")[2]
+
+    def test_the_page_shows_a_failure_and_text_as_text(self):
+        """How long the failure may take to show is PAGE_WITHIN_S in the environment; without it, a busy host has its time."""
+        browser, _ = self.open_page()
+        self.cluster.start({"web.service": service(description=MARKUP + ESCAPE, service_lines=[f"ExecStartPre=/bin/sh -c 'echo \"said {MARKUP}\"; sleep 1'"])}).ok()
+        browser.wait_text("#counts", "1 active")
+        began = time.monotonic()
+        self.crash("web.service")
+        browser.wait_text("#problems", "failed on m1")
+        self.assertLess(time.monotonic() - began, float(os.environ.get("PAGE_WITHIN_S", "inf")))
+
+        browser.click("#problems button")
+        browser.wait_text("#journal", "status=9/KILL")
+        browser.wait_text("#journal", f"said {MARKUP}")
+        browser.wait_text("#unit-news", "running on m1")
+        browser.wait_text("#versions", f"Description={MARKUP}")
+        self.assertEqual(browser.text("#description"), MARKUP + ESCAPE_SHOWN)
+        self.assertEqual(browser.evaluate("[document.images.length, document.title]"), [0, "1 unit failing · fleet"])
+
+        self.machines[0].end_daemon()
+        self.addCleanup(self.machines[0].begin_daemon)
+        browser.wait_text("#alarm", "Out of date")
+        self.machines[0].begin_daemon()
+        browser.wait_text("#headline", "1 unit failing")
+        self.assertEqual(browser.exceptions, [])
+
+    def test_the_page_serves_no_stranger(self):
+        def status(url, *words):
+            return self.machines[0].exec("curl", "-so", "/dev/null", "-w", "%{http_code}", url, *words).out
+
+        browser, token = self.open_page()
+        key = ("-H", f"Fleet-Token: {token}")
+        self.assertEqual(status(f"{PAGE}/overview", *key), "200")
+        self.assertEqual(status(f"{PAGE}/overview", *key, "-X", "POST"), "405")
+        self.assertEqual(status(f"{PAGE}/fleet/v1/units", *key), "404")
+        self.assertEqual(status(f"http://{self.machines[0].address}:8800/"), "000")
+        for path in ("overview", "unit", "journal"):
+            for words in ((), ("-H", "Fleet-Token: " + "0" * 32), (*key, "-H", "Host: 127.0.0.1.example:8800"), (*key, "-H", "Origin: http://127.0.0.1:8801")):
+                self.assertEqual(status(f"{PAGE}/{path}", *words), "403", words)
+        with self.assertRaisesRegex(AssertionError, "TrustedHTML"):
+            browser.evaluate("document.body.innerHTML = '<b>'")
+
+        # The same script on the page, and on one of another origin that even knows the token.
+        reads = f"""Promise.all(["cors", "no-cors"].map(mode =>
+            fetch("{PAGE}/overview", {{mode, headers: {{"Fleet-Token": "{token}"}}}}).then(reply => reply.status, () => "nothing")))"""
+        self.assertEqual(browser.evaluate(reads), [200, 403])
+        self.background("other", "python3", "-m", "http.server", "--bind=127.0.0.1", "--directory=/etc/fleet", 8801)
+        wait_for(lambda: status("http://127.0.0.1:8801/") == "200")
+        browser.open("http://127.0.0.1:8801/")
+        self.assertEqual(browser.evaluate(reads), ["nothing", "nothing"])

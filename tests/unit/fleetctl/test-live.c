@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* From events to what people see: the feed, news, the overview, and the screen of top. */
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/live/overview.h"
+#include "fleetctl/top/frame.h"
+#include "fleetctl/ui/data.h"
+#include "tests/unit/fault.h"
+
+/* A copy that owns its strings, by way of its JSON. */
+static Event received(Event event) {
+        _cleanup_(buf_done) Buf json = buf_make(4096);
+
+        event.revision = event.revision ?: 1;
+        ck_assert_int_eq(event_encode(&event, &json), 0);
+        ck_assert_int_eq(event_decode(json.data, json.n_bytes, &event, NULL), 0);
+        return event;
+}
+
+static void happen(Live *live, Event event) {
+        _cleanup_(event_done) Event copy = received(event);
+
+        ck_assert_int_eq(live->feed.on_event(&live->feed, &copy), 0);
+}
+
+/* Two machines, of which the first leads. */
+static Live cluster(void) {
+        Live live;
+
+        live_init(&live, NULL);
+        live.feed.state = FEED_CURRENT;
+        happen(&live,
+               (Event){ EVENT_MEMBER, .is_listed = true, .machine = "1", .hostname = "ash" });
+        happen(&live,
+               (Event){ EVENT_MEMBER, .is_listed = true, .machine = "2", .hostname = "elm" });
+        happen(&live, (Event){ EVENT_LEADER, .is_listed = true, .machine = "1" });
+        return live;
+}
+
+static Event state(const char *machine, const char *active, const char *sub) {
+        return (Event){ EVENT_STATE,        .generation = 2,  .unit = "a",
+                        .machine = machine, .active = active, .sub = sub };
+}
+
+START_TEST(test_news_and_verdicts_of_a_life) {
+        const struct {
+                Event event;
+                const char *news, *word; /* the word of the first unit afterwards */
+        } steps[] = {
+                { { EVENT_REQUESTED, .unit = "a", .desired = "inactive" },
+                  "submitted",
+                  "inactive" },
+                { { EVENT_REQUESTED, .generation = 2, .unit = "a", .desired = "launched",
+                    .by = "anna" },
+                  "asked to start by anna",
+                  "pending" },
+                { { EVENT_UNPLACED, .unit = "a", .why = "full" },
+                  "no machine fits: full",
+                  "unplaced" },
+                { { EVENT_PLACED, .unit = "a", .machine = "2" },
+                  "placed on elm, which fits now",
+                  "pending" },
+                { { EVENT_PLACED, .unit = "a", .machine = "2" }, NULL, "pending" },
+                { state("2", "active", "running"), "running on elm", "running" },
+                { state("2", "active", "running"), NULL, "running" },
+                { { EVENT_GONE, .machine = "2" }, "is lost", "running" },
+                { { EVENT_REMOVED, .unit = "a", .machine = "2" }, NULL, "stranded" },
+                { { EVENT_PLACED, .unit = "a", .machine = "1" },
+                  "moved to ash: elm is gone",
+                  "pending" },
+                { state("1", "activating", "auto-restart"),
+                  "restarting on ash: it has ended, and systemd will start it again",
+                  "restarting" },
+                { state("1", "inactive", "dead"),
+                  "ended on ash: it has finished, or was stopped on its machine", "ended" },
+                { { EVENT_REQUESTED, .unit = "a", .desired = "loaded" },
+                  "asked to stop",
+                  "stopped" },
+                { { EVENT_MEMBER, .machine = "2", .hostname = "oak" }, "is back", "stopped" },
+                { { EVENT_LEAVING, .machine = "1", .hostname = "ash" },
+                  "is leaving, and hands over its units",
+                  "stopped" },
+                { { EVENT_PLACED, .unit = "a", .machine = "2" },
+                  "moved to oak: ash is leaving",
+                  "pending" },
+                { { EVENT_DESTROYED, .unit = "a" }, "destroyed", "stopped" },
+                { { EVENT_REMOVED, .unit = "a", .machine = "1" }, "removed from ash", NULL },
+                { { EVENT_GONE, .machine = "1" }, "has left", NULL },
+        };
+        _cleanup_(live_done) Live live = cluster();
+
+        for (size_t i = 0; i < ELEMENTSOF(steps); i++) {
+                _cleanup_(overview_done) Overview overview = { 0 };
+                size_t n_before = live.n_news;
+
+                happen(&live, steps[i].event);
+                ck_assert_pstr_eq(live.n_news > n_before ? live_news(&live, 0)->text : NULL,
+                                  steps[i].news);
+                ck_assert_int_eq(overview_make(&live, "", &overview), 0);
+                ck_assert_pstr_eq(overview.units[0].verdict.word, steps[i].word);
+        }
+}
+END_TEST
+
+/* Units u1 and so on, of which the last has failed on the second machine. */
+static Live crowded(unsigned n_units) {
+        Live live = cluster();
+
+        for (unsigned i = 1; i <= n_units; i++) {
+                Event event = i < n_units ? state("1", "active", "running")
+                                          : state("2", "failed", "failed");
+                char name[16];
+
+                (void)snprintf(name, sizeof(name), "u%u", i);
+                event.unit = name;
+                happen(&live, event);
+        }
+        return live;
+}
+
+START_TEST(test_keys_of_top) {
+        static const struct {
+                const char *keys;
+                size_t line;
+                const char *start;
+        } steps[] = {
+                { "", 0, "2 machines    units:  1 failing  0 unsettled  49 active" },
+                { "", 3, "elm " },
+                { "", 7, "u50 " },
+                { "\033[B\033OB", 7, "u2 " },
+                { "\033[5~k", 7, "u50 " },
+                { "\t\tG", 22, "u49 " },
+                { "/U3q\177\n", 4, "u30 " },
+                { "\033", 3, "u50 " },
+                { "\t", 4, "u49 " },
+        };
+        _cleanup_(live_done) Live live = crowded(50);
+        View view = { .n_lines = 24, .n_columns = 80 };
+
+        for (size_t i = 0; i < ELEMENTSOF(steps); i++) {
+                _cleanup_(strlist_done) StrList lines = { 0 };
+
+                view_press(&view, steps[i].keys);
+                ck_assert_int_eq(frame_draw(&live, &view, &lines), 0);
+                ck_assert_uint_eq(lines.n_items, 24);
+                ck_assert_msg(begins_with(lines.items[steps[i].line], steps[i].start),
+                              "step %zu: %s", i, lines.items[steps[i].line]);
+        }
+}
+END_TEST
+
+START_TEST(test_a_crowded_page_keeps_its_failures) {
+        _cleanup_(live_done) Live live = crowded(DATA_UNITS_MAX + 1000);
+        _cleanup_(buf_done) Buf json = buf_make(SIZE_MAX / 2);
+
+        ck_assert_int_eq(data_append_overview(&json, &live, ""), 0);
+        ck_assert(strstr(json.data, "\"name\":\"u4000\"") &&
+                  strstr(json.data, "\"name\":\"u2999\""));
+        ck_assert(!strstr(json.data, "\"name\":\"u3000\""));
+        ck_assert_str_eq(live_news(&live, LIVE_NEWS_MAX - 1)->subject, "u3701");
+        ck_assert_ptr_null(live_news(&live, LIVE_NEWS_MAX));
+}
+END_TEST
+
+/* The replies of a daemon: one breaks off within revision 6, and later the history is gone. */
+static const struct {
+        int64_t after;
+        Event events[4];
+        int result;
+} replies[] = {
+        { 0, { { EVENT_PRESENT, 4 }, { EVENT_DESTROYED, 6, .unit = "a" } }, -EHOSTUNREACH },
+        { 5,
+          { { EVENT_MARK, 5 },
+            { EVENT_DESTROYED, 6, .unit = "a" },
+            { EVENT_DESTROYED, 6, .unit = "b" },
+            { EVENT_PRESENT, 7 } } },
+        { 7, .result = -ESTALE },
+        { 0, { { EVENT_MARK, 1 }, { EVENT_DESTROYED, 2, .unit = "c" } }, -EREMOTEIO },
+};
+static size_t n_replies;
+
+static int read_events(Client *client, const EventsQuery *query, ClientListener *listener,
+                       Diag *diag) {
+        (void)client;
+        (void)diag;
+        ck_assert_int_eq(query->after, replies[n_replies].after);
+        ck_assert(query->lists == (query->after == 0));
+        for (size_t i = 0; i < ELEMENTSOF(replies->events) && replies[n_replies].events[i].kind;
+             i++) {
+                _cleanup_(event_done) Event event = received(replies[n_replies].events[i]);
+
+                ck_assert_int_eq(listener->on_event(listener, &event), 0);
+        }
+        return replies[n_replies++].result;
+}
+
+static int on_tick(Feed *feed) {
+        ck_assert_int_eq(feed->state, FEED_LOST);
+        ck_assert_uint_eq(container_of(feed, Live, feed)->n_news, n_replies == 1 ? 1 : 2);
+        return 0;
+}
+
+START_TEST(test_a_feed_resumes_or_starts_over) {
+        static const ClientVtable vtable = { .read_events = read_events };
+        _cleanup_(live_done) Live live = { 0 };
+
+        live_init(&live, on_tick);
+        ck_assert_int_eq(feed_run(&live.feed, &(Client){ &vtable }), -EREMOTEIO);
+        ck_assert_uint_eq(live.n_news, 1);
+        ck_assert_str_eq(live_news(&live, 0)->subject, "c");
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_news_and_verdicts_of_a_life, test_keys_of_top,
+                                       test_a_crowded_page_keeps_its_failures,
+                                       test_a_feed_resumes_or_starts_over };
+
+        return tests_run("fleetctl live", tests, ELEMENTSOF(tests));
+}
