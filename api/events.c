@@ -26,7 +26,6 @@ enum {
         EVENTS_PIECE_BYTES = 64 * 1024,
         EVENTS_PAUSE_BYTES = 256 * 1024, /* of `lines`: the watch stops at the end of this commit */
         EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* more than a commit or a page makes */
-        EVENTS_FULL_US = 50 * US_PER_MS,           /* until a full connection is tried again */
 };
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER,    RECORD_BRAKE,
@@ -52,8 +51,10 @@ typedef struct EventsCall {
         Buf last_key;           /* LISTING: of the page before */
         Buf lines;
         size_t n_sent_bytes; /* of `lines` */
+        bool is_sending;     /* the connection has not taken the last piece yet */
         RegistryChanges changes;
-        LoopTimer turn;
+        LoopDeferred turn;
+        LoopDeferred taken;
         LoopTimer heartbeat;
 } EventsCall;
 
@@ -64,7 +65,7 @@ static Loop *events_loop(const EventsCall *events) {
 /* Ends the reply after the lines that are gathered. */
 static void events_end(EventsCall *events) {
         events->state = EVENTS_ENDING;
-        timer_set_in(events_loop(events), &events->turn, 0);
+        loop_defer(events_loop(events), &events->turn);
 }
 
 static void events_add(EventsCall *events, const Event *event) {
@@ -72,8 +73,8 @@ static void events_add(EventsCall *events, const Event *event) {
                 return;
         if (event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
                 events_end(events);
-        else if (!timer_is_set(&events->turn))
-                timer_set_in(events_loop(events), &events->turn, 0);
+        else
+                loop_defer(events_loop(events), &events->turn);
 }
 
 static void events_mark(EventsCall *events, EventKind kind) {
@@ -170,7 +171,7 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
                 events->i_kind++;
         else if (remember_key(&events->last_key, &page->records[page->n_records - 1].key) < 0)
                 events_end(events);
-        timer_set_in(events_loop(events), &events->turn, 0);
+        loop_defer(events_loop(events), &events->turn);
 }
 
 static void events_list(EventsCall *events) {
@@ -184,37 +185,50 @@ static void events_list(EventsCall *events) {
 
 /* Sending */
 
-/* Returns whether the connection has taken all lines. */
-static bool events_send(EventsCall *events) {
-        while (events->n_sent_bytes < events->lines.n_bytes) {
-                size_t n_left = events->lines.n_bytes - events->n_sent_bytes;
-                size_t n_bytes = n_left < EVENTS_PIECE_BYTES ? n_left : EVENTS_PIECE_BYTES;
-
-                if (http_reply_piece(events->call.exchange,
-                                     events->lines.data + events->n_sent_bytes, n_bytes) < 0)
-                        return false;
-                events->n_sent_bytes += n_bytes;
-        }
-        buf_done(&events->lines);
-        events->n_sent_bytes = 0;
-        return true;
+static void events_finish(EventsCall *events) {
+        http_reply_end(TAKE(events->call.exchange));
+        api_call_cancel(&events->call);
 }
 
-static void on_turn(LoopTimer *timer) {
-        EventsCall *events = container_of(timer, EventsCall, turn);
+static void events_send(EventsCall *events) {
+        size_t n_left = events->lines.n_bytes - events->n_sent_bytes;
+        size_t n_bytes = n_left < EVENTS_PIECE_BYTES ? n_left : EVENTS_PIECE_BYTES;
 
+        if (http_reply_piece(events->call.exchange, events->lines.data + events->n_sent_bytes,
+                             n_bytes) < 0) {
+                events_finish(events);
+                return;
+        }
+        events->is_sending = true;
+        events->n_sent_bytes += n_bytes;
+        if (n_bytes == n_left) {
+                buf_done(&events->lines);
+                events->n_sent_bytes = 0;
+        }
         timer_set_in(events_loop(events), &events->heartbeat,
                      (uint64_t)EVENTS_HEARTBEAT_S * US_PER_S);
-        if (!events_send(events)) {
-                timer_set_in(events_loop(events), timer, EVENTS_FULL_US);
-        } else if (events->state == EVENTS_ENDING) {
-                http_reply_end(TAKE(events->call.exchange));
-                api_call_cancel(&events->call);
-        } else if (events->state == EVENTS_LISTING && events->i_kind < ELEMENTSOF(listed_kinds)) {
+}
+
+static void on_turn(LoopDeferred *deferred) {
+        EventsCall *events = container_of(deferred, EventsCall, turn);
+
+        if (events->is_sending || registry_read_is_pending(&events->call.read))
+                return;
+        if (events->lines.n_bytes > 0)
+                events_send(events);
+        else if (events->state == EVENTS_ENDING)
+                events_finish(events);
+        else if (events->state == EVENTS_LISTING && events->i_kind < ELEMENTSOF(listed_kinds))
                 events_list(events);
-        } else if (events->state != EVENTS_WATCHING) {
+        else if (events->state != EVENTS_WATCHING)
                 events_watch(events);
-        }
+}
+
+static void on_taken(LoopDeferred *deferred) {
+        EventsCall *events = container_of(deferred, EventsCall, taken);
+
+        events->is_sending = false;
+        on_turn(&events->turn);
 }
 
 /* Seeking */
@@ -232,8 +246,9 @@ static void events_begin(EventsCall *events) {
         }
         api_count_reply(call->api, call->exchange, 200);
         http_reply_begin(call->exchange, 200, "application/x-ndjson");
+        http_reply_when_taken(call->exchange, &events->taken);
         events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
-        timer_set_in(events_loop(events), &events->turn, 0);
+        loop_defer(events_loop(events), &events->turn);
 }
 
 /* Reads any one key at this revision; 0 = now. */
@@ -297,7 +312,8 @@ static void events_stop(ApiCall *call) {
         EventsCall *events = container_of(call, EventsCall, call);
 
         registry_changes_stop(&events->changes);
-        timer_clear(&events->turn);
+        loop_defer_cancel(&events->turn);
+        loop_defer_cancel(&events->taken);
         timer_clear(&events->heartbeat);
 }
 
@@ -335,6 +351,7 @@ void api_events(Api *api, HttpExchange *exchange, const char *name) {
         events->query = query;
         events->last_key = events->lines = buf_make(EVENTS_LINES_MAX_BYTES);
         events->turn.fn = on_turn;
+        events->taken.fn = on_taken;
         events->heartbeat.fn = on_heartbeat;
         events_probe(events, 0, on_now);
 }
