@@ -8,14 +8,17 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/print/output.h"
+#include "fleetctl/print/text.h"
 
 enum { JSON_MAX_BYTES = 64 * 1024 * 1024 };
 
 /* Prints text from other sources, with control characters replaced so that they cannot affect the
  * terminal. */
 static void print_text(const char *text) {
-        for (; *text; text++)
-                (void)putchar((unsigned char)*text < ' ' || *text == 0x7f ? ' ' : *text);
+        _cleanup_(buf_done) Buf safe = buf_make(JSON_MAX_BYTES);
+
+        if (*text)
+                (void)fputs(text_append_flat(&safe, text) < 0 ? "?" : safe.data, stdout);
 }
 
 static void print_finding(const Finding *finding) {

@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 
 enum {
@@ -93,23 +94,27 @@ static int table_reserve(Table *table, size_t n_more) {
         return 0;
 }
 
+static bool is_printable_ascii(const char *text) {
+        while (*text >= ' ' && *text <= '~')
+                text++;
+        return !*text;
+}
+
 static int make_cell(const Column *column, const void *row, const void *context, char **ret_cell) {
         _cleanup_(buf_done) Buf cell = buf_make(CELL_MAX_BYTES);
+        _cleanup_(buf_done) Buf safe = buf_make(strlen("\\xff") * CELL_MAX_BYTES);
         int r;
 
         r = column->append(&cell, row, context);
+        if (r == 0 && cell.n_bytes == 0)
+                r = buf_append_string(&cell, "-");
+        if (r == 0 && !is_printable_ascii(cell.data))
+                r = text_append_flat(&safe, cell.data);
         if (r < 0)
                 return r;
-        if (cell.n_bytes == 0) {
-                r = buf_append_string(&cell, "-");
-                if (r < 0)
-                        return r;
-        }
 
-        for (size_t i = 0; i < cell.n_bytes; i++)
-                if (iscntrl((unsigned char)cell.data[i]))
-                        cell.data[i] = ' ';
-        *ret_cell = strdup(cell.data); /* a buffer is several times as large as most cells */
+        /* A buffer is several times as large as most cells. */
+        *ret_cell = strdup(safe.data ? safe.data : cell.data);
         return *ret_cell ? 0 : -ENOMEM;
 }
 

@@ -4,6 +4,7 @@
 
 #include "fleetctl/print/text.h"
 
+#include <ctype.h>
 #include <wchar.h>
 
 #include "lib/unit/utf8.h"
@@ -42,6 +43,20 @@ int text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept) {
                 start = ++i;
         }
         return i > start ? buf_append(out, bytes + start, i - start) : 0;
+}
+
+int text_append_flat(Buf *out, const char *text) {
+        int r = 0;
+
+        while (r == 0 && *text) {
+                size_t n = 0;
+
+                while (!iscntrl((unsigned char)text[n]))
+                        n++;
+                r = n > 0 ? text_append(out, text, n, "") : buf_append(out, " ", 1);
+                text += n > 0 ? n : 1;
+        }
+        return r;
 }
 
 int text_append_cell(Buf *out, const char *text, size_t n_columns) {

@@ -12,6 +12,9 @@
  * \x1b and the like. The ASCII characters in `kept`, such as "\t\n", stay. Errors as buf_append(). */
 int text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept);
 
-/* Append a string likewise, padded or cut to exactly `n_columns` of a terminal; "~" marks a cut. What
+/* Append a string likewise, but with a space for each control character of ASCII, as in tables. */
+int text_append_flat(Buf *out, const char *text);
+
+/* Append a string as text_append() does, padded or cut to exactly `n_columns` of a terminal; "~" marks a cut. What
  * the locale's LC_CTYPE cannot show appears as "?". Errors as buf_append(). */
 int text_append_cell(Buf *out, const char *text, size_t n_columns);

@@ -14,6 +14,10 @@ START_TEST(test_text_cannot_steer_a_terminal) {
 
         ck_assert_int_eq(text_append(&out, text, sizeof(text) - 1, "\t"), 0);
         ck_assert_str_eq(out.data, "\\x1b[2J\\xc2\\x9b ä\\xff\t\\x0a\\x00\\x7f\\xe2\\x80\\xae<b>");
+
+        buf_clear(&out);
+        ck_assert_int_eq(text_append_flat(&out, text), 0);
+        ck_assert_str_eq(out.data, " [2J\\xc2\\x9b ä\\xff  ");
 }
 END_TEST
 
