@@ -9,6 +9,7 @@ static Event of_unit(const UnitRecord *unit) {
         return (Event){ .kind = EVENT_REQUESTED,
                         .desired = job_state_to_string(unit->desired),
                         .hash = unit->file,
+                        .by = unit->by,
                         .generation = unit->generation,
                         .is_restart = unit->restart == unit->generation ||
                                       unit_record_last_generation(unit) > unit->generation };

@@ -160,14 +160,12 @@ static void on_request(HttpExchange *exchange, void *userdata) {
 
 static int site_listen(Site *site, uint16_t port) {
         Address address = { .v4 = { AF_INET, htons(port), { htonl(INADDR_LOOPBACK) } } };
-        int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), r;
+        int fd = address_listen(&address, false), r;
         socklen_t n_bytes = address_size(&address);
 
         if (fd < 0)
-                return -errno;
-        if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) < 0 ||
-            bind(fd, &address.any, n_bytes) < 0 || listen(fd, SOMAXCONN) < 0 ||
-            getsockname(fd, &address.any, &n_bytes) < 0) {
+                return fd;
+        if (getsockname(fd, &address.any, &n_bytes) < 0) {
                 r = -errno;
                 (void)close(fd);
                 return r;
