@@ -56,6 +56,9 @@ void api_handle(HttpExchange *exchange, void *userdata);
 /* HttpTls.refused for the same server. */
 void api_handle_stranger(const HttpPeer *peer, const char *why, void *userdata);
 
+/* Answer with the metrics, whoever asks, and even without a store. */
+void api_reply_metrics(Api *api, HttpExchange *exchange);
+
 /* Close and free the API, after the HTTP server was freed. Requests to the registry that are in
  * flight are cancelled. `closed` runs once, from the loop, when all have ended and the memory has
  * been freed. */

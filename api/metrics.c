@@ -122,3 +122,8 @@ void api_metrics(Api *api, HttpExchange *exchange, const char *name) {
                 api_reply_failure(api, exchange, r);
         buf_done(&body);
 }
+
+void api_reply_metrics(Api *api, HttpExchange *exchange) {
+        http_exchange_set_tag(exchange, API_CLASS_METRICS);
+        api_metrics(api, exchange, NULL);
+}

@@ -43,6 +43,7 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
 static void on_kept(uint64_t until_us, uint64_t ttl_us, void *userdata) {
         Daemon *daemon = userdata;
 
+        daemon->heartbeat_us = loop_now_us(daemon->loop);
         if (!daemon->is_closing)
                 agent_set_valid_until(daemon->agent, until_us, ttl_us);
 }

@@ -5,7 +5,7 @@
  * (connection to the store, membership), daemon-address.c (the machine's own address),
  * daemon-store.c (choice of the store), daemon-checkup.c (reports for checkups), daemon-reload.c
  * (reloading the configuration), daemon-leave.c (leaving the cluster), daemon-status.c (status,
- * metrics and dumps). */
+ * metrics and dumps), daemon-monitor.c (the port for monitors). */
 
 #include "agent/agent.h"
 #include "agent/checkup.h"
@@ -25,7 +25,8 @@
 typedef struct Daemon Daemon;
 
 enum {
-        HTTPS_CONNECTIONS_MAX = 128, /* at api_listen */
+        HTTPS_CONNECTIONS_MAX = 128,  /* at api_listen */
+        MONITOR_CONNECTIONS_MAX = 16, /* at metrics_listen */
         CERTIFICATES_MAX = 6,
 };
 
@@ -75,7 +76,8 @@ struct Daemon {
         Registry *registry;
         Host *host;
         HttpServer *http;
-        HttpServer *https; /* serves api_listen, or NULL */
+        HttpServer *https;   /* serves api_listen, or NULL */
+        HttpServer *monitor; /* serves metrics_listen, or NULL */
         Api *api;
         Agent *agent;
         Engine *engine;
@@ -115,6 +117,8 @@ struct Daemon {
         bool is_trouble_new;     /* not yet reported to the service manager */
         DaemonPhase phase;       /* told last */
         uint64_t started_us;     /* env_wall_us() */
+        uint64_t heartbeat_us;   /* when the store last renewed our lease; before that, our start */
+        LoopTimer ping;          /* set while there is a `monitor` */
         uint64_t window_us;      /* start of the window in which turns are counted */
         unsigned n_turns;        /* since then */
         unsigned n_closing;      /* parts that have not finished closing */
@@ -140,6 +144,13 @@ size_t daemon_certificates(Daemon *daemon, uint64_t max_age_us,
 
 /* Add rules and certificates to the daemon's report. */
 void daemon_report_access(Daemon *daemon, ReportRecord *report);
+
+/* Serve metrics_listen, if it is set and not served yet; logs a failure. Stop serving it. */
+void daemon_start_monitor(Daemon *daemon);
+void daemon_stop_monitor(Daemon *daemon);
+
+/* Why this machine cannot do its work, in words that strangers may read; NULL if it can. Static. */
+const char *daemon_why_unready(const Daemon *daemon);
 
 /* Choose the store and make it. Returns 0 or a negative errno; logs errors. */
 int daemon_make_store(Daemon *daemon);

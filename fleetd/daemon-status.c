@@ -130,14 +130,50 @@ static void on_status(LoopHook *hook) {
         notify_status(&daemon->notify, text);
 }
 
+static int append_health(const Daemon *daemon, Buf *out) {
+        const MetricsSample samples[] = {
+                { "fleet_ready", "", "gauge",
+                  "1 while this machine is a member, and store and systemd answer.",
+                  !daemon_why_unready(daemon) },
+                { "fleet_heartbeat_age_seconds", "", "gauge",
+                  "Time since the store last renewed the lease of this machine.",
+                  (double)(loop_now_us(daemon->loop) - daemon->heartbeat_us) / US_PER_S },
+                { "fleet_heartbeat_ttl_seconds", "", "gauge",
+                  "The age at which the machine counts as lost: agent_ttl.",
+                  (double)daemon->config->agent_ttl_us / US_PER_S },
+        };
+
+        return metrics_append(out, samples, ELEMENTSOF(samples));
+}
+
+static int append_certificates(Daemon *daemon, Buf *out) {
+        enum { READ_AGAIN_US = 60 * US_PER_S };
+        MetricsFamily family = { "fleet_certificate_left_seconds", "key", "gauge",
+                                 "Time until a certificate expires, by its key in fleet.conf." };
+        uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
+        Certificate files[CERTIFICATES_MAX];
+        size_t n_files = daemon_certificates(daemon, READ_AGAIN_US, files);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < n_files; i++)
+                r = metrics_append_labelled(out, &family, files[i].key,
+                                            (double)files[i].expires_s - (double)now_s);
+        return r;
+}
+
 int daemon_on_metrics(Buf *out, void *userdata) {
-        const Daemon *daemon = userdata;
+        Daemon *daemon = userdata;
         const MetricsSources sources = { .agent = daemon->agent,
                                          .engine = daemon->engine,
                                          .http = daemon->http,
                                          .started_us = daemon->started_us };
+        int r = append_health(daemon, out);
 
-        return daemon_metrics_append(&sources, out);
+        if (r == 0)
+                r = append_certificates(daemon, out);
+        if (r == 0)
+                r = daemon_metrics_append_units(daemon->agent, daemon->host, out);
+        return r < 0 ? r : daemon_metrics_append(&sources, out);
 }
 
 /* The daemon's part of the dump: everything that is not about units. */

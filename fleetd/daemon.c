@@ -115,6 +115,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         timer_clear(&daemon->patience);
         timer_clear(&daemon->settled);
         daemon_stop_address(daemon);
+        daemon_stop_monitor(daemon);
         timer_set_in(daemon->loop, &daemon->deadline,
                      store_is_connected(daemon->store) ? DAEMON_END_US : DAEMON_END_CUT_OFF_US);
 
@@ -157,6 +158,8 @@ static unsigned connections_max(const Daemon *daemon) {
 
         if (*daemon->config->api_listen)
                 n_ours += HTTPS_CONNECTIONS_MAX * HTTP_TLS_DESCRIPTORS;
+        if (*daemon->config->metrics_listen)
+                n_ours += MONITOR_CONNECTIONS_MAX;
         if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur >= n_ours + HTTP_CONNECTIONS_MAX)
                 return HTTP_CONNECTIONS_MAX;
 
@@ -230,6 +233,7 @@ static int daemon_make(Daemon *daemon) {
         int r;
 
         daemon->started_us = env_wall_us(env_system());
+        daemon->heartbeat_us = env_now_us(env_system());
         r = loop_new(&daemon->loop, env_system());
         if (r < 0)
                 return r;
@@ -299,6 +303,7 @@ static int daemon_start(Daemon *daemon) {
         daemon_start_status(daemon);
         daemon_start_address(daemon);
         daemon_start_member(daemon);
+        daemon_start_monitor(daemon);
         r = daemon_start_checkup(daemon);
         if (r < 0)
                 return r;

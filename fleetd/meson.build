@@ -9,7 +9,7 @@ fleetd_parts = static_library('fleetd-parts', 'address.c', 'journal.c', 'log-flo
 leak_check = get_option('b_sanitize').contains('address') ? files('../tests/sanitized/leak-check.c') : []
 
 fleetd_libraries = [fleetd_parts, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
-fleetd = executable('fleetd', leak_check, 'main.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-checkup.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-reload.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'memory.c', 'metrics.c', 'notify.c',
+fleetd = executable('fleetd', leak_check, 'main.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-checkup.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'memory.c', 'metrics.c', 'metrics-units.c', 'notify.c',
   include_directories: root,
   link_with: fleetd_libraries,
   dependencies: libsystemd,

@@ -17,5 +17,8 @@ typedef struct MetricsSources {
         uint64_t started_us; /* env_wall_us() when the daemon was started */
 } MetricsSources;
 
-/* Append all families. Errors as buf_append(). */
+/* Append the families about this machine's units. Errors as buf_append(). */
+int daemon_metrics_append_units(const Agent *agent, const Host *host, Buf *out);
+
+/* Append the families of these parts, and of the process. Errors as buf_append(). */
 int daemon_metrics_append(const MetricsSources *sources, Buf *out);

@@ -15,9 +15,16 @@ typedef enum Pane {
         _PANE_MAX,
 } Pane;
 
+/* What keys do: move about, change the filter, or nothing any more. */
+typedef enum ViewMode {
+        VIEW_BROWSING,
+        VIEW_TYPING,
+        VIEW_CLOSED,
+} ViewMode;
+
 /* The view; zeroed but for its size at first. */
 typedef struct View {
-        enum { VIEW_BROWSING, VIEW_TYPING, VIEW_CLOSED } mode;
+        ViewMode mode;
         Pane pane;
         size_t first_row;   /* of the pane; in PANE_ALL, of the units */
         size_t n_page_rows; /* of that table, when it was last drawn */

@@ -190,6 +190,13 @@ static const ConfigKey keys[] = {
           .initial = "",
           .help = "PEM file of the authorities that may vouch for people. The store must not\n"
                   "trust them, or everybody with a certificate is root." },
+        { .name = "metrics_listen",
+          .parse = config_value_listen_one,
+          .offset = offsetof(Config, metrics_listen),
+          .needs_restart = true,
+          .initial = "",
+          .help = "Where to serve /metrics, /healthz and /readyz in plain HTTP: ADDRESS:PORT.\n"
+                  "Anybody who reaches it sees the names of units that fail. Empty: nowhere." },
         { .name = "public_ip",
           .parse = config_value_address,
           .offset = offsetof(Config, public_ip),
@@ -642,6 +649,7 @@ void config_done(Config *config) {
         free(config->api_certfile);
         free(config->api_keyfile);
         free(config->api_cafile);
+        free(config->metrics_listen);
         free(config->public_ip);
         metadata_done(&config->metadata);
         free(config->units_directory);

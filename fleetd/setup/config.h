@@ -46,6 +46,7 @@ typedef struct Config {
         char *api_certfile;    /* like the next two, empty exactly if api_listen is */
         char *api_keyfile;
         char *api_cafile;
+        char *metrics_listen;  /* address of the port for monitors; empty = none */
         char *public_ip;       /* IPv4 or IPv6 address; empty = detected */
         Metadata metadata;     /* of this machine */
         uint64_t agent_ttl_us; /* a machine that is silent for this long counts as lost; >= 2 s */

@@ -42,6 +42,21 @@ int metrics_append(Buf *out, const MetricsSample *samples, size_t n_samples) {
         return r;
 }
 
+int metrics_append_labelled(Buf *out, MetricsFamily *family, const char *text, double value) {
+        int r = family->n_samples++ == 0
+                        ? append_head(out, family->name, family->kind, family->help)
+                        : 0;
+
+        if (r == 0)
+                r = buf_printf(out, "%s{%s=\"", family->name, family->label);
+        for (; r == 0 && *text; text++)
+                if (strchr("\\\"\n", *text))
+                        r = buf_printf(out, "\\%c", *text == '\n' ? 'n' : *text);
+                else
+                        r = buf_append(out, text, 1);
+        return r < 0 ? r : buf_printf(out, "\"} %.15g\n", value);
+}
+
 int metrics_append_histogram(Buf *out, const char *family, const char *label, const char *help,
                              const MetricsHistogram *histogram) {
         const char *comma = *label ? "," : "", *open = *label ? "{" : "",

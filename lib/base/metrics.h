@@ -2,8 +2,8 @@
 #pragma once
 
 /* Metrics in the text format of Prometheus 0.0.4
- * (https://prometheus.io/docs/instrumenting/exposition_formats/), and histograms of durations. All
- * texts are the program's own, so nothing is escaped. */
+ * (https://prometheus.io/docs/instrumenting/exposition_formats/), and histograms of durations. Only
+ * metrics_append_labelled() escapes text. */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -35,6 +35,15 @@ typedef struct MetricsSample {
 
 /* Append samples. Errors as buf_append(). */
 int metrics_append(Buf *out, const MetricsSample *samples, size_t n_samples);
+
+/* A family with one label, whose values may be any text. Without a sample it is not printed. */
+typedef struct MetricsFamily {
+        const char *name, *label, *kind, *help;
+        size_t n_samples; /* appended so far */
+} MetricsFamily;
+
+/* Append its sample with this text as the value of the label. Errors as buf_append(). */
+int metrics_append_labelled(Buf *out, MetricsFamily *family, const char *text, double value);
 
 /* Append a histogram in seconds. `label` is NAME="VALUE", without braces, or empty; `help` is NULL
  * for all but the first of a family. Errors as buf_append(). */

@@ -87,6 +87,9 @@ typedef struct HostVtable {
         /* Find out why this process is to end, and call host_end_is(), here or later. */
         void (*ask_end)(Host *host);
 
+        /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
+        void (*ping)(Host *host);
+
         /* Disconnect from the service manager. Every operation was abandoned before. */
         void (*close)(Host *host);
 
@@ -110,6 +113,8 @@ struct Host {
         HostEnd end;                                   /* the answer for end_told */
         void (*end_told)(HostEnd end, void *userdata); /* NULL = no question pending */
         void *end_userdata;
+        uint64_t pinged_us;   /* when the unanswered ping was sent; 0 = there is none */
+        uint64_t n_falls;     /* of all units so far */
         size_t n_pending;     /* requests whose callback has not run */
         bool is_started;      /* host_start() was called */
         bool is_closing;      /* host_close() was called */

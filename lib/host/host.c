@@ -105,7 +105,10 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
 
         is_changed |= state_assign(&entry->unit.active, active);
         is_changed |= state_assign(&entry->unit.sub, sub);
-        entry->unit.n_falls += !was_restarting && host_unit_is_restarting(&entry->unit);
+        if (!was_restarting && host_unit_is_restarting(&entry->unit)) {
+                entry->unit.n_falls++;
+                host->n_falls++;
+        }
         if (is_changed)
                 host_entry_changed(host, entry);
 }
@@ -474,6 +477,19 @@ int host_start(Host *host, const HostListener *listener) {
 
 bool host_is_ready(const Host *host) {
         return host->is_ready && host->is_ready_told && !host->is_closing;
+}
+
+void host_ping(Host *host) {
+        if (host_is_ready(host) && host->pinged_us == 0 && host->vtable->ping)
+                host->vtable->ping(host);
+}
+
+uint64_t host_silence_us(const Host *host) {
+        return host->pinged_us > 0 ? loop_now_us(host->loop) - host->pinged_us : 0;
+}
+
+uint64_t host_count_falls(const Host *host) {
+        return host->n_falls;
 }
 
 const HostUnit *host_find(const Host *host, const char *name) {

@@ -91,6 +91,15 @@ int host_start(Host *host, const HostListener *listener);
 /* Is the service manager connected and every unit's state known? */
 bool host_is_ready(const Host *host);
 
+/* Ask the service manager for a sign of life, unless it is not ready or still owes one. */
+void host_ping(Host *host);
+
+/* For how long it has owed that; 0 if it owes none. */
+uint64_t host_silence_us(const Host *host);
+
+/* The sum of HostUnit.n_falls, including that of units which are gone. */
+uint64_t host_count_falls(const Host *host);
+
 /* Returns the unit of this name, or NULL. Borrowed until the next change is reported. */
 const HostUnit *host_find(const Host *host, const char *name);
 

@@ -35,6 +35,7 @@
 #include "lib/base/log.h"
 #include "lib/host/attached-files.h"
 #include "lib/host/guard.h"
+#include "lib/host/systemd-ping.h"
 #include "lib/host/systemd-private.h"
 #include "lib/unit/unit-name.h"
 
@@ -271,6 +272,7 @@ static void link_drop(HostSystemd *host) {
         if (host->is_end_asked)
                 host_end_is(&host->base, HOST_END_UNKNOWN);
         systemd_end_drop(host);
+        systemd_ping_drop(host);
         loop_defer_cancel(&host->flush);
         loop_defer_cancel(&host->relink);
         bus_glue_detach(&host->glue);
@@ -566,6 +568,7 @@ static const HostVtable host_systemd_vtable = {
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
         .ask_end = systemd_end_begin,
+        .ping = systemd_ping,
         .close = host_systemd_close,
         .free = host_systemd_free,
 };

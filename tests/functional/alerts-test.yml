@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: Apache-2.0
+# For `promtool test rules`: ten good minutes raise no alert of units/examples/monitoring, and ten bad ones raise all.
+rule_files: [../../units/examples/monitoring/alerts.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="fleet"}', values: 1x10 0x10}
+      - {series: fleet_ready, values: 1x10 0x10}
+      - {series: fleet_unit_failed, values: _x11 1x10}
+      - {series: fleet_unit_restarts_total, values: 9x10 9+1x10}
+      - {series: fleet_heartbeat_age_seconds, values: 5x10 11x10}
+      - {series: fleet_heartbeat_ttl_seconds, values: 15x20}
+      - {series: fleet_certificate_left_seconds, values: 1300000x10 1200000x10}
+      - {series: fleet_engine_leading, values: 1x20}
+      - {series: 'fleet_engine_leading{job="fleet-2"}', values: 1x10 0x10}
+      - {series: fleet_engine_unplaced_units, values: 0x10 1x10}
+      - {series: fleet_engine_evictions_held, values: 0x10 1x10}
+    promql_expr_test:
+      - {expr: ALERTS, eval_time: 10m, exp_samples: []}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 9}]}

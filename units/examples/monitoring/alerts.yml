@@ -1,0 +1,70 @@
+# Alert rules for Prometheus. docs/metrics.md describes the series.
+groups:
+  - name: fleet
+    rules:
+      - alert: FleetUnitFailed
+        expr: fleet_unit_failed == 1
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.unit }} has failed on {{ $labels.instance }}'
+          description: 'fleetctl journal {{ $labels.unit }} says why; fleetctl start starts it again.'
+
+      - alert: FleetUnitKeepsRestarting
+        expr: increase(fleet_unit_restarts_total[15m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: 'systemd starts {{ $labels.unit }} again and again on {{ $labels.instance }}'
+          description: 'fleetctl journal {{ $labels.unit }} says why.'
+
+      - alert: FleetUnitsUnplaced
+        expr: fleet_engine_unplaced_units > 0 and fleet_engine_leading == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} units fit on no machine'
+          description: 'fleetctl doctor names them, with the reasons.'
+
+      - alert: FleetMachineDown
+        expr: up{job=~"fleet.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'fleetd on {{ $labels.instance }} does not answer'
+          description: 'fleetctl top shows whether its units run elsewhere.'
+
+      - alert: FleetMachineNotReady
+        expr: fleet_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} cannot do its work in the cluster'
+          description: 'http://{{ $labels.instance }}/readyz says why.'
+
+      - alert: FleetHeartbeatLate
+        expr: max_over_time(fleet_heartbeat_age_seconds[5m]) > fleet_heartbeat_ttl_seconds * 2 / 3
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has missed a heartbeat'
+          description: 'The store or the network is slow. After agent_ttl without one, its units move.'
+
+      - alert: FleetNoLeader
+        expr: sum by (job) (fleet_engine_leading) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No machine leads {{ $labels.job }}, so no unit is placed'
+          description: 'fleetctl doctor says what to do.'
+
+      - alert: FleetTooManyMachinesLost
+        expr: fleet_engine_evictions_held == 1 and fleet_engine_leading == 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'So many machines vanished at once that their units are not moved'
+          description: 'Repair the network, or give the machines up with fleetctl evict.'
+
+      - alert: FleetCertificateExpires
+        expr: fleet_certificate_left_seconds / 86400 < 14
+        labels: {severity: warning}
+        annotations:
+          summary: 'The {{ $labels.key }} of {{ $labels.instance }} has {{ printf "%.0f" $value }} days left'
+          description: 'Renew it: see fleet-certs --help.'
