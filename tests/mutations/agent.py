@@ -299,4 +299,7 @@ MUTATIONS = [
      "else if (record->is_bad)",
      "else if (record->is_bad && !op->text)",
      "tests/unit/agent/test-content", "a unit never starts with a damaged file"),
+    ("succession-ignores-the-guard", "agent/succession.c",
+     "else if (!succession_awaits_guard(succession))", "else",
+     "tests/unit/agent/test-succession", "without its holds, a machine with a new ID waits for the guard"),
 ]

@@ -155,4 +155,7 @@ MUTATIONS = [
      "        registry_write_if_created_at(&election->write, leader_key, election->leader_created);\n",
      "",
      "tests/unit/engine/test-leadership", "a former leader cannot depose its successor"),
+    ("attached-files-are-swept", "engine/kept.c",
+     "strike_out(kept, version->files.items[j]);", "(void)j;",
+     "tests/unit/engine/test-kept", "a file that a unit brings along stays in the store"),
 ]

@@ -82,4 +82,7 @@ MUTATIONS = [
      "        else if (!is_refused)\n                w->refused_us = 0;\n",
      "        (void)is_refused;\n",
      "tests/unit/etcd/test-watches", "a watch outlives any number of tokens"),
+    ("watch-skips-a-lost-message", "lib/etcd/watches.c",
+     "etcd_link_is_ready(etcd) && watches_take(", "watches_take(",
+     "tests/unit/etcd/test-answers", "a watch resumes without a gap"),
 ]

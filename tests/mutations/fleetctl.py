@@ -147,4 +147,10 @@ MUTATIONS = [
      "unit->desired_state ? unit->desired_state :",
      "unit->current_state ? unit->current_state :",
      "tests/unit/fleetctl/test_versions.py", "a rollback keeps the desired state of a unit that has not reached it"),
+    ("rollback-ignores-faults", "fleetctl/commands/rollback.c",
+     "r == CHANGES_E_FAULTS ?", "false ?",
+     "tests/unit/fleetctl/test_edges.py", "nothing is changed if the cluster would refuse a former content"),
+    ("destroyed-global-unit-is-done", "fleetctl/apply/carry-out.c",
+     "i_step, STEP_FAILED);", "i_step, STEP_DONE);",
+     "tests/unit/fleetctl/test_mishaps.py", "apply fails if a unit is destroyed meanwhile"),
 ]

@@ -204,4 +204,7 @@ MUTATIONS = [
      "attached.n_name_bytes == strlen(name)",
      "attached.n_name_bytes <= strlen(name)",
      "tests/unit/host/test-attached-files", "a file that the unit no longer has is removed, whatever its name begins with"),
+    ("undo-forgets-the-old-install", "lib/host/systemd-load.c",
+     "unit_links_enable(&links);", "(void)links;",
+     "tests/unit/host/mishaps", "after a refused change, the unit is enabled as before"),
 ]

@@ -468,6 +468,25 @@ START_TEST(test_refusal_of_a_cancelled_renewal) {
 }
 END_TEST
 
+/* A push sends a write before the loop's next turn, so the member hears of its cancellation. */
+START_TEST(test_push_does_not_wait_for_the_loop) {
+        Request put;
+        Fixture f;
+
+        set_up(&f, NULL);
+        ask_status(&f);
+        for (unsigned pushes = 0; pushes < 2; pushes++) {
+                start_put(&f, &put);
+                if (pushes)
+                        store_push(f.store);
+                store_cancel(&put.request);
+                ask_status(&f);
+                ck_assert_uint_eq(fake_server_n_resets(f.server), pushes);
+        }
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_last_moment_to_send,
@@ -489,6 +508,7 @@ int main(void) {
                 test_interrupted_in_any_turn,
                 test_writes_that_are_never_sent,
                 test_refusal_of_a_cancelled_renewal,
+                test_push_does_not_wait_for_the_loop,
         };
 
         tests_ignore_leaks();

@@ -105,6 +105,8 @@ class Cluster:
 
     def set_units(self, units):
         """Sets all units or none, by the rules of section 4.6 of docs/compatibility.md. Returns (status, message)."""
+        if len({u["name"] for u in units}) < len(units):
+            return 400, "a unit is named twice"
         for u in units:
             known = self.units.get(u["name"])
             if not known and not u.get("options"):

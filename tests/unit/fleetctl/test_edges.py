@@ -83,9 +83,9 @@ class Plans(PlanTest):
         return [" ".join(text.replace(".service", "").split()) for text in self.do("plan f " + flags).stdout.splitlines()]
 
     def test_each_variable_is_named_once_and_no_value(self):
-        text = PLAIN + 'Environment=A={0}\nEnvironment=B={0}\nEnvironment=B_2={0}\nEnvironment="C={0}"\nEnvironment=0secret {0}\nUser=x={0}\n'
+        text = PLAIN + 'Environment=A={0}\nEnvironment=B={0}\nEnvironment=B_2={0}\nEnvironment="C={0}"\nEnvironment=secret {0}\nUser=x={0}\n'
         self.unit("a", text.format(1), text.format(2))
-        self.assertEqual(self.lines()[1:], ["[Service] Environment=%s..." % key for key in ("", "A=", "B=", "B_2=")] + ["[Service] User=..."])
+        self.assertEqual(self.lines()[1:], ["[Service] Environment=%s..." % key for key in ("", "A=", "B=", "B_2=", "")] + ["[Service] User=..."])
 
     def test_a_line_that_moves_to_another_section_or_is_doubled(self):
         self.unit("a", PLAIN + "[A]\nKey=1\n", PLAIN + PLAIN + "[B]\nKey=1\n")
@@ -246,6 +246,11 @@ class Requests(PlanTest):
     def test_a_page_in_the_middle_that_cannot_be_read(self):
         self.cluster.units = {name: {"name": name, "options": 7 if name == "a.service" else []} for name in ("a.service", "b.service", "c.service")}
         self.refused("destroy *", "is not what the fleet API sends")
+
+    def test_as_many_units_as_one_request_holds(self):
+        self.unit("w@", None, PLAIN)
+        self.do("submit f/w@{1..4096}")
+        self.assertEqual(len(self.sent(*UNITS)), 1)
 
     def test_a_redirection_is_no_success(self):
         self.unit("a", None, PLAIN)

@@ -28,7 +28,8 @@ typedef struct FakeStream {
         char path[96];
         GrpcFrameReader reader;
         Buf output;
-        bool has_headers; /* of the answer */
+        size_t n_sent_bytes; /* of `output` */
+        bool has_headers;    /* of the answer */
         bool has_end;
         char code[8];
         char message[128];
@@ -166,15 +167,16 @@ static nghttp2_nv fake_header(const char *name, const char *value) {
 static ssize_t fake_on_read(nghttp2_session *session, int32_t id, uint8_t *target, size_t n_room,
                             uint32_t *flags, nghttp2_data_source *source, void *userdata) {
         FakeStream *stream = nghttp2_session_get_stream_user_data(session, id);
-        size_t n = stream->output.n_bytes < n_room ? stream->output.n_bytes : n_room;
+        size_t n_left = stream->output.n_bytes - stream->n_sent_bytes;
+        size_t n = n_left < n_room ? n_left : n_room;
 
         (void)source;
         (void)userdata;
-        if (n > 0) {
-                memcpy(target, stream->output.data, n);
-                stream->output.n_bytes -= n;
-                memmove(stream->output.data, stream->output.data + n, stream->output.n_bytes);
-        }
+        if (n > 0)
+                memcpy(target, stream->output.data + stream->n_sent_bytes, n);
+        stream->n_sent_bytes += n;
+        if (n == n_left)
+                stream->output.n_bytes = stream->n_sent_bytes = 0;
         if (stream->output.n_bytes == 0 && stream->has_end) {
                 nghttp2_nv trailers[] = {
                         fake_header("grpc-status", stream->code),

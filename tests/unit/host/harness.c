@@ -37,6 +37,8 @@ static void on_done(HostRequest *request, int status, const char *why) {
 
         ck_assert(!host_request_is_pending(request));
         ck_assert((status == 0) == !why);
+        /* The listener has heard of every change before. */
+        ck_assert(!host_is_ready(ask->host) || list_is_empty(&ask->host->changed));
         ask->n_done++;
         ask->status = status;
         (void)snprintf(ask->why, sizeof(ask->why), "%s", why ? why : "");
@@ -233,27 +235,32 @@ void harness_set_connected(Harness *harness, bool is_connected) {
 }
 
 void ask_load(Harness *harness, Ask *ask, const char *name, const char *text) {
+        ask->host = harness->host;
         ck_assert_int_eq(host_load(harness->host, &ask->request, name, text, strlen(text), on_done),
                          0);
         ck_assert_uint_eq(ask->n_done, 0);
 }
 
 void ask_start(Harness *harness, Ask *ask, const char *name) {
+        ask->host = harness->host;
         ck_assert_int_eq(host_unit_start(harness->host, &ask->request, name, on_done), 0);
         ck_assert_uint_eq(ask->n_done, 0);
 }
 
 void ask_restart(Harness *harness, Ask *ask, const char *name) {
+        ask->host = harness->host;
         ck_assert_int_eq(host_unit_restart(harness->host, &ask->request, name, on_done), 0);
         ck_assert_uint_eq(ask->n_done, 0);
 }
 
 void ask_stop(Harness *harness, Ask *ask, const char *name) {
+        ask->host = harness->host;
         ck_assert_int_eq(host_unit_stop(harness->host, &ask->request, name, on_done), 0);
         ck_assert_uint_eq(ask->n_done, 0);
 }
 
 void ask_unload(Harness *harness, Ask *ask, const char *name) {
+        ask->host = harness->host;
         ck_assert_int_eq(host_unload(harness->host, &ask->request, name, on_done), 0);
         ck_assert_uint_eq(ask->n_done, 0);
 }

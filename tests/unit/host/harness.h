@@ -41,7 +41,8 @@ typedef struct Harness {
 /* A request and its result. */
 typedef struct Ask {
         HostRequest request;
-        unsigned n_done; /* calls of its callback */
+        const Host *host; /* borrowed */
+        unsigned n_done;  /* calls of its callback */
         int status;
         char why[HARNESS_TEXT_BYTES]; /* empty = none */
 } Ask;

@@ -238,6 +238,8 @@ START_TEST(test_adoption_without_a_drop_in) {
 
         ck_assert_int_eq(do_load(harness, "a.service", "[Unit]\nIgnoreOnIsolate=no\n"), 0);
         harness_stop(harness);
+        harness_write_file(harness, "unlinked.service",
+                           plain); /* nor is one that systemd cannot have */
         harness_start(harness);
         harness_until_ready(harness);
         ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 0);
