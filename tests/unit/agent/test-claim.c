@@ -191,6 +191,18 @@ START_TEST(test_claim_that_comes_to_nothing) {
 }
 END_TEST
 
+/* A machine that has dropped out must ask again before it takes a record from another. */
+START_TEST(test_granted_claim_lapses) {
+        Fixture f;
+
+        set_up(&f, 0);
+        rig_run_ms(&f.rig, 3000);
+        claim_lapse(&f.claim);
+        ck_assert_int_eq(f.claim.state, CLAIM_NONE);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_the_other_lease_is_waited_for_to_its_end,
@@ -199,6 +211,7 @@ int main(void) {
                 test_reactions,
                 test_reaction_at_the_last_moment,
                 test_claim_that_comes_to_nothing,
+                test_granted_claim_lapses,
         };
 
         return tests_run("agent claim", tests, ELEMENTSOF(tests));
