@@ -27,8 +27,11 @@ void cli_done(Cli *cli) {
 int cli_unknown_command(const char *name, Diag *diag) {
         Suggestions near = { .typed = name, .n_typed = strlen(name) };
 
-        for (size_t i = 0; i < n_commands; i++)
-                suggestions_offer(&near, commands[i]->name);
+        if (streq(name, "logs") || streq(name, "log"))
+                near = (Suggestions){ .names = { cmd_journal.name }, .n_names = 1 };
+        else
+                for (size_t i = 0; i < n_commands; i++)
+                        suggestions_offer(&near, commands[i]->name);
 
         (void)diag_set(diag, -EINVAL, "unknown command \"%s\" for \"fleetctl\"", name);
         return suggestions_append(&near, "", diag, -EINVAL);

@@ -27,6 +27,7 @@
 
 #include "fleetctl/client/endpoint.h"
 #include "fleetctl/client/http-explain.h"
+#include "fleetctl/client/http-sender.h"
 #include "fleetctl/client/http-tls.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
@@ -57,6 +58,7 @@ typedef struct Slot {
         unsigned n_tries;
         unsigned n_rotations;        /* Http.n_rotations when it was last sent... */
         unsigned n_first_rotations;  /* ...and first */
+        uint64_t cut_us;             /* when a reply first broke off; 0 = none has */
         uint64_t retry_us;           /* when to retry; 0 = the request is in progress */
         Buf refusal;                 /* body of the last 503, kept during retries */
         int stream_result;           /* what the stream's callback returned, if not 0 */
@@ -285,6 +287,7 @@ static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batc
         slot->batch = batch;
         slot->n_tries = 0;
         slot->n_first_rotations = slot->http->n_rotations;
+        slot->cut_us = 0;
         batch->n_open++;
 
         r = slot_send(slot);
@@ -297,6 +300,8 @@ static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batc
 
 /* Ends the request, successful or not, and frees the slot. */
 static void slot_settle(Slot *slot, int result) {
+        if (result == 0 && slot->batch->result == 0)
+                result = http_check_sender(slot->request, &slot->http->endpoint, slot->batch->diag);
         slot->request = NULL;
         buf_done(&slot->refusal);
         slot->batch->n_open--;
@@ -361,6 +366,11 @@ static bool slot_may_retry(const Slot *slot, CURLcode code, const HttpFailure *f
 
         if (slot->stream || batch_silence_us(slot->batch) + delay_us > slot->http->patience_us)
                 return false;
+        /* Each part of a reply is a sign of life, so the limit on silence would never end this.
+ * Half of the time is left for the last attempt. */
+        if (failure && slot->request->status > 0 &&
+            env_now_us(env_system()) - slot->cut_us + delay_us > slot->http->patience_us / 2)
+                return false;
         if (failure) /* a relay reports its own failures */
                 return !slot->http->relay && http_failure_is_passing(failure) &&
                        (is_repeatable || code == CURLE_COULDNT_CONNECT);
@@ -372,6 +382,8 @@ static bool slot_retry(Slot *slot, CURLcode code, const HttpFailure *failure) {
         unsigned shift = slot->n_tries < 4 ? slot->n_tries - 1 : 3;
         uint64_t delay_us = (uint64_t)(RETRY_FIRST_MS << shift) * US_PER_MS;
 
+        if (failure && slot->request->status > 0 && slot->cut_us == 0)
+                slot->cut_us = env_now_us(env_system());
         if (!slot_may_retry(slot, code, failure, delay_us))
                 return false;
 

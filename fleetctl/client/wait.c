@@ -6,8 +6,9 @@
  * A wait may last for hours, longer than a connection or a daemon. Waiting changes nothing, so it
  * is safe to ask again: if the reply breaks off, another request asks for the units without a final
  * outcome. This is repeated for a limited time, because a daemon that restarts or has lost its
- * store is usually back within seconds. The connection counts as recovered once an outcome arrives
- * or a reply has lasted longer than that time limit. */
+ * store is usually back within seconds. The connection counts as recovered once a final outcome
+ * arrives or a reply has lasted longer than that time limit. With other outcomes, which every reply
+ * repeats, a tenth of it is enough. */
 
 #include <errno.h>
 #include <poll.h>
@@ -35,6 +36,7 @@ typedef struct ApiWait {
         uint64_t begin_us;  /* start of the wait */
         uint64_t asked_us;  /* when the current request was sent */
         uint64_t broken_us; /* when replies began to break off; 0 = no trouble */
+        bool has_heard;     /* the current reply has had an outcome */
         Diag *diag;         /* borrowed */
 } ApiWait;
 
@@ -70,9 +72,11 @@ static int wait_on_result(ApiWait *wait, const WaitResult *result) {
                                 "the reply to the wait has a line without name or outcome: %s",
                                 wait->line.data);
 
-        wait->broken_us = 0;
-        if (outcome_is_final(result->outcome))
+        wait->has_heard = true;
+        if (outcome_is_final(result->outcome)) {
+                wait->broken_us = 0;
                 wait_cross_off(wait, result);
+        }
         return wait->waiter->on_result(wait->waiter, result);
 }
 
@@ -123,6 +127,7 @@ static int wait_ask(ApiWait *wait) {
         int r;
 
         wait->asked_us = env_now_us(env_system());
+        wait->has_heard = false;
         buf_clear(&wait->line);
         request.timeout_ms = wait_left_ms(wait);
         request.units = wait->open;
@@ -155,7 +160,8 @@ static bool wait_may_resume(ApiWait *wait, int error, uint64_t resume_ms) {
         if (error != -EHOSTUNREACH && error != -EAGAIN && error != -EPIPE)
                 return false;
 
-        if (wait->broken_us == 0 || now_us - wait->asked_us > resume_us) {
+        if (wait->broken_us == 0 ||
+            now_us - wait->asked_us > (wait->has_heard ? resume_us / 10 : resume_us)) {
                 wait->broken_us = now_us;
                 if (wait->waiter->on_break)
                         wait->waiter->on_break(wait->waiter, wait->diag, resume_ms);

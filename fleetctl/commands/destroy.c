@@ -17,13 +17,13 @@ static int run(Cli *cli) {
 
 const Command cmd_destroy = {
         .name = "destroy",
-        .usage = "[--no-block] [--block-attempts=N] UNIT...",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
         .summary = "Stop units, and remove them from the cluster",
         .description = "Stops the units, then removes their files from the machines and\n"
                        "their content from the cluster. Waits until they have ended and\n"
                        "their ExecStop= commands have run. This cannot be undone;\n"
                        "'fleetctl cat UNIT' shows what would be lost.\n",
-        .flags = &wait_flags,
+        .flags = &down_flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,
         .max_args = COMMAND_ARGS_ANY,

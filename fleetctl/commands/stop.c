@@ -20,12 +20,12 @@ static int run(Cli *cli) {
 
 const Command cmd_stop = {
         .name = "stop",
-        .usage = "[--no-block] [--block-attempts=N] UNIT...",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
         .summary = "Stop units, leaving them on their machines",
         .description = "Stops the units and leaves them loaded on their machines, so that\n"
                        "a later start is quick. Waits until they have ended. This also\n"
                        "stops a loaded unit that its timer or socket has started.\n",
-        .flags = &wait_flags,
+        .flags = &down_flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,
         .max_args = COMMAND_ARGS_ANY,

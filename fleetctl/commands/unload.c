@@ -18,12 +18,12 @@ static int run(Cli *cli) {
 
 const Command cmd_unload = {
         .name = "unload",
-        .usage = "[--no-block] [--block-attempts=N] UNIT...",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
         .summary = "Stop units, and remove them from their machines",
         .description = "Stops the units and removes their files from the machines. They\n"
                        "stay in the cluster. Waits until they have ended and their\n"
                        "ExecStop= commands have run.\n",
-        .flags = &wait_flags,
+        .flags = &down_flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,
         .max_args = COMMAND_ARGS_ANY,

@@ -42,6 +42,7 @@ typedef struct Options {
         Count healthy_for;    /* how many seconds a unit must keep running after its start */
         bool no_block;        /* do not wait for the outcome */
         bool replace;         /* replace units whose local file differs */
+        bool strict;          /* an unknown unit is an error */
         bool sign;            /* accepted and ignored, as fleet 1.0 did */
 
         /* plan, apply, rollback */

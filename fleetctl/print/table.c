@@ -47,6 +47,16 @@ static size_t count_fields(const char *fields) {
         return n;
 }
 
+static int fail_unknown(const Column *all, size_t n_all, const char *field, Diag *diag) {
+        _cleanup_(buf_done) Buf names = buf_make(CELL_MAX_BYTES);
+
+        for (size_t i = 0; i < n_all; i++)
+                if (buf_printf(&names, "%s%s", i > 0 ? ", " : "", all[i].name) < 0)
+                        return -ENOMEM;
+        return diag_set(diag, -EINVAL, "Invalid key in output format: \"%.*s\"\nThe fields are: %s",
+                        (int)strcspn(field, ","), field, names.data);
+}
+
 int table_init(Table *table, const Column *all, size_t n_all, const char *fields, Diag *diag) {
         *table = (Table){ 0 };
         if (fields[0] == '\0')
@@ -61,8 +71,7 @@ int table_init(Table *table, const Column *all, size_t n_all, const char *fields
                 const Column *column = column_find(all, n_all, field, n);
 
                 if (!column)
-                        return diag_set(diag, -EINVAL, "Invalid key in output format: \"%.*s\"",
-                                        (int)n, field);
+                        return fail_unknown(all, n_all, field, diag);
                 table->columns[table->n_columns++] = column;
                 if (field[n] == '\0')
                         return 0;

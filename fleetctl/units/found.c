@@ -36,11 +36,24 @@ static void drop_unknown(Found *found) {
         found->n_units = n_known;
 }
 
-static int look_up(Client *client, const StrList *words, Found *ret_found, Diag *diag) {
+static int check_known(const Resolved *resolved, const Found *found, Diag *diag) {
+        bool are_known = resolved->unmatched.n_items == 0;
+
+        for (size_t i = 0; i < found->n_units; i++)
+                if (!found->units[i].name) {
+                        are_known = false;
+                        (void)cli_fail("Unit %s does not exist.", resolved->names.items[i]);
+                }
+        return are_known ? 0
+                         : diag_set(diag, -ENOENT,
+                                    "not all were found, so nothing was changed (--strict)");
+}
+
+static int look_up(Client *client, const Cli *cli, Found *ret_found, Diag *diag) {
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r;
 
-        r = resolve_words(client, words, &resolved, diag);
+        r = resolve_words(client, &cli->args, &resolved, diag);
         if (r < 0)
                 return r;
 
@@ -52,6 +65,8 @@ static int look_up(Client *client, const StrList *words, Found *ret_found, Diag 
         ret_found->is_match = TAKE(resolved.is_match);
 
         r = resolved_get_units(&resolved, client, ret_found->units, diag);
+        if (r == 0 && cli->options.strict)
+                r = check_known(&resolved, ret_found, diag);
         if (r == 0)
                 drop_unknown(ret_found);
         return r;
@@ -66,7 +81,7 @@ int found_look_up(Cli *cli, Found *ret_found) {
         if (r < 0)
                 return r;
 
-        r = look_up(client, &cli->args, ret_found, &diag);
+        r = look_up(client, cli, ret_found, &diag);
         if (r < 0) {
                 found_done(ret_found);
                 (void)cli_fail_because("Error retrieving units", r, &diag);

@@ -19,7 +19,8 @@ typedef struct Found {
 void found_done(Found *found);
 
 /* Connect, and look up the units that the command's arguments mean, with braces and patterns.
- * Unknown units are left out; a pattern that matches nothing is reported on stderr. Returns 0, with
+ * Unknown units are left out; a pattern that matches nothing is reported on stderr. With --strict
+ * both are errors. Returns 0, with
  * cli->client set, or a negative errno after printing the error. */
 int found_look_up(Cli *cli, Found *ret_found);
 

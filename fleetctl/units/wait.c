@@ -81,6 +81,16 @@ static const Flag wait_rows[] = {
         BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds; 0 waits forever"),
 };
 
+static const Flag down_rows[] = {
+        NO_BLOCK_FLAG(NO_BLOCK_HELP),
+        BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds; 0 waits forever"),
+        { .name = "strict",
+          .help = "Fail, and change nothing, if a name or a pattern means no unit",
+          .offset = offsetof(Options, strict),
+          .kind = FLAG_BOOL },
+};
+
+const FlagTable down_flags = { down_rows, ELEMENTSOF(down_rows) };
 const FlagTable wait_flags = { wait_rows, ELEMENTSOF(wait_rows) };
 
 /* --- printing --- */

@@ -68,6 +68,9 @@ typedef struct WaitSpec {
 /* --no-block and --block-attempts with the usual help texts. */
 extern const FlagTable wait_flags;
 
+/* Those and --strict, for commands that take units down. */
+extern const FlagTable down_flags;
+
 /* Wait for `units` (names; for "gone" and for copies of global units also machine IDs, copies of one
  * unit side by side) and print each outcome as it arrives: successes on stdout, everything else on
  * stderr. If stderr is a terminal, it shows how many units are done. Returns 0 if all units reached

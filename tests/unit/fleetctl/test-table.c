@@ -104,9 +104,12 @@ START_TEST(test_bad_fields) {
                 const char *fields, *message;
         } cases[] = {
                 { "", "Must define output format" },
-                { "ip,bogus", "Invalid key in output format: \"bogus\"" },
-                { "ip,", "Invalid key in output format: \"\"" },
-                { "IP", "Invalid key in output format: \"IP\"" },
+                { "ip,bogus", "Invalid key in output format: \"bogus\"\nThe fields are: machine, "
+                              "ip, metadata" },
+                { "ip,",
+                  "Invalid key in output format: \"\"\nThe fields are: machine, ip, metadata" },
+                { "IP",
+                  "Invalid key in output format: \"IP\"\nThe fields are: machine, ip, metadata" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {

@@ -167,7 +167,7 @@ class Unreachable(EndpointTest):
             listener.listen()
             endpoint = "http://127.0.0.1:%d" % listener.getsockname()[1]
             for answer, err in (
-                (b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>",
+                (b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\nConnection: close\r\n\r\nhello!",
                  "the reply to GET /fleet/v1/state?order=machine&terse=true is not what the fleet API sends"),
                 (b"SSH-2.0-OpenSSH_9.2\r\n", "it does not answer in HTTP; write https:// in"),
             ):
