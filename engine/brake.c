@@ -409,12 +409,14 @@ static void brake_put(const Brake *brake, RegistryWrite *write) {
 
         for (ListNode *node = list_first(&roll->missing); machines && node;
              node = list_next(&roll->missing, node)) {
-                const RollMachine *machine = container_of(node, RollMachine, missing_node);
+                RollMachine *machine = container_of(node, RollMachine, missing_node);
 
                 machines[record.n_machines++] = (Machine){
                         .id = machine->id,
                         .primary_ip = machine->address,
                         .metadata = machine->metadata,
+                        .facts = { .entries = &machine->name,
+                                   .n_entries = machine->name.value ? 1 : 0 },
                         .missing_since_s = machine->missing_since_s,
                 };
         }

@@ -40,6 +40,7 @@ static void machine_free(HashMap *map, RollMachine *machine) {
         hash_map_remove(map, &machine->node);
         metadata_done(&machine->metadata);
         free(machine->address);
+        free_text(machine->name.value);
         free(machine->id);
         free(machine);
 }
@@ -82,12 +83,14 @@ static RollMachine *roll_new_machine(Roll *roll, const char *id) {
         return machine;
 }
 
-static int roll_know(RollMachine *machine, const char *address, const Metadata *metadata) {
+static int roll_know(RollMachine *machine, const char *address, const char *hostname,
+                     const Metadata *metadata) {
+        _cleanup_(freep) char *name = hostname ? strdup(hostname) : NULL;
         _cleanup_(freep) char *copy = address ? strdup(address) : NULL;
         Metadata copied;
         int r;
 
-        if (address && !copy)
+        if ((address && !copy) || (hostname && !name))
                 return -ENOMEM;
         r = metadata_copy(metadata, &copied);
         if (r < 0)
@@ -97,6 +100,8 @@ static int roll_know(RollMachine *machine, const char *address, const Metadata *
         machine->metadata = copied;
         free(machine->address);
         machine->address = TAKE(copy);
+        free_text(machine->name.value);
+        machine->name = (MetadataEntry){ .key = "hostname", .value = TAKE(name) };
         return 0;
 }
 
@@ -123,7 +128,8 @@ int roll_seen(Roll *roll, const char *id, const MachineRecord *record, int64_t l
         roll_return(roll, machine);
         machine->lease = lease;
         machine->is_listed = true;
-        return record ? roll_know(machine, record->address, &record->metadata) : 0;
+        return record ? roll_know(machine, record->address, record->hostname, &record->metadata)
+                      : 0;
 }
 
 static void roll_miss(Roll *roll, RollMachine *machine, uint64_t now_us, uint64_t wall_us) {
@@ -186,7 +192,7 @@ int roll_add_missing(Roll *roll, const char *id, const Machine *known, uint64_t 
                 return 0;
         if (known->missing_since_s > 0)
                 machine->missing_since_s = known->missing_since_s;
-        return roll_know(machine, known->primary_ip, &known->metadata);
+        return roll_know(machine, known->primary_ip, machine_hostname(known), &known->metadata);
 }
 
 void roll_give_time(Roll *roll, uint64_t until_us) {

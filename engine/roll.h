@@ -34,6 +34,7 @@ typedef struct RollMachine {
         ListNode missing_node; /* Roll.missing, while it is missing */
         char *id;              /* owned */
         char *address;         /* owned: as last known, or NULL */
+        MetadataEntry name;    /* its host name as a fact; the value is owned, or NULL */
         Metadata metadata;     /* the configured one, as last known */
         int64_t lease;         /* the lease of its record; 0 = unknown */
         uint64_t vanished_us;

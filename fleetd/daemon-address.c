@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Keeps the address by which the cluster knows this machine up to date. address.h says how it is
- * chosen.
+/* Keeps the address and the host name by which the cluster knows this machine up to date.
+ * address.h says how the address is chosen.
  *
  * It is looked up when the store connects, since only then is the route to it certain; shortly
  * after the kernel reports a change of this machine's addresses (rtnetlink(7)); when new clients
@@ -61,22 +61,34 @@ bool daemon_find_address(Daemon *daemon) {
         return !streq(known.text, daemon->address.text);
 }
 
-void daemon_renew_address(Daemon *daemon) {
+static void announce(Daemon *daemon, const char *what, const char *value) {
         int r;
 
-        if (!daemon->presence || *daemon->config->public_ip || !daemon_find_address(daemon))
-                return;
-
-        log_line(LOG_NOTICE, "The address of this machine is %s now", daemon->address.text);
+        log_line(LOG_NOTICE, "The %s of this machine is %s now", what, value);
         r = daemon_update_member(daemon);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot tell the cluster: %s", strerror(-r));
+}
+
+void daemon_renew_address(Daemon *daemon) {
+        if (daemon->presence && !*daemon->config->public_ip && daemon_find_address(daemon))
+                announce(daemon, "address", daemon->address.text);
+}
+
+/* Needs no timer: each renewal of the lease wakes the loop. */
+static void renew_hostname(Daemon *daemon) {
+        if (loop_now_us(daemon->loop) - daemon->named_us < US_PER_S)
+                return;
+        daemon->named_us = loop_now_us(daemon->loop);
+        if (identity_renew_hostname(daemon->identity) > 0)
+                announce(daemon, "host name", daemon->identity->hostname);
 }
 
 void daemon_look_around(Daemon *daemon) {
         bool has_news = daemon->serve && daemon->address.origin < ADDRESS_STORE &&
                         serve_stats(daemon->serve).n_connections != daemon->n_looked_clients;
 
+        renew_hostname(daemon);
         if (has_news || loop_now_us(daemon->loop) - daemon->looked_us >= ADDRESS_LOOK_US)
                 daemon_renew_address(daemon);
 }

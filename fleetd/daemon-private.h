@@ -61,10 +61,10 @@ typedef enum DaemonLeave {
 } DaemonLeave;
 
 struct Daemon {
-        Config *config;           /* borrowed; the one in force */
-        const char *config_path;  /* borrowed; or NULL */
-        const Identity *identity; /* borrowed */
-        const Runtime *runtime;   /* borrowed */
+        Config *config;          /* borrowed; the one in force */
+        const char *config_path; /* borrowed; or NULL */
+        Identity *identity;      /* borrowed */
+        const Runtime *runtime;  /* borrowed */
 
         Loop *loop; /* owned, like everything below; NULL until made */
         Store *store;
@@ -100,6 +100,7 @@ struct Daemon {
         LoopTimer address_change;  /* ...which are looked at a moment later */
         unsigned n_looked_clients; /* of the store that we serve, at the last look-up */
 
+        uint64_t named_us;       /* when the host name was last read */
         uint64_t looked_us;      /* when the address was last looked up */
         char endpoint[512];      /* the endpoint of etcd that is connected, or why none is */
         LoopHook status;         /* compares `phase` with the current one */
@@ -185,7 +186,7 @@ bool daemon_find_address(Daemon *daemon);
 /* Look up the address, and tell the cluster if it has changed. */
 void daemon_renew_address(Daemon *daemon);
 
-/* The same, but only if there may be a change. Cheap enough for every turn of the loop. */
+/* The same, but only if there may be a change; and likewise for the host name. Cheap enough for every turn of the loop. */
 void daemon_look_around(Daemon *daemon);
 
 /* Start, and stop, watching the machine's addresses. */

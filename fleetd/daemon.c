@@ -351,7 +351,7 @@ static int daemon_serve(Daemon *daemon) {
         return r < 0 ? DAEMON_EXIT_AGAIN : r;
 }
 
-int daemon_run(Config *config, const char *config_path, const Identity *identity,
+int daemon_run(Config *config, const char *config_path, Identity *identity,
                const Runtime *runtime) {
         Daemon daemon = { .config = config,
                           .config_path = config_path,

@@ -62,10 +62,23 @@ static int read_machine(const char *root, char *ret_machine, Diag *diag) {
         return 0;
 }
 
+int identity_renew_hostname(Identity *identity) {
+        char name[HOST_NAME_MAX + 1], *copy;
+
+        if (gethostname(name, sizeof(name)) < 0 || !*name ||
+            streq_optional(name, identity->hostname))
+                return 0;
+        copy = strdup(name);
+        if (!copy)
+                return -ENOMEM;
+        free(identity->hostname);
+        identity->hostname = copy;
+        return 1;
+}
+
 int identity_read(Identity *ret_identity, const char *root, Diag *diag) {
         _cleanup_(identity_done) Identity identity = { 0 };
         _cleanup_(freep) char *boot_id = NULL;
-        char hostname[HOST_NAME_MAX + 1] = "";
         int r;
 
         r = read_machine(root, identity.machine, diag);
@@ -83,11 +96,9 @@ int identity_read(Identity *ret_identity, const char *root, Diag *diag) {
                         return -ENOMEM;
         }
 
-        if (gethostname(hostname, sizeof(hostname) - 1) == 0 && *hostname) {
-                identity.hostname = strdup(hostname);
-                if (!identity.hostname)
-                        return -ENOMEM;
-        }
+        r = identity_renew_hostname(&identity);
+        if (r < 0)
+                return r;
 
         *ret_identity = identity;
         identity = (Identity){ 0 };

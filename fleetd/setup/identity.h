@@ -22,5 +22,8 @@ typedef struct Identity {
  * negative errno with a message if there is no usable machine ID. */
 int identity_read(Identity *ret_identity, const char *root, Diag *diag);
 
+/* Read the host name again. Returns 1 if it has changed, 0, or -ENOMEM. */
+int identity_renew_hostname(Identity *identity);
+
 /* Free the members (zeroed afterwards). */
 void identity_done(Identity *identity);

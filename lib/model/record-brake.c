@@ -38,7 +38,7 @@ static int encode_shortened(BrakeRecord record, char **ret_json) {
                 return -ENOMEM;
         for (size_t i = 0; i < record.n_machines; i++) {
                 bare[i] = record.machines[i];
-                bare[i].metadata = (Metadata){ 0 };
+                bare[i].metadata = bare[i].facts = (Metadata){ 0 };
         }
         record.machines = bare;
         while ((r = encode_whole(&record, ret_json)) == -ENOBUFS) {

@@ -56,7 +56,7 @@ class Brake(harness.ClusterTest):
         # One machine is given up, by the beginning of its ID: its units run elsewhere, the others' stay.
         gone = cut[1]
         its = {unit for unit, (name, _) in before.items() if name == gone.name}
-        told = leader.fleetctl("evict", gone.id[:12])
+        told = leader.fleetctl("evict", gone.name)
         self.assertEqual(told.rc, 0, str(told))
         for unit in its:
             self.assertIn(unit, told.out)

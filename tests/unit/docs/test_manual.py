@@ -17,7 +17,7 @@ FLEETCTL, FLEETD, COMPLETION, *MANUALS = (str(Path(word).resolve()) for word in 
 del sys.argv[1:]
 
 UNITS = ["web@1.service", "web@2.service", "clock.service"]
-MACHINES = ["0c1f1a2b3c4d5e6f0c1f1a2b3c4d5e6f", "77aa1a2b3c4d5e6f0c1f1a2b3c4d5e6f"]
+MACHINES = ["'one\t\t0c1f'", "'-\t77aa'"]  # host names and IDs
 
 
 def output(*command, **options):
@@ -126,6 +126,7 @@ class Completion(unittest.TestCase):
     def test_units_and_machines_come_from_the_cluster(self):
         self.assertEqual(sorted(self.complete("fleetctl destroy ")), sorted(UNITS))
         self.assertEqual(self.complete("fleetctl cat cl"), ["clock.service"])
+        self.assertEqual(self.complete("fleetctl evict "), ["0c1f", "77aa", "one"])
         # what bash has left of the word, behind "@"
         self.assertEqual(sorted(self.complete("fleetctl stop web@")), ["1.service", "2.service"])
 
