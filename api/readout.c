@@ -138,15 +138,15 @@ static int row_take(ApiCall *call, size_t i, const RegistryPage *page) {
 
 static void on_rows(ApiCall *call) {
         ReadoutCall *readout = container_of(call, ReadoutCall, call);
+        unsigned n_max = api_share(call->exchange, call->api->options.max_readouts);
 
         if (readout->stranger)
                 api_call_error(call, 404, "unit %s is not scheduled on this machine",
                                readout->stranger);
-        else if (call->api->n_readouts >=
-                 api_share(call->exchange, call->api->options.max_readouts))
+        else if (call->api->n_readouts >= n_max)
                 api_call_error(call, 503,
                                "this machine serves %u readers of journals at a time: try again",
-                               call->api->options.max_readouts);
+                               n_max);
         else
                 reply_begin(readout);
 }
@@ -164,6 +164,7 @@ static void handle(Api *api, HttpExchange *exchange, ReadoutKind kind) {
         query = &readout->query;
         r = readout_query_parse(query, http_exchange_query(exchange), &diag);
         query->readout.kind = kind;
+        query->readout.any_boot_of = query->readout.follows ? here : NULL;
         query->readout.is_of_user = api->options.has_user_manager;
         readout->call.fetch = (ApiFetch){ .range = row_range, .take = row_take };
         if (r == -EINVAL)

@@ -27,6 +27,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/serve/serve.h"
 
 enum {
         ROUTES_MAX_BYTES = 1024 * 1024, /* about 8,000 routes */
@@ -194,4 +195,16 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
                         (void)find_source(tables[i].far, interface, ret_address);
         }
         return *ret_address;
+}
+
+bool address_api_url(const char *listen, const char *own, char ret_url[static API_URL_BYTES]) {
+        ServeAddress parsed;
+        const char *host;
+
+        if (!*listen || serve_address_parse(listen, &parsed, NULL) < 0 || parsed.is_loopback)
+                return false;
+        host = address_is_reachable(parsed.host) ? parsed.host : own;
+        return host && snprintf(ret_url, API_URL_BYTES,
+                                strchr(host, ':') ? "https://[%s]:%d" : "https://%s:%d", host,
+                                parsed.port) < API_URL_BYTES;
 }

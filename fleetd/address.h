@@ -48,3 +48,9 @@ char *default_route_interface_v6(char *routes);
 /* Find an address, reachable from other machines, of the interface with the IPv4 default route, or
  * else with the IPv6 one. Returns false, and writes "", if there is none at the moment. */
 bool address_of_default_route(char ret_address[static ADDRESS_BYTES]);
+
+enum { API_URL_BYTES = 80 }; /* with the longest address, and NUL */
+
+/* Write the URL at which others reach the API, given api_listen and this machine's address (or NULL).
+ * Returns false if they cannot. */
+bool address_api_url(const char *listen, const char *own, char ret_url[static API_URL_BYTES]);

@@ -68,9 +68,12 @@ static void on_down(void *userdata) {
         update_available(daemon);
 }
 
-/* This machine's record for the cluster; borrowed. */
-static MachineRecord machine_record(const Daemon *daemon) {
+/* This machine's record for the cluster; borrowed, in part from `url`. */
+static MachineRecord machine_record(const Daemon *daemon, char url[static API_URL_BYTES]) {
+        bool has_api = address_api_url(daemon->config->api_listen, daemon_address(daemon), url);
+
         return (MachineRecord){
+                .api = has_api ? url : NULL,
                 .address = daemon_address(daemon),
                 .hostname = daemon->identity->hostname,
                 .version = FLEET_VERSION,
@@ -94,6 +97,7 @@ static int join(Daemon *daemon) {
                 .lease_path = daemon->runtime->lease_path,
                 .guarded_until_us = host_guarded_until_us(daemon->host),
         };
+        char url[API_URL_BYTES];
         MachineRecord record;
 
         (void)daemon_find_address(daemon);
@@ -102,19 +106,20 @@ static int join(Daemon *daemon) {
                          "This machine knows no address by which others could reach it, "
                          "on the way to the store or on its default route; fleetctl ssh "
                          "will not get here. Set public_ip");
-        record = machine_record(daemon);
+        record = machine_record(daemon, url);
         options.record = &record;
         return presence_new(&daemon->presence, daemon->registry, &options, &listener);
 }
 
 int daemon_update_member(Daemon *daemon) {
+        char url[API_URL_BYTES];
         MachineRecord record;
 
         (void)daemon_find_address(daemon);
         if (!daemon->presence)
                 return 0;
 
-        record = machine_record(daemon);
+        record = machine_record(daemon, url);
         return presence_update(daemon->presence, &record, daemon->config->agent_ttl_us);
 }
 

@@ -28,6 +28,7 @@
 #include "fleetd/listen.h"
 #include "lib/base/log.h"
 #include "lib/host/systemd.h"
+#include "lib/loop/program.h"
 #include "lib/registry/registry.h"
 
 enum {
@@ -46,6 +47,9 @@ enum {
         HTTP_IDLE_TIMEOUT_S = 60, /* four times a waiting reply's keep-alive interval */
         HTTP_REQUEST_TIMEOUT_S = 60,
         HTTP_REPLY_TIMEOUT_S = 300, /* tens of megabytes over a slow tunnel */
+
+        /* Each journalctl that follows takes an inotify instance, of which root has 128 by default. */
+        READOUTS_MAX = 64,
 
         /* Descriptors reserved for ourselves: etcd, systemd, unit files, the listening sockets. */
         DAEMON_DESCRIPTORS = 32,
@@ -150,23 +154,41 @@ static int make_store(Daemon *daemon) {
         return 0;
 }
 
-/* As many clients as leave enough descriptors for our own work. */
-static unsigned connections_max(const Daemon *daemon) {
-        unsigned n_ours = DAEMON_DESCRIPTORS + (daemon->serve ? SERVE_CONNECTIONS_MAX : 0);
+static rlim_t descriptors_max(void) {
         struct rlimit limit;
-        unsigned n;
+
+        return getrlimit(RLIMIT_NOFILE, &limit) < 0 ? RLIM_INFINITY : limit.rlim_cur;
+}
+
+/* The descriptors that our own work and the other listeners leave. */
+static rlim_t descriptors_left(const Daemon *daemon) {
+        unsigned n_ours = DAEMON_DESCRIPTORS + (daemon->serve ? SERVE_CONNECTIONS_MAX : 0);
+        rlim_t n_max = descriptors_max();
 
         if (*daemon->config->api_listen)
                 n_ours += HTTPS_CONNECTIONS_MAX * HTTP_TLS_DESCRIPTORS;
         if (*daemon->config->metrics_listen)
                 n_ours += MONITOR_CONNECTIONS_MAX;
-        if (getrlimit(RLIMIT_NOFILE, &limit) < 0 || limit.rlim_cur >= n_ours + HTTP_CONNECTIONS_MAX)
+        return n_max > n_ours ? n_max - n_ours : 1;
+}
+
+static unsigned connections_max(const Daemon *daemon) {
+        rlim_t n = descriptors_left(daemon);
+
+        if (n >= HTTP_CONNECTIONS_MAX)
                 return HTTP_CONNECTIONS_MAX;
 
-        n = limit.rlim_cur > n_ours ? (unsigned)limit.rlim_cur - n_ours : 1;
-        log_line(LOG_NOTICE, "The API serves %u clients at a time, since LimitNOFILE is %llu", n,
-                 (unsigned long long)limit.rlim_cur);
-        return n;
+        log_line(LOG_NOTICE, "The API serves %u clients at a time, since LimitNOFILE is %llu",
+                 (unsigned)n, (unsigned long long)descriptors_max());
+        return (unsigned)n;
+}
+
+/* The pipes of journalctl and systemctl get what the connections leave. */
+static unsigned readouts_max(const Daemon *daemon) {
+        rlim_t n = descriptors_left(daemon);
+
+        n = n > HTTP_CONNECTIONS_MAX ? (n - HTTP_CONNECTIONS_MAX) / PROGRAM_DESCRIPTORS : 0;
+        return n < READOUTS_MAX ? (unsigned)n : READOUTS_MAX;
 }
 
 int daemon_make_server(Daemon *daemon, unsigned max_connections, HttpServer **ret_server) {
@@ -270,7 +292,7 @@ static int make_api(Daemon *daemon) {
                 .machine = daemon->identity->machine,
                 .report = daemon_report,
                 .report_userdata = daemon,
-                .max_readouts = 64,
+                .max_readouts = readouts_max(daemon),
                 .has_user_manager = daemon->config->systemd_user,
                 .access = &daemon->access,
         };

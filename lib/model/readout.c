@@ -26,6 +26,8 @@ static int journal_words(const Readout *readout, StrList *words) {
                 { "--output-fields=", readout->fields },
                 { "--all", readout->fields ? "" : NULL },
                 { "--follow", readout->follows ? "" : NULL },
+                { "--merge", readout->any_boot_of ? "" : NULL },
+                { "_MACHINE_ID=", readout->any_boot_of },
         };
         int r = strlist_add(words, "journalctl");
 

@@ -32,6 +32,9 @@ typedef struct Readout {
         const char *output; /* a format of journalctl */
         const char *fields; /* for formats that show fields: only these, however long */
         bool follows;
+        /* The machine's ID, to follow its journal whatever the boot. In a container, a sandboxed service
+         * may see the boot ID of the host, which no entry has. */
+        const char *any_boot_of;
 } Readout;
 
 /* Append the command line. No value can become a flag. Returns 0 or -ENOMEM. */

@@ -176,6 +176,14 @@ class Remote(ClusterTest):
         self.assertEqual(self.fleetctl("ssh", self.near.id, "cat; exit 255", answer="text").rc, 255)
         self.assertEqual(self.fleetctl("ssh", self.near.id, answer="echo shell; exit 9\n").ok(), "shell\n")
 
+    def test_all_machines_at_once_by_ssh(self):
+        tunnel = ("--tunnel", self.near.address)
+        done = self.fleetctl(*tunnel, "ssh", "--all", "--", "hostname", answer="yes\n" * 3)
+        self.assertEqual(sorted(done.ok().splitlines()), ["m1: m1", "m2: m2", "m3: m3"])
+        self.cluster.start({f"on@{m.name}.service": service(fleet_lines=[f"MachineID={m.id}"]) for m in self.machines}).ok()
+        wait_for(lambda: len(re.findall(r"(?m)^on@(m.)\.service \| .* \1 systemd\[1\]: Started", self.fleetctl("journal", "on@*").ok())) == 3)
+        self.assertEqual(list((self.admin.root / "tmp").glob("fleetctl-*")), [])
+
     def test_ssh_to_itself(self):
         """The connection to the admin's own machine uses SSH, too."""
         self.know(self.admin)

@@ -229,9 +229,26 @@ START_TEST(test_towards) {
 }
 END_TEST
 
+START_TEST(test_url_of_the_api) {
+        static const char *const urls[][3] = {
+                { "0.0.0.0:4443", "10.0.0.1", "https://10.0.0.1:4443" },
+                { "10.0.0.2:4443", "10.0.0.1", "https://10.0.0.2:4443" },
+                { "[::]:4443", "fd00::1", "https://[fd00::1]:4443" },
+                { "[::]:4443", NULL, NULL },
+                { "127.0.0.1:4443", "10.0.0.1", NULL },
+                { "", "10.0.0.1", NULL },
+        };
+        char url[API_URL_BYTES];
+
+        for (size_t i = 0; i < ELEMENTSOF(urls); i++)
+                ck_assert_pstr_eq(address_api_url(urls[i][0], urls[i][1], url) ? url : NULL,
+                                  urls[i][2]);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_choice_of_address, test_default_route,
-                                       test_default_route_v6, test_towards };
+                                       test_default_route_v6, test_towards, test_url_of_the_api };
 
         return tests_run("address", tests, ELEMENTSOF(tests));
 }

@@ -1,0 +1,130 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Journals and status through the machines' own APIs; no machine runs sshd."""
+
+import json
+import socket
+
+from harness import let_pass, service, wait_for
+from locked import LockedTest, url
+
+TALKER = '/bin/sh -c "exec cat <>/run/%p-%i/say"'
+TALKER_LINES = ["RuntimeDirectory=%p-%i", "ExecStartPre=/usr/bin/mkfifo /run/%p-%i/say"]
+
+
+def readers(machine):
+    return machine.exec("pgrep", "--parent", machine.daemon_pid()).out.split()
+
+
+class Journals(LockedTest):
+    def start_talkers(self, name):
+        """Start NAME@HOST on each machine; it logs what say() tells it."""
+        self.name = name
+        self.cluster.put_unit(f"{name}@.service", service(TALKER, service_lines=TALKER_LINES, fleet_lines=["MachineMetadata=hostname=%i"]))
+        self.cluster.fleetctl("submit", f"{name}@").ok()
+        self.cluster.fleetctl("start", f"{name}@m{{1,2}}").ok()
+
+    def say(self, machine, text):
+        machine.exec("sh", "-c", f"cat >/run/{self.name}-{machine.name}/say", stdin=text + "\n").ok()
+        wait_for(lambda: text[-20:] in machine.journal(f"{self.name}@{machine.name}"))
+
+    def ask(self, query):
+        """Send a request to the first machine. Return the connection, and the status."""
+        client = socket.socket(socket.AF_UNIX)
+        self.addCleanup(client.close)
+        client.settimeout(60)
+        client.connect(str(self.machines[0].root / "run/fleet.sock"))
+        client.sendall(f"GET /fleet/v1/journal?{query} HTTP/1.0\r\n\r\n".encode())
+        return client, int(client.recv(12).split()[1])
+
+    def test_a_viewer_follows_all_instances(self):
+        def said():
+            return [line for line in (self.desk.root / "root/seen").read_text().splitlines() if "| word" in line]
+
+        m1, m2 = self.machines
+        self.start_talkers("web")
+        for i, machine in enumerate((m1, m2, m1)):
+            self.say(machine, f"word {i}")
+        self.addCleanup(self.desk.exec, "systemctl", "stop", "reader")
+        self.desk.exec("systemd-run", "--unit=reader", "-p", "StandardOutput=file:/root/seen", "fleetctl", *self.flags("vera"),
+                       "--request-timeout=30", "journal", "-f", "--since=-10m", "-o", "cat", "web@*").ok()
+        wait_for(lambda: len(said()) == 3 and m2.exec("pgrep", "-f", "after-cursor").ok())
+        m2.exec("systemd-cat", "echo", "word of no unit").ok()
+        self.say(m2, "word 3")
+        wait_for(lambda: len(said()) > 3 and readers(m1))
+        self.assertEqual(said(), [f"web@m{i % 2 + 1}.service | word {i}" for i in range(4)])
+
+        self.set_rules("cert:vera none\n", m1)
+        wait_for(lambda: not readers(m1) and "m1: Error reading" in (self.desk.root / "root/seen").read_text())
+        refused = self.fleetctl_as("vera", "journal", "web@m1", machine=m2)
+        self.assertEqual((refused.rc, refused.out), (1, ""))
+        self.assertRegex(refused.err, "^Error reading from the machine: .*403")
+        self.desk.exec("systemctl", "stop", "reader").ok()
+        wait_for(lambda: not readers(m2))
+
+    def test_output_and_exit_codes_are_those_of_the_programs(self):
+        m1, m2 = self.machines
+        self.start_talkers("db")
+        self.say(m2, "●" * 9000)
+        self.assertIn("●" * 9000, self.fleetctl_as("vera", "journal", "-o", "cat", "db@m2").ok())
+        self.assertRegex(self.fleetctl_as("vera", "journal", "db@*").ok(), r"db@m2.service \| .* m2 \w+\[\d+\]: ●{9000}\n")
+        m1.exec("systemctl", "stop", "db@m1").ok()
+        done = self.fleetctl_as("vera", "status", "db@*")
+        self.assertEqual((done.rc, done.err), (3, ""))
+        self.assertRegex(done.out, r"(?s)Active: inactive.*Active: active.*CGroup:.* cat\n")
+        done = self.fleetctl_as("vera", "journal", "--since=teatime", "db@m2")
+        self.assertEqual((done.rc, done.out, done.err), (1, "", "Failed to parse timestamp: teatime\n"))
+
+        # A user of the machine needs no access to the journal's files.
+        self.set_rules("user:nobody view\n", m2)
+        self.addCleanup((m2.root / "run/fleet.sock").chmod, 0o660)
+        (m2.root / "run/fleet.sock").chmod(0o666)
+        self.assertIn("Started", m2.exec("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "fleetctl", "journal", "db@m2").ok())
+
+        key = m2.root / "etc/fleet/host.key"
+        self.addCleanup(key.write_text, key.read_text())
+        key.write_text("")
+        done = self.fleetctl_as("vera", "journal", "db@m2")
+        self.assertEqual(done.rc, 255)
+        self.assertRegex(done.err, f"(?s)^Using SSH instead of the machine's API: .*{url(m2)}.*Unable to SSH")
+
+    def test_only_units_of_that_machine_can_be_read(self):
+        self.start_talkers("a")
+        own = "a@m1.service"
+        for units, status, message in (
+            ("fleet.service", 404, "not scheduled"), (f"{own},a@m2.service", 404, "a@m2.service is not"), ("*.service", 400, "units"),
+            ("", 400, "units"), ("1", 400, "units"), (",".join([own] * 65), 400, "more than 64"), (f"{own}&since={'1' * 1025}", 400, "longer"),
+            (f"{own}&output=export", 400, "not text"), (f"{own}&machineID={self.machines[1].id}", 421, "another machine"),
+        ):
+            for route in ("journal", "status"):
+                self.assert_refused(self.machines[0].api("GET", f"/fleet/v1/{route}?units={units}"), status, message)
+
+    def test_readers_are_limited_and_leave_nothing(self):
+        self.start_talkers("b")
+        query, machine = "units=b@m1.service&follow=true", self.machines[0]
+        clients = [self.ask(query) for _ in range(65)]
+        self.assertEqual([status for _, status in clients], [200] * 64 + [503])
+        self.assertEqual(len(readers(machine)), 64)
+        for client, _ in clients:
+            client.close()
+        wait_for(lambda: not readers(machine))
+        self.assertEqual(self.ask(query)[1], 200)
+        machine.exec("systemctl", "restart", "fleet").ok()
+        wait_for(lambda: not machine.exec("pgrep", "-x", "journalctl").out)
+
+    def test_journalctl_waits_for_a_slow_reader(self):
+        self.start_talkers("c")
+        text = "\n".join(f"{i:x>10000}" for i in range(200))  # twice what the server would buffer
+        self.say(self.machines[0], text)
+        client, _ = self.ask("units=c@m1.service&output=cat")
+        let_pass(0.5)
+        self.assertEqual(len(readers(self.machines[0])), 1)
+        with client.makefile() as reply:
+            pieces = [json.loads(line) for line in reply if line.startswith("{")]
+        self.assertTrue(text in "".join(piece.get("out", "") for piece in pieces))
+        self.assertEqual(pieces[-1], {"exit": 0})
+
+    def test_a_new_host_name_is_noticed(self):
+        machine = self.machines[1]
+        for name in ("renamed", machine.name):
+            machine.exec("hostname", name).ok()
+            wait_for(lambda: self.cluster.fleetctl("list-machines", "--no-legend", "--fields=hostname,api", name).ok().split() == [name, url(machine)])
