@@ -115,16 +115,22 @@ static int evict_all(const Evict *evict, const StrList *words, StrList *ret_ids)
         return code;
 }
 
-/* Replaces names and addresses by IDs. Giving up a machine cannot be undone, so a name must be that
- * of just one. */
-static int look_up_names(Client *client, StrList *words, Diag *diag) {
-        size_t n_words = words->n_items;
-        int r = machines_look_up(client, words, diag);
+/* Replaces a name or an address by the ID; an unknown one stays, to be reported in its turn. Giving up
+ * a machine cannot be undone, so the name must be that of just one. */
+static int look_up_name(Client *client, char **word, Diag *diag) {
+        _cleanup_(strlist_done) StrList ids = { 0 };
+        int r = strlist_add(&ids, *word);
 
-        if (r == 0 && words->n_items > n_words)
-                return diag_set(diag, -ENOTUNIQ,
-                                "several machines have that name or address: say the ID");
-        return r;
+        if (r == 0)
+                r = machines_look_up(client, &ids, diag);
+        if (r != 0)
+                return r == -ENXIO ? 0 : r;
+        if (ids.n_items > 1)
+                return diag_set(diag, -ENOTUNIQ, "several machines are called %s: say the ID",
+                                *word);
+        free(*word);
+        *word = TAKE(ids.items[0]);
+        return 0;
 }
 
 static int run(Cli *cli) {
@@ -136,9 +142,9 @@ static int run(Cli *cli) {
 
         if (cli_client(cli, &evict.client) < 0)
                 return EXIT_FAILED;
-        r = look_up_names(evict.client, &cli->args, &diag);
-        if (r == 0)
-                r = client_retained(evict.client, &evict.retained, &diag);
+        r = client_retained(evict.client, &evict.retained, &diag);
+        for (size_t i = 0; r == 0 && i < cli->args.n_items; i++)
+                r = look_up_name(evict.client, &cli->args.items[i], &diag);
         if (r == 0)
                 r = client_list(evict.client, LIST_MACHINES, scope, &evict.machines, &diag);
         if (r == 0)

@@ -36,7 +36,7 @@ static void status_done(Status *status) {
 
 static int status_read(Status *status, Client *client, Diag *diag) {
         const char *machine = status->cli->options.machine;
-        int r = machine ? strlist_add(&status->machines, machine) : 0;
+        int r = machine && *machine ? strlist_add(&status->machines, machine) : 0;
 
         if (r == 0)
                 r = machines_look_up(client, &status->machines, diag);

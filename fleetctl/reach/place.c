@@ -37,7 +37,7 @@ int places_read(Cli *cli, Places *places) {
         /* All of them, to see whether an address is that of several. */
         r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, &places->machines,
                         &diag);
-        if (r == 0 && cli->options.machine)
+        if (r == 0 && cli->options.machine && *cli->options.machine)
                 r = machines_resolve(&places->machines, cli->options.machine, &places->wanted,
                                      &diag);
         if (r == -ENXIO)

@@ -142,7 +142,7 @@ class Names(Named):
             self.assertEqual(self.calls()[-1]["host"], address, name)
         self.cluster.machines[1]["facts"] = {"hostname": "one.other"}
         self.check("ssh one true", err="Unable to proceed: found more than one machine\n", code=1)
-        self.assertIn("several machines have that name", self.run_raw("evict", "one").stderr)
+        self.assertIn("several machines are called one", self.run_raw("evict", "one").stderr)
 
     def test_columns_of_machines(self):
         self.check("list-machines --no-legend --fields=units,version,hostname", out="2\t2.1\tone.example\n1\t-\ttwo\n0\t-\t-\n")
