@@ -282,6 +282,18 @@ START_TEST(test_records_of_evictions) {
 }
 END_TEST
 
+START_TEST(test_higher_limit_releases_the_brake_at_once) {
+        Fixture f;
+
+        set_up(&f, 9, 2);
+        vanish(&f, 1, 4);
+        ck_assert_uint_eq(seconds_retained(&f), 100);
+        brake_set(&f.brake, (EvictRule){ .count = 5 }, TTL_S * US_PER_S);
+        ck_assert_uint_eq(seconds_retained(&f), ROLL_RETURN_US / US_PER_S);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_overdue_machines_are_waited_for,
@@ -291,6 +303,7 @@ int main(void) {
                 test_which_machines_are_missed,
                 test_when_the_brake_is_written,
                 test_records_of_evictions,
+                test_higher_limit_releases_the_brake_at_once,
         };
 
         return tests_run("engine brake", tests, ELEMENTSOF(tests));

@@ -341,6 +341,26 @@ START_TEST(test_late_copies_are_refused) {
 }
 END_TEST
 
+/* In case a watch has missed an event, the leader reads everything again every ten minutes. */
+START_TEST(test_leader_lists_again_and_again) {
+        const Store *store;
+        Fixture f;
+
+        set_up(&f, 1, 1);
+        store = f.rig.stores[f.nodes[wait_for_leader(&f, 5000)].client];
+        rig_run_ms(&f.rig, 1000);
+        for (int i = 0; i < 3; i++) {
+                uint64_t n_requests;
+
+                rig_run_ms(&f.rig, 598000);
+                n_requests = store_stats(store).n_requests;
+                rig_run_ms(&f.rig, 2000);
+                ck_assert_uint_gt(store_stats(store).n_requests - n_requests, 2);
+        }
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_one_leads,
@@ -356,6 +376,7 @@ int main(void) {
                 test_compaction_deposes_nobody,
                 test_two_engines_can_never_both_write,
                 test_late_copies_are_refused,
+                test_leader_lists_again_and_again,
         };
 
         return tests_run("engine leadership", tests, ELEMENTSOF(tests));
