@@ -35,6 +35,10 @@ static Event of_value(const Record *record) {
                                 .why = record->placement.why };
         case RECORD_STATE:
                 return of_state(&record->state);
+        case RECORD_JOB:
+                return (Event){ .kind = record->job.has_ended ? EVENT_FINISHED : EVENT_UNKNOWN,
+                                .machine = record->job.machine,
+                                .generation = record->job.generation };
         case RECORD_MACHINE:
                 return (Event){ .kind = record->machine.is_leaving ? EVENT_LEAVING : EVENT_MEMBER,
                                 .hostname = record->machine.hostname,

@@ -29,7 +29,8 @@ enum {
 };
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER,    RECORD_BRAKE,
-                                           RECORD_UNIT,    RECORD_PLACEMENT, RECORD_STATE };
+                                           RECORD_UNIT,    RECORD_PLACEMENT, RECORD_JOB,
+                                           RECORD_STATE };
 
 typedef struct EventsCall {
         ApiCall call;

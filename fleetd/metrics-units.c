@@ -32,42 +32,64 @@ static int append_states(const DumpUnit *units, size_t n_units, Buf *out) {
         return r;
 }
 
-static int append_failed(const DumpUnit *units, size_t n_units, Buf *out) {
-        MetricsFamily family = { "fleet_unit_failed", "unit", "gauge",
-                                 "1 for a unit that has failed on this machine." };
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_units && family.n_samples < NAMED_UNITS_MAX; i++)
-                if (streq(state_of(&units[i]), "failed"))
-                        r = metrics_append_labelled(out, &family, units[i].name, 1);
-        return r;
+static double has_failed(const DumpUnit *unit, const HostUnit *host_unit) {
+        (void)host_unit;
+        return streq(state_of(unit), "failed");
 }
 
-static int append_restarts(const Host *host, const DumpUnit *units, size_t n_units, Buf *out) {
-        const MetricsSample all = { "fleet_restarts_total", "", "counter",
-                                    "Times that systemd started a unit again by itself.",
-                                    (double)host_count_falls(host) };
-        MetricsFamily family = { "fleet_unit_restarts_total", "unit", "counter",
-                                 "Times that systemd started this unit again by itself." };
-        int r = metrics_append(out, &all, 1);
+/* A plain kill(1) is no failure for systemd. Jobs never were active, so they do not count. */
+static double has_ended(const DumpUnit *unit, const HostUnit *host_unit) {
+        return streq_optional(unit->target, "launched") && streq(state_of(unit), "inactive") &&
+               host_unit && host_unit->was_active;
+}
+
+static double count_restarts(const DumpUnit *unit, const HostUnit *host_unit) {
+        (void)unit;
+        return host_unit ? host_unit->n_falls : 0;
+}
+
+/* A family that names the units whose value is not 0. */
+typedef struct Trouble {
+        MetricsFamily family;
+        double (*value)(const DumpUnit *unit, const HostUnit *host_unit);
+} Trouble;
+
+static const Trouble troubles[] = {
+        { { "fleet_unit_failed", "unit", "gauge", "1 for a unit that has failed on this machine." },
+          has_failed },
+        { { "fleet_unit_ended", "unit", "gauge",
+            "1 for a unit that shall run, and has ended without a failure." },
+          has_ended },
+        { { "fleet_unit_restarts_total", "unit", "counter",
+            "Times that systemd started this unit again by itself." },
+          count_restarts },
+};
+
+static int append_trouble(const Trouble *trouble, const Host *host, const DumpUnit *units,
+                          size_t n_units, Buf *out) {
+        MetricsFamily family = trouble->family;
+        int r = 0;
 
         for (size_t i = 0; r == 0 && i < n_units && family.n_samples < NAMED_UNITS_MAX; i++) {
-                const HostUnit *unit = host_find(host, units[i].name);
+                double value = trouble->value(&units[i], host_find(host, units[i].name));
 
-                if (unit && unit->n_falls > 0)
-                        r = metrics_append_labelled(out, &family, unit->name, unit->n_falls);
+                if (value > 0)
+                        r = metrics_append_labelled(out, &family, units[i].name, value);
         }
         return r;
 }
 
 int daemon_metrics_append_units(const Agent *agent, const Host *host, Buf *out) {
+        const MetricsSample restarts = { "fleet_restarts_total", "", "counter",
+                                         "Times that systemd started a unit again by itself.",
+                                         (double)host_count_falls(host) };
         _cleanup_(freep) DumpUnit *units = NULL;
         size_t n_units = 0;
         int r = agent_dump(agent, &units, &n_units);
 
         if (r == 0)
                 r = append_states(units, n_units, out);
-        if (r == 0)
-                r = append_failed(units, n_units, out);
-        return r < 0 ? r : append_restarts(host, units, n_units, out);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(troubles); i++)
+                r = append_trouble(&troubles[i], host, units, n_units, out);
+        return r < 0 ? r : metrics_append(out, &restarts, 1);
 }

@@ -57,13 +57,20 @@ static int on_tick(HttpStream *stream) {
 }
 
 static int reply_check(const HttpRequest *request, Diag *diag) {
-        int r = api_reply_check(request, diag);
+        Diag refusal = { 0 };
+        int r = api_reply_check(request, &refusal), n_prefix = 0;
 
+        if (r == 0)
+                return 0;
         if (request->status == HTTP_STATUS_NOT_FOUND)
                 return diag_set(
                         diag, -EOPNOTSUPP,
                         "fleetd there is of an earlier version, which has no events: upgrade it");
-        return request->status == STATUS_GONE ? -ESTALE : r;
+
+        /* The message may have to fit one line of top, and no script of fleet 1.0 reads it. */
+        (void)sscanf(refusal.message, "googleapi: Error %*d: %n", &n_prefix);
+        return diag_set(diag, request->status == STATUS_GONE ? -ESTALE : r, "%s",
+                        refusal.message + n_prefix);
 }
 
 int api_read_events(Http *http, const EventsQuery *query, ClientListener *listener, Diag *diag) {

@@ -53,6 +53,7 @@ static int feed_ask(Feed *feed, Client *client) {
                 r = diag_set(&diag, -EHOSTUNREACH,
                              "fleetd has ended its reply; it may have lost its store");
         feed->trouble = diag;
+        feed->n_replies++;
         return r;
 }
 

@@ -23,7 +23,8 @@ struct Feed {
                 FEED_CURRENT,
                 FEED_LOST, /* was current, and tries to get there again */
         } state;
-        Diag trouble; /* why it was lost, or has failed */
+        uint64_t n_replies; /* that have ended, each with a new `trouble` */
+        Diag trouble;       /* why it was lost, or has failed */
 
         /* Private. */
         ClientListener listener;

@@ -100,9 +100,12 @@ static void add_machines(Overview *overview, const Picture *picture) {
         qsort(overview->machines, overview->n_machines, sizeof(OverviewMachine), compare_keys);
 }
 
+/* The name of a health selects by that alone: "active" is also part of "inactive". */
 static bool matches(const char *name, const Verdict *verdict, const char *match) {
-        return strcasestr(name, match) || strcasestr(verdict->word, match) ||
-               streq(health_to_string(verdict->health), match);
+        for (Health health = 0; health < _HEALTH_MAX; health++)
+                if (streq(health_to_string(health), match))
+                        return verdict->health == health;
+        return strcasestr(name, match) || strcasestr(verdict->word, match);
 }
 
 static void count_on_machine(Overview *overview, const OverviewUnit *unit) {

@@ -19,8 +19,8 @@ typedef struct Entry {
 
 static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const char *unit,
                      const char *machine) {
-        bool has_unit = part == PICTURE_UNITS || part == PICTURE_PLACEMENTS ||
-                        part == PICTURE_STATES;
+        bool has_unit = part == PICTURE_UNITS || part == PICTURE_JOBS ||
+                        part == PICTURE_PLACEMENTS || part == PICTURE_STATES;
         bool has_machine = part == PICTURE_STATES || part == PICTURE_MACHINES;
 
         (void)snprintf(ret_key, KEY_BYTES, "%s/%s", has_unit ? unit : "",
@@ -89,8 +89,12 @@ static void picture_miss_machine(Picture *picture, const Event *event) {
 int picture_apply(Picture *picture, Event *event) {
         switch (event->kind) {
         case EVENT_REQUESTED:
+                return picture_set(picture, PICTURE_UNITS, event, true);
         case EVENT_DESTROYED:
-                return picture_set(picture, PICTURE_UNITS, event, event->kind == EVENT_REQUESTED);
+                (void)picture_set(picture, PICTURE_JOBS, event, false);
+                return picture_set(picture, PICTURE_UNITS, event, false);
+        case EVENT_FINISHED:
+                return picture_set(picture, PICTURE_JOBS, event, true);
         case EVENT_PLACED:
         case EVENT_UNPLACED:
                 return picture_set(picture, PICTURE_PLACEMENTS, event,

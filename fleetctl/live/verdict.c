@@ -13,13 +13,19 @@ const char *health_to_string(Health health) {
 
 static Verdict verdict_of_inactive(const Picture *picture, const Event *state) {
         const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
+        const Event *job = picture_find(picture, PICTURE_JOBS, state->unit, NULL);
 
         if (!request || !streq(request->desired, "launched"))
                 return (Verdict){ HEALTH_INACTIVE, "stopped" };
         if (state->generation < request->generation)
                 return (Verdict){ HEALTH_UNSETTLED, "pending" };
-        return (Verdict){ HEALTH_INACTIVE, "ended",
-                          "it has finished, or was stopped on its machine" };
+        if (job && job->generation == state->generation)
+                return (Verdict){ HEALTH_INACTIVE, "finished" };
+        /* Global units have no placement, and the store does not know whether they are jobs. */
+        if (!picture_find(picture, PICTURE_PLACEMENTS, state->unit, NULL))
+                return (Verdict){ HEALTH_INACTIVE, "ended" };
+        return (Verdict){ HEALTH_UNSETTLED, "ended",
+                          "it ended by itself, or somebody stopped it there" };
 }
 
 Verdict verdict_of_state(const Picture *picture, const Event *state) {

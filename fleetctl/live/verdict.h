@@ -8,7 +8,7 @@
 /* Worst first. */
 typedef enum Health {
         HEALTH_FAILING,
-        HEALTH_UNSETTLED, /* on its way, or up again after a fall */
+        HEALTH_UNSETTLED, /* on its way, up again after a fall, or ended unasked */
         HEALTH_ACTIVE,
         HEALTH_INACTIVE,
         _HEALTH_MAX,

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "fleetctl/live/overview.h"
+#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 
 enum {
@@ -16,7 +17,7 @@ enum {
         GAP_COLUMNS = 2,
         STATE_COLUMNS = 12,
         TIME_COLUMNS = 15,
-        WIDE_COLUMNS = 110, /* from here on there is room for the times of units */
+        WIDE_COLUMNS = 110, /* from here on there is room for IDs and times */
         PANE_HEAD_LINES = 2,
 };
 
@@ -130,6 +131,9 @@ static void draw_machine(Frame *frame, size_t i) {
         put_cell(frame, plain, machine->name, frame->n_name_columns);
         put_cell(frame, plain, machine->address, frame->n_place_columns);
         put_cell(frame, colours[machine->verdict.health], machine->verdict.word, STATE_COLUMNS);
+        if (frame->view->n_columns >= WIDE_COLUMNS)
+                put_words(frame, faint, "%-*.*s", TIME_COLUMNS + GAP_COLUMNS, LABEL_ID_SHORT,
+                          machine->id);
         put_words(frame, plain, "%5zu ", machine->n_all_units);
         put_bar(frame, machine);
         put_last(frame, plain, "");
@@ -175,8 +179,8 @@ static void draw_heading(Frame *frame, Pane pane, const char *position) {
         put_cell(frame, heading, panes[pane].second, frame->n_place_columns);
         if (pane != PANE_NEWS)
                 put_cell(frame, heading, "STATE", STATE_COLUMNS);
-        if (pane == PANE_UNITS && frame->view->n_columns >= WIDE_COLUMNS)
-                put_cell(frame, heading, "SINCE", TIME_COLUMNS);
+        if (pane != PANE_NEWS && frame->view->n_columns >= WIDE_COLUMNS)
+                put_cell(frame, heading, pane == PANE_UNITS ? "SINCE" : "ID", TIME_COLUMNS);
         n_left = frame->view->n_columns - frame->column;
         put(frame, heading, panes[pane].last, n_left - smaller(n_left, strlen(position)));
         put_last(frame, heading, position);

@@ -78,7 +78,7 @@ function machineCard(machine, units, isDense) {
     element("div", { class: "spread" },
       element("button", { class: "name", title: machine.id, "data-match": machine.name }, machine.name),
       element("span", { class: machine.health === "active" ? "faint" : "word" }, machine.word !== "member" && machine.word)),
-    element("p", { class: "faint" }, [machine.address, plural(n, "unit")].filter(Boolean).join(" · ")),
+    element("p", { class: "faint" }, [!isDense && machine.id.slice(0, 8), machine.address, plural(n, "unit")].filter(Boolean).join(" · ")),
     element("div", { class: "units" }, ...units.map(unit => unitMark(unit, !isDense && n <= NAMED_UNITS_MAX)),
       n > units.length && element("button", { class: "faint", "data-match": machine.name }, `+${n - units.length}`)));
 }
@@ -101,7 +101,7 @@ function newsList(news, item) {
 function headline({ counts, lostMachines, alarm, isCurrent }) {
   const troubles = [counts.failing && `${plural(counts.failing, "unit")} failing`, lostMachines && `${plural(lostMachines, "machine")} lost`];
   if (!isCurrent) return ["inactive", "No connection"];
-  if (troubles.some(Boolean)) return ["failing", troubles.filter(Boolean).join(", ")];
+  if (troubles.some(Boolean)) return [counts.failing ? "failing" : "unsettled", troubles.filter(Boolean).join(", ")];
   if (alarm) return ["failing", "The cluster needs attention"];
   return counts.unsettled ? ["unsettled", `${plural(counts.unsettled, "unit")} unsettled`] : ["active", "All is well"];
 }

@@ -105,6 +105,8 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
 
         is_changed |= state_assign(&entry->unit.active, active);
         is_changed |= state_assign(&entry->unit.sub, sub);
+        if (streq(entry->unit.active, "activating") || streq(entry->unit.active, "active"))
+                entry->unit.was_active = streq(entry->unit.active, "active");
         if (!was_restarting && host_unit_is_restarting(&entry->unit)) {
                 entry->unit.n_falls++;
                 host->n_falls++;

@@ -64,6 +64,7 @@ struct HostUnit {
         const char *sub;    /* SubState; "" = unknown */
         /* Of the file in the units directory; empty if there is none or it cannot be read. */
         char hash[UNIT_HASH_BYTES];
+        bool was_active;  /* it was seen active since it last began to start */
         uint32_t n_falls; /* how often the service manager was seen to start it again by itself */
 };
 

@@ -34,6 +34,7 @@ static const struct {
         [EVENT_UNPLACED] = { "unplaced", { "name" } },
         [EVENT_STATE] = { "state",
                           { "name", "machineID", "systemdActiveState", "systemdSubState" } },
+        [EVENT_FINISHED] = { "finished", { "name", "machineID" } },
         [EVENT_REMOVED] = { "removed", { "name", "machineID" } },
         [EVENT_MEMBER] = { "member", { "machineID" } },
         [EVENT_LEAVING] = { "leaving", { "machineID" } },

@@ -33,6 +33,7 @@ typedef enum EventKind {
         EVENT_PLACED,
         EVENT_UNPLACED, /* on no machine; with `why` if it should be on one */
         EVENT_STATE,    /* of the unit on the machine */
+        EVENT_FINISHED, /* the unit is a job, and has ended well */
         EVENT_REMOVED,  /* the machine reports the unit no more */
         EVENT_MEMBER,   /* the machine has joined, or its record has changed */
         EVENT_LEAVING,

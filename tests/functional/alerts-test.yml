@@ -7,6 +7,7 @@ tests:
       - {series: 'up{job="fleet"}', values: 1x10 0x10}
       - {series: fleet_ready, values: 1x10 0x10}
       - {series: fleet_unit_failed, values: _x11 1x10}
+      - {series: fleet_unit_ended, values: _x11 1x10}
       - {series: fleet_unit_restarts_total, values: 9x10 9+1x10}
       - {series: fleet_heartbeat_age_seconds, values: 5x10 11x10}
       - {series: fleet_heartbeat_ttl_seconds, values: 15x20}
@@ -17,4 +18,4 @@ tests:
       - {series: fleet_engine_evictions_held, values: 0x10 1x10}
     promql_expr_test:
       - {expr: ALERTS, eval_time: 10m, exp_samples: []}
-      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 9}]}
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 20m, exp_samples: [{labels: '{}', value: 10}]}

@@ -51,7 +51,8 @@ class Monitoring(ClusterTest):
         machine, web = self.machines[0], r"web\x2da.service"
         self.use_certificate(days=5)
         self.start_prometheus()
-        self.cluster.start({web: service(), "tough.service": service(service_lines=["Restart=always"])}).ok()
+        self.cluster.start({web: service(), "tough.service": service(service_lines=["Restart=always"]),
+                            "meek.service": service(), "job.service": service("/bin/true", service_lines=["Type=oneshot"])}).ok()
         self.assertIn("has 5 days left", wait_for(lambda: alerts("FleetCertificateExpires"), 30)[0])
         self.assertEqual(alerts("FleetUnitFailed"), [])
 
@@ -59,6 +60,8 @@ class Monitoring(ClusterTest):
         self.assertEqual(wait_for(lambda: alerts("FleetUnitFailed")), [f"{web} has failed on 127.0.0.1:9680"])
         wait_for(lambda: self.families()["fleet_unit_restarts_total"].value(unit="tough.service") == 1)
         self.assertEqual(self.families()["fleet_restarts_total"].value(), 1)
+        machine.exec("kill", machine.main_pid("meek.service")).ok()
+        wait_for(lambda: self.families()["fleet_unit_ended"].samples == {(("unit", "meek.service"),): 1})
         self.assertEqual(list(machine.exec("promtool", "check", "metrics", stdin=self.get("/metrics")[1])), [0, "", ""])
         self.assertLessEqual(set(re.findall(r"fleet_\w+", (EXAMPLES / "alerts.yml").read_text())), set(self.families()))
         for panel in json.loads((EXAMPLES / "dashboard.json").read_text())["panels"]:
@@ -102,8 +105,8 @@ class Monitoring(ClusterTest):
         self.assertEqual([self.get(path)[0] for path in ("/", "/fleet/v1/units", "/metrics/")], [404] * 3)
         self.assertEqual(self.get("/metrics", "-X", "POST")[0], 405)
         before = count_calls()
-        self.get("/{metrics,healthz,readyz}?[1-200]")
-        self.assertLess(count_calls() - before, 200)
+        self.get("/{metrics,healthz,readyz}?[1-40]")
+        self.assertLess(count_calls() - before, 40)
 
         # The first of 17 silent clients makes room for the last.
         crowd = "import socket; all = [socket.create_connection(('127.0.0.1', 9680), 30) for _ in range(17)]; assert all[0].recv(1) == b''"

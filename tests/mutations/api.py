@@ -132,4 +132,10 @@ MUTATIONS = [
     ("checkup-ignores-the-quota", "api/checkup-store.c",
      "int64_t quota = status->quota_bytes > 0 ?", "int64_t quota = false ?",
      "tests/unit/api/test-checkup-store", "doctor warns before etcd is full"),
+    ("events-never-pause", "api/events.c",
+     "events->lines.n_bytes > EVENTS_PAUSE_BYTES", "false",
+     "tests/unit/api/test-events", "a slow client does not fill the daemon's memory"),
+    ("events-skip-what-is-compacted", "api/events.c",
+     "events->query.after != events->revision", "false",
+     "tests/unit/api/test-events", "a client learns that it has missed events"),
 ]

@@ -153,4 +153,7 @@ MUTATIONS = [
     ("destroyed-global-unit-is-done", "fleetctl/apply/carry-out.c",
      "i_step, STEP_FAILED);", "i_step, STEP_DONE);",
      "tests/unit/fleetctl/test_mishaps.py", "apply fails if a unit is destroyed meanwhile"),
+    ("feed-repeats-events", "fleetctl/live/feed.c",
+     "++feed->n_seen <= feed->n_told", "++feed->n_seen < feed->n_told",
+     "tests/unit/fleetctl/test-live", "a broken connection repeats no event"),
 ]

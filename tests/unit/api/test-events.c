@@ -48,6 +48,8 @@ START_TEST(test_events_of_each_record) {
         put(f, "/fleet/engine/brake", "{\"machines\":[{\"id\":\"m1\"}],\"more\":2}");
         put(f, "/fleet/evict/m1", "{}");
         put(f, "/fleet/unit/a.service", NULL);
+        put(f, "/fleet/job/a.service", "{\"generation\":5,\"machine\":\"m1\"}");
+        put(f, "/fleet/job/a.service", "{\"ended\":true,\"generation\":5,\"machine\":\"m1\"}");
         expect_events(
                 f, "back=1000",
                 "{'event':'mark','revision':1}\n"
@@ -65,7 +67,9 @@ START_TEST(test_events_of_each_record) {
                 "{'event':'retained','machines':3,'revision':14}\n"
                 "{'event':'evicted','machineID':'m1','revision':15}\n"
                 "{'event':'destroyed','name':'a.service','revision':16}\n"
-                "{'event':'present','revision':16}\n");
+                "{'event':'finished','generation':5,'machineID':'m1','name':'a.service','revision':"
+                "18}\n"
+                "{'event':'present','revision':18}\n");
         fixture_free(f);
 }
 END_TEST

@@ -9,6 +9,14 @@ groups:
           summary: '{{ $labels.unit }} has failed on {{ $labels.instance }}'
           description: 'fleetctl journal {{ $labels.unit }} says why; fleetctl start starts it again.'
 
+      - alert: FleetUnitEnded
+        expr: fleet_unit_ended == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.unit }} no longer runs on {{ $labels.instance }}'
+          description: 'It ended by itself, or somebody stopped it there. Use fleetctl start or stop; a job should have Type=oneshot.'
+
       - alert: FleetUnitKeepsRestarting
         expr: increase(fleet_unit_restarts_total[15m]) > 3
         labels: {severity: warning}
