@@ -25,7 +25,9 @@ enum {
         EVENTS_PAGE_KEYS = 2000,
         EVENTS_PIECE_BYTES = 64 * 1024,
         EVENTS_PAUSE_BYTES = 256 * 1024, /* of `lines`: the watch stops at the end of this commit */
-        EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* more than a commit or a page makes */
+        /* The same unless the client is behind: the store would have to send the rest of its report again. */
+        EVENTS_BURST_BYTES = 8 * 1024 * 1024,
+        EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* that, and more than a commit makes */
 };
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER,    RECORD_BRAKE,
@@ -104,11 +106,12 @@ static void on_record(RegistryChanges *changes, const Record *record) {
 
 static void on_commit(RegistryChanges *changes, int64_t revision) {
         EventsCall *events = container_of(changes, EventsCall, changes);
+        size_t max_bytes = events->is_sending ? EVENTS_PAUSE_BYTES : EVENTS_BURST_BYTES;
 
         events->revision = revision;
         if (revision >= events->asked_at)
                 events_reach_present(events);
-        if (events->state == EVENTS_WATCHING && events->lines.n_bytes > EVENTS_PAUSE_BYTES)
+        if (events->state == EVENTS_WATCHING && events->lines.n_bytes > max_bytes)
                 events->state = EVENTS_PAUSED;
         if (events->state != EVENTS_WATCHING)
                 registry_changes_stop(changes);
@@ -134,6 +137,25 @@ static uint64_t count_connections(const Api *api) {
         return store_stats(registry_store(api->registry)).n_connections;
 }
 
+static void on_compared(ApiCall *call, int status) {
+        if (status == 0)
+                events_reach_present(container_of(call, EventsCall, call));
+}
+
+/* The watch is silent short of the present. Either etcd is slow with a long history, or the last
+ * revisions are those of its other users, which never come. A transaction that writes nothing tells which. */
+static void events_compare(EventsCall *events) {
+        static const RecordKind kinds[] = { RECORD_MACHINE, RECORD_PLACEMENT, RECORD_REMOVED,
+                                            RECORD_STATE, RECORD_UNIT };
+        ApiCall *call = &events->call;
+
+        registry_write_begin(&call->write, call->api->registry);
+        for (size_t i = 0; i < ELEMENTSOF(kinds); i++)
+                registry_write_if_unchanged_since(&call->write, (RecordKey){ .kind = kinds[i] }, "",
+                                                  "\xff", events->revision);
+        api_call_write(call, on_compared);
+}
+
 /* Nothing was sent for a while. Tells the client that nothing has happened, if that is known: a watch
  * may stay silent after a reconnection (REGISTRY_REFRESH_US). */
 static void on_heartbeat(LoopTimer *timer) {
@@ -143,9 +165,9 @@ static void on_heartbeat(LoopTimer *timer) {
         if (!api->is_available || count_connections(api) != events->n_connections) {
                 events_end(events);
         } else if (events->state == EVENTS_WATCHING) {
-                /* The last revisions may be those of other users of etcd, which we never see. */
-                events_reach_present(events);
                 events_mark(events, EVENT_MARK);
+                if (!events->is_present && !registry_write_is_pending(&events->call.write))
+                        events_compare(events);
         }
 }
 

@@ -77,7 +77,7 @@ static int top_print_once(Top *top, Client *client) {
         _cleanup_(strlist_done) StrList lines = { 0 };
         int r;
 
-        top->live.feed.query.follows = false;
+        top->live.feed.query = (EventsQuery){ .lists = true };
         top->view.n_columns = PRINTED_COLUMNS;
         r = feed_run(&top->live.feed, client);
         if (r == 0)

@@ -7,6 +7,7 @@
 #include "lib/base/env.h"
 
 enum {
+        BACK_REVISIONS = 100,
         PACE_US = 250 * US_PER_MS,
         PACE_PER_STATE_US = 20,
 };
@@ -32,7 +33,7 @@ static void on_gap(Feed *feed) {
 
 void live_init(Live *live, int (*on_tick)(Feed *feed)) {
         *live = (Live){ .feed = {
-                                .query = { .back = LIVE_NEWS_MAX, .lists = true, .follows = true },
+                                .query = { .back = BACK_REVISIONS, .lists = true, .follows = true },
                                 .on_event = on_event,
                                 .on_tick = on_tick,
                                 .on_gap = on_gap } };

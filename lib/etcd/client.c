@@ -175,7 +175,7 @@ int store_etcd_new(Store **ret_store, Loop *loop, const StoreEtcdOptions *option
         etcd->store.loop = loop;
         etcd->closing.fn = etcd_on_closing;
         etcd_link_init(&etcd->link);
-        etcd_watches_init(&etcd->watches);
+        etcd_watches_init(etcd);
         r = etcd_access_init(&etcd->access, options, loop_env(loop), diag);
         if (r < 0) {
                 etcd_free(&etcd->store);

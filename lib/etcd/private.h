@@ -51,6 +51,9 @@ enum {
         /* A token is dropped after this many connections on which it read or wrote nothing. */
         ETCD_TOKEN_TRIES_MAX = 2,
 
+        /* Confirmation of a watch in the background, which may wait behind the history of another. */
+        ETCD_BACKGROUND_TIMEOUT_US = 120 * US_PER_S,
+
         /* Confirmation of a watch by etcd. */
         ETCD_CREATED_TIMEOUT_US = 3 * US_PER_S,
 
@@ -123,8 +126,10 @@ typedef struct EtcdLeases {
         int64_t ttl_s; /* of the lease that was renewed last; or 0 */
 } EtcdLeases;
 
-/* The watch stream. */
+/* A watch stream. */
 typedef struct EtcdWatches {
+        EtcdStore *etcd;             /* back pointer */
+        uint64_t created_timeout_us; /* for `created` */
         GrpcCall stream;
         EtcdWatch **items; /* owned; ordered by id, and so by creation */
         size_t n_items;
@@ -159,6 +164,7 @@ struct EtcdStore {
         EtcdCalls calls;
         EtcdLeases leases;
         EtcdWatches watches;
+        EtcdWatches background;
         LoopDeferred closing;
 };
 
@@ -216,7 +222,7 @@ void etcd_leases_close(EtcdStore *etcd);
 /* Watches. */
 int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
 void etcd_watches_stop(StoreWatch *watch);
-void etcd_watches_init(EtcdWatches *watches);
+void etcd_watches_init(EtcdStore *etcd);
 void etcd_watches_on_ready(EtcdStore *etcd);
 void etcd_watches_on_denied(EtcdStore *etcd);
 void etcd_watches_restart(EtcdStore *etcd);

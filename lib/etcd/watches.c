@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Watches: all of them share one Watch stream, which is opened with the first and kept.
+/* Watches: they share a Watch stream, which is opened with the first and kept. Those in the
+ * background share a second one: etcd can take many seconds over a long history, and sends nothing else
+ * on that stream meanwhile.
  *
  *     UNSENT --sent--> CREATING --created--> ON --canceled--> gone, or UNSENT for a fresh token
  *        ^                |                  |
@@ -304,19 +306,20 @@ static int watch_on_last_fragment(EtcdWatch *w, GrpcMessage *message) {
 
 /* Incoming messages. */
 
-static void watches_rearm(EtcdStore *etcd) {
-        if (watches_first_creating(&etcd->watches))
-                timer_set_in(etcd->store.loop, &etcd->watches.created, ETCD_CREATED_TIMEOUT_US);
+static void watches_rearm(EtcdWatches *watches) {
+        if (watches_first_creating(watches))
+                timer_set_in(watches->etcd->store.loop, &watches->created,
+                             watches->created_timeout_us);
         else
-                timer_clear(&etcd->watches.created);
+                timer_clear(&watches->created);
 }
 
 /* etcd has confirmed or refused a watch. */
-static void watches_on_created(EtcdStore *etcd, EtcdWatch *w, bool is_refused) {
+static void watches_on_created(EtcdWatches *watches, EtcdWatch *w, bool is_refused) {
         w->state = WATCH_ON;
-        watches_rearm(etcd);
+        watches_rearm(watches);
         if (!w->watch)
-                watches_remove(&etcd->watches, w);
+                watches_remove(watches, w);
         else if (!is_refused)
                 w->refused_us = 0;
 }
@@ -355,7 +358,7 @@ static void watches_on_canceled(EtcdStore *etcd, EtcdWatch *w, const EtcdWatchRe
 }
 
 /* Takes ownership of the message if it keeps it. */
-static int watches_take(EtcdStore *etcd, GrpcMessage **message) {
+static int watches_take(EtcdWatches *watches, GrpcMessage **message) {
         _cleanup_(arena_done) Arena arena = { 0 };
         EtcdWatchReply reply;
         EtcdWatch *w;
@@ -365,23 +368,23 @@ static int watches_take(EtcdStore *etcd, GrpcMessage **message) {
         if (r < 0)
                 return r;
 
-        w = watches_find(&etcd->watches, reply.watch_id);
+        w = watches_find(watches, reply.watch_id);
         if (!w && reply.created)
-                w = watches_first_creating(&etcd->watches);
+                w = watches_first_creating(watches);
         if (!w)
                 return 0;
 
         if (reply.created) {
                 bool is_ghost = !w->watch;
 
-                watches_on_created(etcd, w, reply.canceled);
+                watches_on_created(watches, w, reply.canceled);
                 if (is_ghost)
                         return 0;
         }
         if (!w->watch)
                 return 0; /* a ghost: an event that came before the confirmation */
         if (reply.canceled) {
-                watches_on_canceled(etcd, w, &reply);
+                watches_on_canceled(watches->etcd, w, &reply);
                 return 0;
         }
 
@@ -396,16 +399,16 @@ static int watches_take(EtcdStore *etcd, GrpcMessage **message) {
 }
 
 static void watches_on_message(GrpcCall *call, GrpcMessage *message) {
-        EtcdStore *etcd = container_of(call, EtcdStore, watches.stream);
+        EtcdWatches *watches = container_of(call, EtcdWatches, stream);
+        EtcdStore *etcd = watches->etcd;
 
         /* After a message was lost, later events would move a watch past those that it had. */
-        if (etcd_link_is_ready(etcd) && watches_take(etcd, &message) < 0)
+        if (etcd_link_is_ready(etcd) && watches_take(watches, &message) < 0)
                 etcd_link_suspect(etcd, "it sent a watch message that cannot be read");
         free(message);
 }
 
-static void watches_tell_denied(EtcdStore *etcd) {
-        EtcdWatches *watches = &etcd->watches;
+static void watches_tell_denied(EtcdWatches *watches) {
         size_t i = 0;
 
         /* The callback may change the registry in any way, so start over after each report. */
@@ -421,15 +424,20 @@ static void watches_tell_denied(EtcdStore *etcd) {
         }
 }
 
+static void watches_deny(EtcdWatches *watches) {
+        for (size_t i = 0; i < watches->n_items; i++)
+                watches->items[i]->is_denied = watches->items[i]->watch;
+        watches_tell_denied(watches);
+}
+
 void etcd_watches_on_denied(EtcdStore *etcd) {
-        for (size_t i = 0; i < etcd->watches.n_items; i++)
-                etcd->watches.items[i]->is_denied = etcd->watches.items[i]->watch;
-        watches_tell_denied(etcd);
+        watches_deny(&etcd->watches);
+        watches_deny(&etcd->background);
 }
 
 static void watches_on_ended(GrpcCall *call, const GrpcStatus *status) {
-        EtcdStore *etcd = container_of(call, EtcdStore, watches.stream);
-        EtcdWatches *watches = &etcd->watches;
+        EtcdWatches *watches = container_of(call, EtcdWatches, stream);
+        EtcdStore *etcd = watches->etcd;
         bool wants_token = false;
         unsigned token_number = 0;
 
@@ -452,13 +460,13 @@ static void watches_on_ended(GrpcCall *call, const GrpcStatus *status) {
         if (wants_token)
                 etcd_link_reauthenticate(etcd, token_number);
         else if (etcd_outcome(status, false, 0) == STORE_E_DENIED)
-                etcd_watches_on_denied(etcd);
+                watches_deny(watches);
         else
                 etcd_link_suspect(etcd, status->message);
 }
 
 static void watches_on_created_timeout(LoopTimer *timer) {
-        EtcdStore *etcd = container_of(timer, EtcdStore, watches.created);
+        EtcdStore *etcd = container_of(timer, EtcdWatches, created)->etcd;
 
         etcd_link_suspect(etcd, "it did not confirm a watch in time");
 }
@@ -468,54 +476,69 @@ static const GrpcCallVtable watches_vtable = {
         .ended = watches_on_ended,
 };
 
-void etcd_watches_init(EtcdWatches *watches) {
-        watches->created.fn = watches_on_created_timeout;
+void etcd_watches_init(EtcdStore *etcd) {
+        etcd->watches = etcd->background =
+                (EtcdWatches){ .etcd = etcd, .created.fn = watches_on_created_timeout };
+        etcd->watches.created_timeout_us = ETCD_CREATED_TIMEOUT_US;
+        etcd->background.created_timeout_us = ETCD_BACKGROUND_TIMEOUT_US;
+}
+
+static EtcdWatches *watches_of(const StoreWatch *watch) {
+        EtcdStore *etcd = etcd_of(watch->store);
+
+        return watch->is_background ? &etcd->background : &etcd->watches;
 }
 
 /* Sending. */
 
-static int watches_open_stream(EtcdStore *etcd) {
-        GrpcCall *stream = &etcd->watches.stream;
+static int watches_open_stream(EtcdWatches *watches) {
+        GrpcCall *stream = &watches->stream;
 
         if (grpc_call_is_running(stream))
                 return 0;
 
         grpc_call_init(stream, &watches_vtable, "/etcdserverpb.Watch/Watch", false);
-        return grpc_call_start(etcd->link.channel, stream, 0);
+        return grpc_call_start(watches->etcd->link.channel, stream, 0);
 }
 
-static int watch_send(EtcdStore *etcd, EtcdWatch *w) {
+static int watch_send(EtcdWatches *watches, EtcdWatch *w) {
         int r;
 
-        r = watches_open_stream(etcd);
+        r = watches_open_stream(watches);
         if (r == 0)
-                r = etcd_encode_watch_create(&etcd->watches.stream, w->id, watch_key(w),
-                                             watch_end(w), w->watch->next_revision);
+                r = etcd_encode_watch_create(&watches->stream, w->id, watch_key(w), watch_end(w),
+                                             w->watch->next_revision);
         if (r < 0)
                 return r;
 
         w->state = WATCH_CREATING;
-        w->token_number = etcd->login.token_number;
-        grpc_call_send(&etcd->watches.stream);
-        if (!timer_is_set(&etcd->watches.created))
-                timer_set_in(etcd->store.loop, &etcd->watches.created, ETCD_CREATED_TIMEOUT_US);
+        w->token_number = watches->etcd->login.token_number;
+        grpc_call_send(&watches->stream);
+        if (!timer_is_set(&watches->created))
+                timer_set_in(watches->etcd->store.loop, &watches->created,
+                             watches->created_timeout_us);
         return 0;
 }
 
-void etcd_watches_on_ready(EtcdStore *etcd) {
-        EtcdWatches *watches = &etcd->watches;
+static void watches_send(EtcdWatches *watches) {
 
         for (size_t i = 0; i < watches->n_items; i++)
                 if (watches->items[i]->state == WATCH_UNSENT &&
-                    watch_send(etcd, watches->items[i]) < 0) {
-                        etcd_link_suspect(etcd, "the watches could not be sent");
+                    watch_send(watches, watches->items[i]) < 0) {
+                        etcd_link_suspect(watches->etcd, "the watches could not be sent");
                         return;
                 }
 }
 
+void etcd_watches_on_ready(EtcdStore *etcd) {
+        watches_send(&etcd->watches);
+        if (etcd_link_is_ready(etcd))
+                watches_send(&etcd->background);
+}
+
 int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end) {
         EtcdStore *etcd = etcd_of(watch->store);
-        EtcdWatches *watches = &etcd->watches;
+        EtcdWatches *watches = watches_of(watch);
         EtcdWatch *w;
 
         if (watches_reserve(watches) < 0)
@@ -537,39 +560,48 @@ int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end) {
         watch->backend = w;
 
         etcd_link_use(etcd);
-        if (etcd_link_is_ready(etcd) && watch_send(etcd, w) < 0)
+        if (etcd_link_is_ready(etcd) && watch_send(watches, w) < 0)
                 etcd_link_suspect(etcd, "a watch could not be sent");
         return 0;
 }
 
 void etcd_watches_stop(StoreWatch *watch) {
-        EtcdStore *etcd = etcd_of(watch->store);
+        EtcdWatches *watches = watches_of(watch);
         EtcdWatch *w = watch->backend;
 
         watch->backend = NULL;
         w->watch = NULL;
-        if (w->state != WATCH_UNSENT && grpc_call_is_running(&etcd->watches.stream)) {
+        if (w->state != WATCH_UNSENT && grpc_call_is_running(&watches->stream)) {
                 /* If there is no memory for the cancellation, events keep arriving and are dropped
                  * until the stream ends. */
-                if (etcd_encode_watch_cancel(&etcd->watches.stream, w->id) == 0)
-                        grpc_call_send(&etcd->watches.stream);
+                if (etcd_encode_watch_cancel(&watches->stream, w->id) == 0)
+                        grpc_call_send(&watches->stream);
         }
 
         if (w->state == WATCH_CREATING)
                 watch_drop_fragments(w); /* stays as a ghost until confirmed */
         else
-                watches_remove(&etcd->watches, w);
+                watches_remove(watches, w);
+}
+
+static void watches_restart(EtcdWatches *watches) {
+        grpc_call_done(&watches->stream);
+        watches_take_back(watches);
 }
 
 void etcd_watches_restart(EtcdStore *etcd) {
-        grpc_call_done(&etcd->watches.stream);
-        watches_take_back(&etcd->watches);
+        watches_restart(&etcd->watches);
+        watches_restart(&etcd->background);
+}
+
+static void watches_close(EtcdWatches *watches) {
+
+        watches_restart(watches);
+        while (watches->n_items > 0)
+                store_watch_stop(watches->items[watches->n_items - 1]->watch);
 }
 
 void etcd_watches_close(EtcdStore *etcd) {
-        EtcdWatches *watches = &etcd->watches;
-
-        etcd_watches_restart(etcd);
-        while (watches->n_items > 0)
-                store_watch_stop(watches->items[watches->n_items - 1]->watch);
+        watches_close(&etcd->watches);
+        watches_close(&etcd->background);
 }

@@ -50,6 +50,7 @@ int registry_changes_start(Registry *registry, RegistryChanges *changes, int64_t
         _cleanup_(buf_done) Buf end = buf_make(REGISTRY_KEY_MAX_BYTES);
         int r;
 
+        changes->watch.is_background = true;
         r = buf_append_string(&key, registry->prefix);
         if (r == 0)
                 r = record_key_end(&key, &end);

@@ -185,7 +185,10 @@ int store_watch_start(Store *store, StoreWatch *watch, StoreBytes key, StoreByte
         if (store->is_closing)
                 return -ESHUTDOWN;
 
-        *watch = (StoreWatch){ .fn = fn, .store = store, .next_revision = start_revision };
+        *watch = (StoreWatch){ .fn = fn,
+                               .store = store,
+                               .next_revision = start_revision,
+                               .is_background = watch->is_background };
         r = store->vtable->watch_start(watch, key, end);
         if (r < 0) {
                 watch->store = NULL;

@@ -133,7 +133,7 @@ MUTATIONS = [
      "int64_t quota = status->quota_bytes > 0 ?", "int64_t quota = false ?",
      "tests/unit/api/test-checkup-store", "doctor warns before etcd is full"),
     ("events-never-pause", "api/events.c",
-     "events->lines.n_bytes > EVENTS_PAUSE_BYTES", "false",
+     "events->lines.n_bytes > max_bytes", "max_bytes == 0",
      "tests/unit/api/test-events", "a slow client does not fill the daemon's memory"),
     ("events-skip-what-is-compacted", "api/events.c",
      "events->query.after != events->revision", "false",

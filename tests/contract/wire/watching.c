@@ -48,6 +48,7 @@ void watching_start(Client *client) {
                 abort();
         w->client = client;
         w->number = ++story->n_watches;
+        w->watch.is_background = w->number % 3 == 0;
         w->first = story_draw(story, KEYS);
         w->end = w->first + 1 + story_draw(story, KEYS - w->first);
         w->from = story_happens(story, 50) ? now + story_draw(story, 4)

@@ -3,6 +3,7 @@
 /* GET events: what is told, from where, and how a reply ends. */
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "api/api-private.h"
 #include "api/events.h"
@@ -133,6 +134,27 @@ START_TEST(test_events_end_in_a_store_that_others_use) {
 }
 END_TEST
 
+START_TEST(test_events_await_a_slow_history) {
+        static const char text[] = "GET /fleet/v1/events?back=2 HTTP/1.0\r\n\r\n";
+        Fixture *f = start();
+        _cleanup_(client_close) Client client = client_open(f);
+
+        /* Only the report of the watch is late. */
+        ck_assert_int_gt(write(client.fd, text, strlen(text)), 0);
+        while (f->api->n_replies[API_CLASS_EVENTS][0] == 0)
+                ck_assert_int_eq(loop_turn(f->loop, 0), 0);
+        store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 12 * US_PER_S });
+        fixture_settle(f, &client);
+        store_memory_set_faults(f->store, &(StoreFaults){ 0 });
+
+        fixture_advance(f, &client, 11 * US_PER_S);
+        ck_assert(!client.is_closed);
+        fixture_advance(f, &client, 30 * US_PER_S);
+        expect_line(&client, "\"revision\":2}\n{\"event\":\"present\",\"revision\":3}\n");
+        fixture_free(f);
+}
+END_TEST
+
 enum { N_MANY = 12000 };
 
 /* Reads on, and checks that each of the many states comes once, in order. */
@@ -159,6 +181,8 @@ START_TEST(test_events_wait_in_the_store_for_a_slow_client) {
         for (unsigned i = 0; i < N_MANY; i++) {
                 (void)snprintf(name, sizeof(name), "u%05u.service", i);
                 put_state(f, name, "launched", "active", 1, NULL);
+                if (i % 500 == 0)
+                        fixture_settle(f, NULL);
         }
         fixture_advance(f, NULL, US_PER_S);
         ck_assert_uint_eq(store_stats(f->store).n_watches, 0);
@@ -194,6 +218,7 @@ int main(void) {
                 test_events_follow_until_the_store_is_lost,
                 test_events_end_in_a_store_that_others_use,
                 test_events_wait_in_the_store_for_a_slow_client,
+                test_events_await_a_slow_history,
                 test_too_many_read_events,
         };
 

@@ -33,6 +33,35 @@ START_TEST(test_watches_fragments) {
 }
 END_TEST
 
+static void on_background(StoreWatch *watch, const StoreWatchReport *report) {
+        container_of(watch, Watch, watch)->was_told = report->n_events == 1;
+}
+
+/* It has a stream of its own, and etcd is not suspected of hanging while that is busy. */
+START_TEST(test_background_watch) {
+        Watch w, behind = { .watch.is_background = true };
+        int32_t first, second;
+        Fixture f;
+
+        set_up(&f, NULL);
+        start_watch(&f, &w, "k", 5);
+        first = wait_seen(&f, 1)->stream;
+        send_created(&f, first, 1);
+        ck_assert_int_eq(store_watch_start(f.store, &behind.watch, store_bytes("k"),
+                                           (StoreBytes){ 0 }, 1, on_background),
+                         0);
+        second = wait_seen(&f, 2)->stream;
+        ck_assert_int_ne(first, second);
+
+        pass_ms(&f, 9000);
+        send_created(&f, second, 1);
+        send_events(&f, second, 1, false, (int64_t[]){ 6, 0 }, 10);
+        turn_until(f.loop, &behind.was_told);
+        ck_assert(!w.was_told);
+        tear_down(&f);
+}
+END_TEST
+
 /* A long reassembly is reported up to its last complete revision. Nothing is repeated or lost, and
  * no revision is split between reports. */
 START_TEST(test_long_reassembly) {
@@ -323,6 +352,7 @@ int main(void) {
                 test_refused_watch_has_aged_tokens_replaced,
                 test_watches_compacted,
                 test_resume,
+                test_background_watch,
                 test_last_revision,
                 test_unconfirmed_watch,
                 test_stopped_watch,
