@@ -153,10 +153,10 @@ static const Explanation explanations[] = {
         { .code = CURLE_SSL_CONNECT_ERROR,
           .words = "wrong version number",
           .cause = "it does not speak TLS",
-          .remedy = "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of the "
-                    "TLS proxy before fleetd" },
+          .remedy = "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of "
+                    "api_listen or of a TLS proxy" },
         { .code = CURLE_SSL_CONNECT_ERROR,
-          .remedy = "check that --endpoint or FLEETCTL_ENDPOINT names a TLS proxy before fleetd" },
+          .remedy = "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy" },
 
         /* Request and reply. */
         { .code = CURLE_UNSUPPORTED_PROTOCOL,

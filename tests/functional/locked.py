@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Clusters whose machines serve the API by TLS, set up as docs/access.md says, and a workstation outside the cluster."""
 
+import json
 import shutil
 
 from harness import Cluster, ClusterTest, Machine, wait_for
@@ -66,6 +67,12 @@ class LockedTest(ClusterTest):
         own = f"{CERTS}/users/{person}"
         proof = ["--cert", f"{own}/user.pem", "--key", f"{own}/user.key"] if person else []
         return self.desk.exec("curl", "-sS", "--cacert", f"{CERTS}/machines-ca.pem", *proof, *flags, url(self.machines[0]) + path, stdin=stdin)
+
+    def api_as(self, person, method, path, body=None):
+        """Return status and text of the answer; 0 and "" without one. `body` is sent as JSON unless it is a string."""
+        sending = [] if body is None else ["-H", "Content-Type: application/json", "--data-binary", body if isinstance(body, str) else json.dumps(body)]
+        out = self.curl_as(person, path, "-X", method, "--path-as-is", "-w", "%{http_code}", *sending).out
+        return int(out[-3:]), out[:-3]
 
     def set_rules(self, text, machine=None):
         """Put another access.conf in force until the test ends; None removes it."""

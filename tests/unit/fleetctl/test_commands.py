@@ -52,7 +52,7 @@ class CommandTest(unittest.TestCase):
     def environment(self, **extra):
         """The time-out is long, because a busy machine may keep the stub from answering."""
         env = {k: v for k, v in os.environ.items() if not k.startswith("FLEETCTL_")}
-        return {**env, "FLEETCTL_ENDPOINT": self.stub.endpoint, "FLEETCTL_REQUEST_TIMEOUT": "30", **extra}
+        return {**env, "XDG_CONFIG_HOME": self.directory, "FLEETCTL_ENDPOINT": self.stub.endpoint, "FLEETCTL_REQUEST_TIMEOUT": "30", **extra}
 
     def file(self, name, text):
         path = os.path.join(self.directory, name)

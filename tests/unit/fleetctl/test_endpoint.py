@@ -262,8 +262,8 @@ class Tls(EndpointTest):
         stub = stub_api.Stub(self.directory, tcp=True)
         self.addCleanup(stub.stop)
         self.assert_complaint(stub.endpoint.replace("http:", "https:"),
-                              "it does not speak TLS; write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of the "
-                              "TLS proxy before fleetd\n")
+                              "it does not speak TLS; write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of "
+                              "api_listen or of a TLS proxy\n")
 
     def test_client_certificate(self):
         endpoint = self.serve(ask_clients=True)

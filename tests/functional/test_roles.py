@@ -1,0 +1,172 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every route and every command against every role, from a workstation outside the cluster."""
+
+import re
+
+from harness import TOP, options_of, service, sha1
+from locked import LockedTest
+
+ROLES = {"none": "nils", "view": "vera", "operate": "otto", "admin": "anna"}  # in rising order
+OLD, WEB, EVIL = service(description="old"), service(description="new"), service("/bin/touch /run/owned")
+TEMPLATE = service("/bin/sh -c 'echo %I; exec sleep infinity'")
+SECRET = "PASSWORD=swordfish\n"
+V1 = "/fleet/v1"
+
+
+def unit(text=None, **members):
+    return {"desiredState": "launched", **({"options": options_of(text)} if text else {}), **members}
+
+
+# The role that is needed, the request, and the status for those who have the role.
+ROUTES = [
+    ("view", "GET", "/discovery", None, 200),
+    ("view", "GET", "/doctor", None, 200),
+    ("view", "GET", "/events?back=1000&list=true", None, 200),
+    ("view", "GET", "/evictions", None, 200),
+    ("view", "GET", "/journal?units=web.service", None, 200),
+    ("view", "GET", "/journal?units=fleet.service", None, 404),
+    ("view", "GET", "/status?units=web.service", None, 200),
+    ("view", "GET", "/machines", None, 200),
+    ("view", "GET", "/units", None, 200),
+    ("view", "GET", "/units/shop@.service", None, 200),
+    ("view", "GET", "/state", None, 200),
+    ("view", "GET", "/state/web.service", None, 200),
+    ("view", "GET", "/versions/shop@.service", None, 200),
+    ("view", "GET", f"/files/{sha1(SECRET)}", None, 405),
+    ("view", "GET", "/nothing", None, 404),
+    ("view", "POST", "/wait", {"state": "launched", "units": [{"name": "web.service"}]}, 200),
+    ("operate", "PUT", "/units/web.service", unit(), 204),
+    ("operate", "POST", "/units", {"units": [unit(name="web.service", restart=True), unit(TEMPLATE, name="echo@Z9.service")]}, 204),
+    ("admin", "PUT", "/evictions/0123", None, 404),
+    ("admin", "PUT", f"/files/{sha1('x')}", "x", 204),
+    ("admin", "PATCH", "/machines", [{"op": "add", "path": "/0123/metadata/a", "value": "b"}], 204),
+    ("admin", "DELETE", "/%75nits/echo@Z9.service", None, 204),
+    ("admin", "DELETE", "/units/web.service", None, 204),
+]
+
+# The role that is needed, the command, and what it prints for those who have the role.
+COMMANDS = [
+    ("none", "version", "fleetctl version"),
+    ("none", "help", "COMMANDS"),
+    ("none", "verify site/new.service", ""),
+    ("view", "list-units", "web.service"),
+    ("view", "list-unit-files", "echo@.service"),
+    ("view", "list-machines", "10.77."),
+    ("view", "cat web", "ExecStart"),
+    ("view", "history web", "Description"),
+    ("view", "diff web", "Description"),
+    ("view", "plan --set=site site", "new.service"),
+    ("view", "status web", "running"),
+    ("view", "journal web", "Started"),
+    ("view", "doctor", "1 machines with access.conf"),
+    ("operate", "restart web", "web.service"),
+    ("operate", "stop web", ""),
+    ("operate", "unload web", ""),
+    ("operate", "load web", ""),
+    ("operate", "start web echo@7", ""),
+    ("operate", "load shop@1", ""),
+    ("admin", "rollback --healthy-for=0 web", "web.service"),
+    ("admin", "submit other.service", "inactive"),
+    ("admin", "apply --healthy-for=0 --set=site site", "new.service"),
+    ("admin", "destroy web", "Destroyed"),
+]
+
+# These get past the API with their role, and then fail here for another reason.
+FRUITLESS = [
+    ("none", "fd-forward /run/nothing", "/run/nothing"),
+    ("view", "ssh --machine=nowhere true", "machine does not exist"),
+    ("admin", "evict " + "0" * 32, "no unit is scheduled"),
+]
+
+WAYS_TO_ROOT = {
+    "a new unit": ("evil.service", unit(EVIL)),
+    "a new template": ("evil@.service", unit(EVIL, desiredState="inactive")),
+    "other content": ("web.service", unit(EVIL)),
+    "other content with a restart": ("web.service", unit(EVIL, restart=True)),
+    "another template": ("echo@.service", unit(EVIL, desiredState="inactive")),
+    "an instance with its own content": ("echo@1.service", unit(EVIL)),
+    "an instance with one more line": ("echo@1.service", unit(TEMPLATE + "ExecStartPre=/bin/touch /run/owned\n")),
+    "a template under another name": ("other@1.service", unit(TEMPLATE)),
+    "a template as another type": ("echo@1.socket", unit(TEMPLATE)),
+    "a unit under another name": ("ssh.service", unit(WEB)),
+    "a command in %I": (r"echo@\x3btouch\x20-run-owned.service", unit(TEMPLATE)),
+    "a path in %I": ("echo@-etc-shadow.service", unit(TEMPLATE)),
+    "dots in %I": ("echo@a.b.service", unit(TEMPLATE)),
+    "a rollback": ("web.service", unit(OLD)),
+    "a rollback by hash": ("web.service", {"former": sha1(OLD)}),
+    "a set that gets pruned": ("web.service", {"set": "site"}),
+}
+
+
+class Roles(LockedTest):
+    n_machines = 1
+    ttl_s = 15
+
+    def setUp(self):
+        super().setUp()
+        machine = self.machines[0]
+        for name, text in {"web.service": OLD, "echo@.service": TEMPLATE, "shop@.service": service(fleet_lines=["File=shop.env"]), "shop.env": SECRET}.items():
+            machine.put_unit(name, text)
+        machine.fleetctl("submit", "web", "echo@", "shop@").ok()
+        machine.put_unit("web.service", WEB)
+        machine.fleetctl("start", "--replace", "web").ok()
+
+    def each_role(self, needed):
+        """Yield each person, and the refusal to expect, or None."""
+        ranks = list(ROLES)
+        for role, person in ROLES.items():
+            yield person, f"but cert:{person} has {role}" if ranks.index(role) < ranks.index(needed) else None
+
+    def test_the_tables_of_roles_are_complete(self):
+        table = re.search(r"routes\[\] = \{(.*?)\n\};", (TOP / "api/routes.c").read_text(), re.S)[1]
+        routes = {(method, row.partition('"')[0]) for row in table.split('{ "')[1:] for method in re.findall(r"\[HTTP_(\w+)\]", row)}
+        self.assertIn(("DELETE", "/units/"), routes)
+        self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, set())
+        commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
+        self.assertEqual(set(commands), {row[1].split()[0] for row in COMMANDS + FRUITLESS})
+
+    def test_every_route_against_every_role(self):
+        rows = [(needed, method, V1 + path, *rest) for needed, method, path, *rest in ROUTES]
+        for needed, method, path, body, expected in [*rows, ("view", "GET", "/metrics", None, 200), ("admin", "DELETE", "/v1-alpha/units/echo@.service", None, 204)]:
+            self.assertEqual(self.api_as(None, method, path, body), (0, ""))
+            for person, refusal in self.each_role(needed):
+                with self.subTest(person=person, request=f"{method} {path}"):
+                    status, text = self.api_as(person, method, path, body)
+                    self.assertEqual(status, 403 if refusal else expected, text)
+                    self.assertNotIn("swordfish", text)
+                    if refusal:
+                        self.assertIn(f"needs the role {needed}, {refusal}", text)
+
+    def test_every_command_against_every_role(self):
+        self.desk.put_unit("other.service", service())
+        (self.desk.root / "root/units/site").mkdir()
+        self.desk.put_unit("site/new.service", service())
+        for row in COMMANDS + FRUITLESS:
+            needed, command, printed = row
+            for person, refusal in self.each_role(needed):
+                with self.subTest(person=person, command=command):
+                    done = self.fleetctl_as(person, "--request-timeout=30", *command.split())
+                    self.assertEqual(done.rc == 0, not refusal and row in COMMANDS, str(done))
+                    self.assertIn(refusal or printed, done.out + done.err)
+
+    def test_no_way_leads_from_operate_to_root(self):
+        def wishes():
+            return {key: revision for key, revision in self.cluster.records().items() if key.startswith(("unit/", "versions/"))}
+
+        before = wishes()
+        for way, (name, body) in WAYS_TO_ROOT.items():
+            batch = {"units": [unit(TEMPLATE, name="echo@0.service"), {**body, "name": name}]}
+            for request in (("PUT", f"{V1}/units/" + name.replace("\\", "%5C"), body), ("POST", f"{V1}/units", batch)):
+                with self.subTest(way=way, method=request[0]):
+                    status, text = self.api_as("otto", *request)
+                    self.assertEqual(status, 403, text)
+                    self.assertIn("needs the role admin", text)
+        self.assertEqual(wishes(), before)
+
+    def test_operate_does_not_finish_a_rollout(self):
+        old, new = (service(description=word, fleet_lines=["Global=true"]) for word in ("old", "new"))
+        path = f"{V1}/units/all.service"
+        self.assertEqual(self.api_as("anna", "PUT", path, unit(old))[0], 201)
+        self.assertEqual(self.api_as("anna", "PUT", path, unit(new, former=sha1(old), upto="0"))[0], 201)
+        self.assertEqual([self.api_as("otto", "PUT", path, body)[0] for body in (unit(new), {"former": sha1(new)}, unit())], [403, 403, 204])
+        self.assertEqual(self.cluster.record("unit/all.service")["former"], sha1(old))
