@@ -138,4 +138,13 @@ MUTATIONS = [
     ("events-skip-what-is-compacted", "api/events.c",
      "events->query.after != events->revision", "false",
      "tests/unit/api/test-events", "a client learns that it has missed events"),
+    ("none-is-just-the-lowest-role", "api/access.c",
+     "if (rule->role == ROLE_NONE)", "if (false)",
+     "tests/unit/api/test-access", "a lost key can be revoked"),
+    ("operators-bring-content", "api/unit-access.c",
+     " || !streq(model->unit.file, change->hash)", "",
+     "tests/unit/fleetd/test_api_listen.py", "operate is not root"),
+    ("operators-name-instances-freely", "api/unit-access.c",
+     "change->template && !instance_is_plain", "false && !instance_is_plain",
+     "tests/unit/fleetd/test_api_listen.py", "operate is not root"),
 ]

@@ -27,4 +27,7 @@ MUTATIONS = [
     ("reload-overlooks-a-metadata-value", "fleetd/setup/config.c",
      "!streq(a->entries[i].value, b->entries[i].value)", "false",
      "tests/unit/fleetd/test-config-bounds", "a reload names every key that has changed"),
+    ("revoked-streams-go-on", "fleetd/daemon-access.c",
+     "http_server_expel(daemon->https,", "http_server_expel(daemon->http,",
+     "tests/unit/fleetd/test_api_listen.py", "a reload ends the streams of a revoked key"),
 ]

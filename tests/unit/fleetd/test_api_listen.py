@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from test_program import run
-from test_settings import DaemonTest
+from test_settings import UNIT, DaemonTest
 
 TOP = Path(__file__).resolve().parents[3]
 GET = b"GET /fleet/v1/units HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
@@ -153,6 +153,15 @@ class ApiListen(DaemonTest):
         self.assertNotIn(b"later", cut.exception.partial)
         self.assertTrue(any(b"later.service" in line for line in kept))
         self.assertEqual(self.ask("GET", "units", person="vera").status, 403)
+        self.end()
+
+    def test_an_operator_only_copies_templates(self):
+        self.rules.write_text("cert:vera operate\n")
+        self.serve()
+        self.submit("t@.service")
+        for name, body, status in (("t@a1", UNIT, 201), ("t@a-1", UNIT, 403), ("u@1", UNIT, 403), ("t@2", {"options": UNIT["options"] * 2}, 403)):
+            self.assertEqual(self.ask("PUT", f"units/{name}.service", {**body, "by": "root"}, "vera").status, status, name)
+        self.assertEqual(self.get("versions/t@a1.service")["versions"][0]["by"], "cert:vera")
         self.end()
 
     def test_few_refusals_are_logged(self):
