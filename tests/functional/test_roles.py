@@ -58,6 +58,9 @@ COMMANDS = [
     ("view", "plan --set=site site", "new.service"),
     ("view", "status web", "running"),
     ("view", "journal web", "Started"),
+    ("view", "events", "web.service"),
+    ("view", "top", "web.service"),
+    ("view", "ui", "http://127.0.0.1:"),
     ("view", "doctor", "1 machines with access.conf"),
     ("operate", "restart web", "web.service"),
     ("operate", "stop web", ""),
@@ -117,6 +120,12 @@ class Roles(LockedTest):
         for role, person in ROLES.items():
             yield person, f"but cert:{person} has {role}" if ranks.index(role) < ranks.index(needed) else None
 
+    def run_as(self, person, command):
+        words = [*self.flags(person), "--request-timeout=30", *command.split()]
+        if command == "ui":  # runs until it is ended
+            return self.desk.exec("bash", "-c", 'exec < <(exec fleetctl "$@"); read -r url && echo "$url" && kill $!', "-", *words)
+        return self.desk.fleetctl(*words)
+
     def test_the_tables_of_roles_are_complete(self):
         table = re.search(r"routes\[\] = \{(.*?)\n\};", (TOP / "api/routes.c").read_text(), re.S)[1]
         routes = {(method, row.partition('"')[0]) for row in table.split('{ "')[1:] for method in re.findall(r"\[HTTP_(\w+)\]", row)}
@@ -145,7 +154,7 @@ class Roles(LockedTest):
             needed, command, printed = row
             for person, refusal in self.each_role(needed):
                 with self.subTest(person=person, command=command):
-                    done = self.fleetctl_as(person, "--request-timeout=30", *command.split())
+                    done = self.run_as(person, command)
                     self.assertEqual(done.rc == 0, not refusal and row in COMMANDS, str(done))
                     self.assertIn(refusal or printed, done.out + done.err)
 

@@ -81,6 +81,14 @@ class ApiListen(DaemonTest):
     def findings(self):
         return [row["what"] for row in self.get("doctor").get("findings", []) if row["check"] == "access"]
 
+    def test_the_store_takes_machines_and_no_people(self):
+        host = self.folder / "hosts/m"
+        self.start(store_listen="%s:%d" % self.address, store_certfile=f"{host}/host.pem", store_keyfile=f"{host}/host.key", store_cafile=f"{host}/machines-ca.pem")
+        self.connect("hosts/m/host", ssl.TLSVersion.TLSv1_2, ["h2"]).close()  # in TLS 1.2 the handshake has the verdict
+        with self.assertRaises((ssl.SSLError, ConnectionError)):
+            self.connect("users/anna/user", ssl.TLSVersion.TLSv1_2, ["h2"])
+        self.assertIn('its certificate comes from "fleet people"', self.end())
+
     def test_alpn_is_optional(self):
         self.serve()
         for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
@@ -148,9 +156,9 @@ class ApiListen(DaemonTest):
         self.rules.write_text(self.rules.read_text() + "cert:vera none\n")
         self.reload("a broken fleet.conf does not matter\n")
         self.submit("later.service")
-        with self.assertRaises(http.client.IncompleteRead) as cut:
-            revoked.read()
-        self.assertNotIn(b"later", cut.exception.partial)
+        with self.assertRaises(http.client.IncompleteRead):
+            while piece := revoked.read1():
+                self.assertNotIn(b"later", piece)
         self.assertTrue(any(b"later.service" in line for line in kept))
         self.assertEqual(self.ask("GET", "units", person="vera").status, 403)
         self.end()
