@@ -45,65 +45,64 @@ static Event state(const char *machine, const char *active, const char *sub) {
                         .machine = machine, .active = active, .sub = sub };
 }
 
+static const struct {
+        Event event;
+        const char *news, *word; /* the word of the first unit afterwards */
+} life[] = {
+        { { EVENT_REQUESTED, .unit = "a", .desired = "inactive" }, "submitted", "inactive" },
+        { { EVENT_REQUESTED, .generation = 2, .unit = "a", .desired = "launched", .by = "anna" },
+          "asked to start by anna",
+          "pending" },
+        { { EVENT_UNPLACED, .unit = "a", .why = "full" }, "no machine fits: full", "unplaced" },
+        { { EVENT_PLACED, .unit = "a", .machine = "2" },
+          "placed on elm, which fits now",
+          "pending" },
+        { { EVENT_PLACED, .unit = "a", .machine = "2" }, NULL, "pending" },
+        { { EVENT_STATE, .generation = 2, .unit = "a", .machine = "2", .active = "active",
+            .sub = "running" },
+          "running on elm",
+          "running" },
+        { { EVENT_STATE, .generation = 2, .unit = "a", .machine = "2", .active = "active",
+            .sub = "running" },
+          NULL,
+          "running" },
+        { { EVENT_GONE, .machine = "2" }, "is lost", "running" },
+        { { EVENT_REMOVED, .unit = "a", .machine = "2" }, NULL, "stranded" },
+        { { EVENT_PLACED, .unit = "a", .machine = "1" }, "moved to ash: elm is gone", "pending" },
+        { { EVENT_STATE, .generation = 2, .unit = "a", .machine = "1", .active = "activating",
+            .sub = "auto-restart" },
+          "restarting on ash: it has ended, and systemd will start it again",
+          "restarting" },
+        { { EVENT_STATE, .generation = 2, .unit = "a", .machine = "1", .active = "inactive",
+            .sub = "dead" },
+          "ended on ash: it ended by itself, or somebody stopped it there",
+          "ended" },
+        { { EVENT_FINISHED, .generation = 2, .unit = "a", .machine = "1" }, NULL, "finished" },
+        { { EVENT_REQUESTED, .unit = "a", .desired = "loaded" }, "asked to stop", "stopped" },
+        { { EVENT_MEMBER, .machine = "2", .hostname = "oak" }, "is back", "stopped" },
+        { { EVENT_LEAVING, .machine = "1", .hostname = "ash" },
+          "is leaving, and hands over its units",
+          "stopped" },
+        { { EVENT_PLACED, .unit = "a", .machine = "2" },
+          "moved to oak: ash is leaving",
+          "pending" },
+        { { EVENT_DESTROYED, .unit = "a" }, "destroyed", "stopped" },
+        { { EVENT_REMOVED, .unit = "a", .machine = "1" }, "removed from ash", NULL },
+        { { EVENT_GONE, .machine = "1" }, "has left", NULL },
+};
+
 START_TEST(test_news_and_verdicts_of_a_life) {
-        const struct {
-                Event event;
-                const char *news, *word; /* the word of the first unit afterwards */
-        } steps[] = {
-                { { EVENT_REQUESTED, .unit = "a", .desired = "inactive" },
-                  "submitted",
-                  "inactive" },
-                { { EVENT_REQUESTED, .generation = 2, .unit = "a", .desired = "launched",
-                    .by = "anna" },
-                  "asked to start by anna",
-                  "pending" },
-                { { EVENT_UNPLACED, .unit = "a", .why = "full" },
-                  "no machine fits: full",
-                  "unplaced" },
-                { { EVENT_PLACED, .unit = "a", .machine = "2" },
-                  "placed on elm, which fits now",
-                  "pending" },
-                { { EVENT_PLACED, .unit = "a", .machine = "2" }, NULL, "pending" },
-                { state("2", "active", "running"), "running on elm", "running" },
-                { state("2", "active", "running"), NULL, "running" },
-                { { EVENT_GONE, .machine = "2" }, "is lost", "running" },
-                { { EVENT_REMOVED, .unit = "a", .machine = "2" }, NULL, "stranded" },
-                { { EVENT_PLACED, .unit = "a", .machine = "1" },
-                  "moved to ash: elm is gone",
-                  "pending" },
-                { state("1", "activating", "auto-restart"),
-                  "restarting on ash: it has ended, and systemd will start it again",
-                  "restarting" },
-                { state("1", "inactive", "dead"),
-                  "ended on ash: it ended by itself, or somebody stopped it there", "ended" },
-                { { EVENT_FINISHED, .generation = 2, .unit = "a", .machine = "1" },
-                  NULL,
-                  "finished" },
-                { { EVENT_REQUESTED, .unit = "a", .desired = "loaded" },
-                  "asked to stop",
-                  "stopped" },
-                { { EVENT_MEMBER, .machine = "2", .hostname = "oak" }, "is back", "stopped" },
-                { { EVENT_LEAVING, .machine = "1", .hostname = "ash" },
-                  "is leaving, and hands over its units",
-                  "stopped" },
-                { { EVENT_PLACED, .unit = "a", .machine = "2" },
-                  "moved to oak: ash is leaving",
-                  "pending" },
-                { { EVENT_DESTROYED, .unit = "a" }, "destroyed", "stopped" },
-                { { EVENT_REMOVED, .unit = "a", .machine = "1" }, "removed from ash", NULL },
-                { { EVENT_GONE, .machine = "1" }, "has left", NULL },
-        };
         _cleanup_(live_done) Live live = cluster();
 
-        for (size_t i = 0; i < ELEMENTSOF(steps); i++) {
+        for (size_t i = 0; i < ELEMENTSOF(life); i++) {
                 _cleanup_(overview_done) Overview overview = { 0 };
                 size_t n_before = live.n_news;
 
-                happen(&live, steps[i].event);
+                happen(&live, life[i].event);
                 ck_assert_pstr_eq(live.n_news > n_before ? live_news(&live, 0)->text : NULL,
-                                  steps[i].news);
+                                  life[i].news);
                 ck_assert_int_eq(overview_make(&live, "", &overview), 0);
-                ck_assert_pstr_eq(overview.units[0].verdict.word, steps[i].word);
+                ck_assert_pstr_eq(overview.units[0].verdict.word, life[i].word);
         }
 }
 END_TEST
