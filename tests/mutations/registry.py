@@ -70,4 +70,12 @@ MUTATIONS = [
      "history->is_deletion = is_deletion;",
      "history->is_deletion |= is_deletion;",
      "tests/unit/registry/test-history", "the right store is trusted after a lost connection"),
+    ("own-unclear-kept", "lib/registry/own-writes.c",
+     "own->unclear = 0;",
+     "",
+     "tests/unit/registry/test-own-writes", "own commits cause no new list"),
+    ("follow-restart-keeps-from", "lib/registry/follow.c",
+     "follow->i_listing = 0;\n        buf_clear(&follow->from);",
+     "follow->i_listing = 0;",
+     "tests/unit/registry/test-follow", "a list compacted midway begins at the first key"),
 ]

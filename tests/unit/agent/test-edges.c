@@ -153,6 +153,25 @@ START_TEST(test_dispute_about_an_id_has_an_end) {
 }
 END_TEST
 
+/* It is active whenever the agent looks, but has not recovered from its failed start. */
+START_TEST(test_falls_between_two_looks) {
+        Sim sim;
+
+        set_up(&sim);
+        set_row(&sim, unit, "[X-Fake]\nFail=yes\n", LAUNCHED, 1);
+        for (int i = 0; i < 10; i++) {
+                fake_machine_unit_fall(sim.machines[0].fake, unit);
+                fake_machine_unit_revive(sim.machines[0].fake, unit);
+                rig_run_ms(&sim.rig, 700);
+                ck_assert(is_active(&sim, unit));
+                expect_state(&sim, unit, "\"why\":");
+        }
+        rig_run_ms(&sim.rig, 6000);
+        ck_assert_ptr_null(strstr(sim_state(&sim, 0, unit), "\"why\":"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_margins_of_an_exclusive_unit,
@@ -161,6 +180,7 @@ int main(void) {
                 test_change_in_place_without_room,
                 test_needed_unit_never_gets_its_file,
                 test_dispute_about_an_id_has_an_end,
+                test_falls_between_two_looks,
         };
 
         return tests_run("agent edges", tests, ELEMENTSOF(tests));

@@ -216,13 +216,38 @@ START_TEST(test_does_not_return_after_a_stop) {
 }
 END_TEST
 
+/* No event tells that the other machine has let go: its state is just missing from the new list. */
+START_TEST(test_move_ends_during_a_compaction) {
+        Sim sim;
+
+        set_up(&sim);
+        set_moving_row(&sim);
+        sim_cut(&sim, 0, true);
+        rig_run_ms(&sim.rig, 1);
+        rig_remove(&sim.rig, other_machine);
+        rig_set(&sim.rig, "metadata/other", "{}");
+        memory_store_compact(sim.rig.memory, rig_revision(&sim.rig));
+        ck_assert(!is_active(&sim, "app.service"));
+        sim_cut(&sim, 0, false);
+        rig_run_ms(&sim.rig, 3 * STEP_MS);
+        ck_assert(is_active(&sim, "app.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_waits_for_a_move,      test_not_wanted_any_more,
-                test_two_need_each_other,   test_comes_too_late,
-                test_comes_after_a_restart, test_cannot_be_loaded,
-                test_needs_after_a_restart, test_returns_after_a_replacement,
-                test_returns_after_a_crash, test_does_not_return_after_a_stop,
+                test_waits_for_a_move,
+                test_not_wanted_any_more,
+                test_two_need_each_other,
+                test_comes_too_late,
+                test_comes_after_a_restart,
+                test_cannot_be_loaded,
+                test_needs_after_a_restart,
+                test_returns_after_a_replacement,
+                test_returns_after_a_crash,
+                test_does_not_return_after_a_stop,
+                test_move_ends_during_a_compaction,
         };
 
         return tests_run("agent needs", tests, ELEMENTSOF(tests));

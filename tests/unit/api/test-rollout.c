@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "api/unit-write.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 
@@ -162,11 +163,24 @@ START_TEST(test_full_list_of_restarts) {
 }
 END_TEST
 
+/* Sending a unit's own content again changes nothing, unless some machines still have the former. */
+START_TEST(test_operate_cannot_end_a_rollout) {
+        _cleanup_(freep) UnitRollout *rollout = unit_rollout_new(OLD, "m1", 3);
+        const UnitChange change = { .text.n_bytes = 1, .hash = NEW, .mod_revision = 7 };
+        Record stored = { .unit.file = NEW };
+
+        ck_assert_ptr_null(unit_change_beyond_operate(&change, &stored));
+        stored.unit.rollout = rollout;
+        ck_assert_pstr_eq(unit_change_beyond_operate(&change, &stored), "changing the content of");
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_changes_of_content,
                 test_unit_with_two_contents,
                 test_full_list_of_restarts,
+                test_operate_cannot_end_a_rollout,
         };
 
         return tests_run("api rollout", tests, ELEMENTSOF(tests));

@@ -322,12 +322,41 @@ START_TEST(test_set_and_state) {
 }
 END_TEST
 
+START_TEST(test_new_content_overtakes_a_removal) {
+        char hash[UNIT_HASH_BYTES], text[256];
+        Fixture *f = fixture_new(100);
+        Client client = client_open(f);
+
+        expect(f, "PUT", UNIT, "{" OPTIONS("/bin/1") "}", 201, "");
+        get_hash(f, hash);
+        (void)snprintf(text, sizeof(text), "DELETE " UNIT "?replaces=%s HTTP/1.1\r\n\r\n", hash);
+        store_memory_set_faults(f->store, &(StoreFaults){ .latency_us = 1000 });
+        client_send(f, &client, text, strlen(text));
+        /* The read has been answered, and the removal is on its way. */
+        fixture_advance(f, &client, 2500);
+        put(f, "/fleet/unit/a.service",
+            "{\"desired\":\"inactive\",\"file\":\"da39a3ee5e6b4b0d3255bfef95601890afd80709\","
+            "\"generation\":9}");
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert_msg(strstr(client.text, "its content has changed meanwhile"), "%s", client.text);
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_former_contents,        test_among_older_daemons,  test_versions_sets,
-                test_replaced_content,       test_lost_content,         test_too_many_in_a_set,
-                test_versions_attached_file, test_many_former_contents, test_versions_of_a_namesake,
+                test_former_contents,
+                test_among_older_daemons,
+                test_versions_sets,
+                test_replaced_content,
+                test_lost_content,
+                test_too_many_in_a_set,
+                test_versions_attached_file,
+                test_many_former_contents,
+                test_versions_of_a_namesake,
                 test_set_and_state,
+                test_new_content_overtakes_a_removal,
         };
 
         return tests_run("api versions", tests, ELEMENTSOF(tests));

@@ -361,6 +361,24 @@ START_TEST(test_leader_lists_again_and_again) {
 }
 END_TEST
 
+/* No event tells that the leader has gone: its record is just missing from the new list. */
+START_TEST(test_leader_goes_during_a_compaction) {
+        Fixture f;
+        int leader;
+
+        set_up(&f, 1, 2);
+        leader = wait_for_leader(&f, 500);
+        rig_run_ms(&f.rig, 1000);
+        rig_cut(&f.rig, f.nodes[1 - leader].client, true);
+        node_stop(&f, (size_t)leader);
+        set_machine(&f, "m1");
+        memory_store_compact(f.rig.memory, rig_revision(&f.rig));
+        rig_cut(&f.rig, f.nodes[1 - leader].client, false);
+        ck_assert_int_eq(wait_for_leader(&f, 5000), 1 - leader);
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_one_leads,
@@ -377,6 +395,7 @@ int main(void) {
                 test_two_engines_can_never_both_write,
                 test_late_copies_are_refused,
                 test_leader_lists_again_and_again,
+                test_leader_goes_during_a_compaction,
         };
 
         return tests_run("engine leadership", tests, ELEMENTSOF(tests));

@@ -104,12 +104,21 @@ START_TEST(test_boot_id) {
 }
 END_TEST
 
+/* The daemon announces the name only if it hears of a change. */
+START_TEST(test_new_hostname_is_reported_once) {
+        _cleanup_(identity_done) Identity identity = { .hostname = strdup("a former name") };
+
+        ck_assert_int_eq(identity_renew_hostname(&identity), 1);
+        ck_assert_str_ne(identity.hostname, "a former name");
+        ck_assert_int_eq(identity_renew_hostname(&identity), 0);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_machine_id_is_trimmed,
-                test_bad_machine_ids,
-                test_identity_survives_oom,
-                test_boot_id,
+                test_machine_id_is_trimmed,         test_bad_machine_ids,
+                test_identity_survives_oom,         test_boot_id,
+                test_new_hostname_is_reported_once,
         };
         char etc[sizeof(root) + 8];
         int code;
