@@ -521,7 +521,6 @@ static int watch_send(EtcdWatches *watches, EtcdWatch *w) {
 }
 
 static void watches_send(EtcdWatches *watches) {
-
         for (size_t i = 0; i < watches->n_items; i++)
                 if (watches->items[i]->state == WATCH_UNSENT &&
                     watch_send(watches, watches->items[i]) < 0) {
@@ -595,7 +594,6 @@ void etcd_watches_restart(EtcdStore *etcd) {
 }
 
 static void watches_close(EtcdWatches *watches) {
-
         watches_restart(watches);
         while (watches->n_items > 0)
                 store_watch_stop(watches->items[watches->n_items - 1]->watch);

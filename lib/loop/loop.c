@@ -358,6 +358,7 @@ int loop_run(Loop *loop) {
                         return r;
         }
 
+        loop->is_exiting = false;
         return loop->exit_code;
 }
 
