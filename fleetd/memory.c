@@ -19,6 +19,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -26,6 +27,7 @@ enum {
         HEAP_SLACK_BYTES = 32 * 1024,  /* free memory at the top beyond this is returned */
         HEAP_GROWTH_BYTES = 4096,      /* added to each request for more heap */
         HEAP_MAPPED_BYTES = 64 * 1024, /* larger allocations get a mapping of their own */
+        HEADERS_MAX = 16,              /* of an object; those of its segments are among the first */
 };
 
 void memory_save(void) {
@@ -64,13 +66,18 @@ static bool has_changed_code(const struct dl_phdr_info *object) {
 
 static int release_object(struct dl_phdr_info *object, size_t n_bytes, void *userdata) {
         const uintptr_t page_mask = ~((uintptr_t) * (const long *)userdata - 1);
+        const size_t n_headers = object->dlpi_phnum < HEADERS_MAX ? object->dlpi_phnum
+                                                                  : HEADERS_MAX;
+        ElfW(Phdr) headers[HEADERS_MAX];
 
         (void)n_bytes;
         if (has_changed_code(object))
                 return 0;
 
-        for (size_t i = 0; i < object->dlpi_phnum; i++) {
-                const ElfW(Phdr) *header = &object->dlpi_phdr[i];
+        /* The headers lie in the first segment: reading on there would bring it back. */
+        memcpy(headers, object->dlpi_phdr, n_headers * sizeof(*headers));
+        for (size_t i = 0; i < n_headers; i++) {
+                const ElfW(Phdr) *header = &headers[i];
                 uintptr_t start = (object->dlpi_addr + header->p_vaddr) & page_mask;
                 uintptr_t end = (object->dlpi_addr + header->p_vaddr + header->p_memsz) & page_mask;
 

@@ -15,6 +15,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "fleetd/setup/facts.h"
@@ -63,12 +65,14 @@ static int read_machine(const char *root, char *ret_machine, Diag *diag) {
 }
 
 int identity_renew_hostname(Identity *identity) {
-        char name[HOST_NAME_MAX + 1], *copy;
+        struct utsname names;
+        char *copy;
 
-        if (gethostname(name, sizeof(name)) < 0 || !*name ||
-            streq_optional(name, identity->hostname))
+        /* An idle daemon asks, too, and glibc's wrapper would keep 64 kB more of the library resident. */
+        if (syscall(SYS_uname, &names) < 0 || !*names.nodename ||
+            streq_optional(names.nodename, identity->hostname))
                 return 0;
-        copy = strdup(name);
+        copy = strdup(names.nodename);
         if (!copy)
                 return -ENOMEM;
         free(identity->hostname);
