@@ -166,6 +166,7 @@ int daemon_on_metrics(Buf *out, void *userdata) {
         const MetricsSources sources = { .agent = daemon->agent,
                                          .engine = daemon->engine,
                                          .http = daemon->http,
+                                         .https = daemon->https,
                                          .started_us = daemon->started_us };
         int r = append_health(daemon, out);
 

@@ -119,10 +119,11 @@ static int append_agent(const Agent *agent, Buf *out) {
         return metrics_append(out, samples, ELEMENTSOF(samples));
 }
 
-static int append_http(const HttpServer *http, Buf *out) {
+static int append_http(const MetricsSources *sources, Buf *out) {
         const MetricsSample samples[] = {
                 { "fleet_http_connections", "", "gauge", "Open connections to the API.",
-                  http_server_connections(http) },
+                  http_server_connections(sources->http) +
+                          (sources->https ? http_server_connections(sources->https) : 0) },
         };
 
         return metrics_append(out, samples, ELEMENTSOF(samples));
@@ -196,7 +197,7 @@ int daemon_metrics_append(const MetricsSources *sources, Buf *out) {
         r = append_agent(sources->agent, out);
         if (r < 0)
                 return r;
-        r = append_http(sources->http, out);
+        r = append_http(sources, out);
         if (r < 0)
                 return r;
         return append_process(sources->started_us, out);

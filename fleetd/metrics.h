@@ -14,7 +14,8 @@ typedef struct MetricsSources {
         const Agent *agent;
         const Engine *engine;
         const HttpServer *http;
-        uint64_t started_us; /* env_wall_us() when the daemon was started */
+        const HttpServer *https; /* or NULL */
+        uint64_t started_us;     /* env_wall_us() when the daemon was started */
 } MetricsSources;
 
 /* Append the families about this machine's units. Errors as buf_append(). */
