@@ -1,6 +1,6 @@
 # Everything except main() and the wiring, for fleetd and its unit tests.
 fleetd_parts = static_library('fleetd-parts', 'address.c', 'journal.c', 'log-flow.c', 'log-target.c', 'nonblock.c', 'output.c', 'cpu-slice.c',
-  'store-choice.c', 'setup/config.c', 'setup/config-value.c', 'setup/duration.c', 'setup/facts.c', 'setup/identity.c',
+  'store-choice.c', 'setup/config.c', 'setup/config-keys.c', 'setup/config-value.c', 'setup/duration.c', 'setup/facts.c', 'setup/identity.c',
   'setup/runtime.c', 'setup/state.c', 'store-tool/backup.c', 'store-tool/check.c', 'store-tool/command.c', 'store-tool/copy.c',
   'store-tool/file.c', 'store-tool/place.c',
   include_directories: root)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The keys of the configuration, and how it is read. Every default is parsed as if it stood in a
+/* Reads the configuration. Every default is parsed as if it stood in a
  * file; then come the file's values, which override the defaults, and then the environment's, which
  * override both. So the defaults shown by --help and the sample file cannot differ from the real
  * ones.
@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetd/setup/config-keys.h"
 #include "fleetd/setup/config-value.h"
 #include "lib/base/config-text.h"
 #include "lib/base/file.h"
@@ -32,298 +33,18 @@ enum {
 
 static const char environment_prefix[] = "FLEET_";
 
-typedef int (*ConfigValueFn)(const char *text, void *target, Diag *diag);
-
-/* The type of a member of Config, for comparing and exchanging values. */
-typedef enum ConfigKind {
-        KIND_STRING, /* char *; the default kind */
-        KIND_LIST,   /* StrList */
-        KIND_METADATA,
-        KIND_BOOL,
-        KIND_INT,
-        KIND_UINT16,
-        KIND_UINT64,
-        KIND_SECONDS, /* double */
-        KIND_RULE,    /* EvictRule */
-        _KIND_MAX,
-} ConfigKind;
-
-/* A key. */
-typedef struct ConfigKey {
-        const char *name;
-        ConfigValueFn parse;
-        size_t offset;       /* offset of the member of Config that `parse` sets */
-        ConfigKind kind;     /* its type */
-        bool needs_restart;  /* a change takes effect only after a restart of the daemon */
-        const char *initial; /* the default, as written in a file */
-        const char *help;    /* one or more lines */
-        /* why it has no effect, or NULL if it has one; such keys are not shown */
-        const char *unused;
-} ConfigKey;
-
-/* In the order in which they are shown. */
-static const ConfigKey keys[] = {
-        { .name = "store",
-          .parse = config_value_store,
-          .offset = offsetof(Config, store),
-          .kind = KIND_INT,
-          .needs_restart = true,
-          .initial = "auto",
-          .help = "Where the records of the cluster are: builtin, in a file on this machine, which "
-                  "is a\n"
-                  "cluster of its own; or etcd. With auto it is etcd if etcd_servers is set or if "
-                  "etcd\n"
-                  "answers on this machine when fleet is first started there, else builtin; what "
-                  "was\n"
-                  "found then is kept to." },
-        { .name = "store_listen",
-          .parse = config_value_listen,
-          .offset = offsetof(Config, store_listen),
-          .kind = KIND_LIST,
-          .needs_restart = true,
-          .initial = "",
-          .help = "Where other machines reach the built-in store of this one, which is theirs, "
-                  "too,\n"
-                  "with etcd_servers=http://ADDRESS:PORT: addresses ADDRESS:PORT separated by\n"
-                  "commas, 0.0.0.0 or [::] for all that this machine has; a port alone is one of\n"
-                  "the loopback. Whoever reaches it can read and write every record, and so run\n"
-                  "anything as root on every machine. Empty: nowhere." },
-        { .name = "store_certfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, store_certfile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of the certificate to show to who comes to store_listen, and those\n"
-                  "between it and its authority; then the others write https://. Read again for\n"
-                  "every new connection." },
-        { .name = "store_keyfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, store_keyfile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of its key." },
-        { .name = "store_cafile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, store_cafile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of the authorities that may vouch for who comes to store_listen: "
-                  "nobody\n"
-                  "gets in without a certificate of theirs. Empty: everybody gets in." },
-        { .name = "etcd_servers",
-          .parse = config_value_endpoints,
-          .offset = offsetof(Config, etcd_servers),
-          .kind = KIND_LIST,
-          .initial = "",
-          .help = "URLs of etcd's members, http://HOST:PORT or https://HOST:PORT, separated by\n"
-                  "commas. Every machine of a cluster names the same etcd. Empty: ports 2379 and "
-                  "4001 of\n"
-                  "this machine, if etcd is used at all." },
-        { .name = "etcd_username",
-          .parse = config_value_string,
-          .offset = offsetof(Config, etcd_username),
-          .initial = "",
-          .help = "Name for etcd's authentication; empty for none." },
-        { .name = "etcd_password",
-          .parse = config_value_string,
-          .offset = offsetof(Config, etcd_password),
-          .initial = "",
-          .help = "Its password. A file that holds one should be readable by root only." },
-        { .name = "etcd_cafile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, etcd_cafile),
-          .initial = "",
-          .help = "PEM file of the certificate authorities that may vouch for etcd, for https://.\n"
-                  "Empty: those that the system trusts. etcd's certificate is always verified, "
-                  "and\n"
-                  "has to name the host or address of the URL." },
-        { .name = "etcd_certfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, etcd_certfile),
-          .initial = "",
-          .help = "PEM file of the certificate to show to etcd, and those between it and its\n"
-                  "authority. Read again for every new connection." },
-        { .name = "etcd_keyfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, etcd_keyfile),
-          .initial = "",
-          .help = "PEM file of its key, without a passphrase. Should be readable by root only." },
-        { .name = "etcd_key_prefix",
-          .parse = config_value_prefix,
-          .offset = offsetof(Config, etcd_key_prefix),
-          .needs_restart = true,
-          .initial = "/fleet/",
-          .help = "Where in etcd the records of this cluster are. Every machine of a cluster has\n"
-                  "the same; one etcd can hold several clusters." },
-        { .name = "access_file",
-          .parse = config_value_path,
-          .offset = offsetof(Config, access_file),
-          .needs_restart = true,
-          .initial = "/etc/fleet/access.conf",
-          .help = "Says who may do what through the API: fleet-access.conf(5). If there is no\n"
-                  "such file, whoever reaches the socket may do everything." },
-        { .name = "api_listen",
-          .parse = config_value_listen_one,
-          .offset = offsetof(Config, api_listen),
-          .needs_restart = true,
-          .initial = "",
-          .help = "Where to serve the API by TLS, to clients with a certificate: ADDRESS:PORT,\n"
-                  "with 0.0.0.0 or [::] for all addresses. Needs the next three keys, and admits\n"
-                  "nobody without access_file. Empty: only on the sockets of fleet.socket." },
-        { .name = "api_certfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, api_certfile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of the certificate to show at api_listen, and those between it and\n"
-                  "its authority. Read again for every new connection, like the next two." },
-        { .name = "api_keyfile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, api_keyfile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of its key." },
-        { .name = "api_cafile",
-          .parse = config_value_optional_path,
-          .offset = offsetof(Config, api_cafile),
-          .needs_restart = true,
-          .initial = "",
-          .help = "PEM file of the authorities that may vouch for people. The store must not\n"
-                  "trust them, or everybody with a certificate is root." },
-        { .name = "metrics_listen",
-          .parse = config_value_listen_one,
-          .offset = offsetof(Config, metrics_listen),
-          .needs_restart = true,
-          .initial = "",
-          .help = "Where to serve /metrics, /healthz and /readyz in plain HTTP: ADDRESS:PORT.\n"
-                  "Anybody who reaches it sees the names of units that fail. Empty: nowhere." },
-        { .name = "public_ip",
-          .parse = config_value_address,
-          .offset = offsetof(Config, public_ip),
-          .initial = "",
-          .help = "Address by which others reach this machine, IPv4 or IPv6; no two machines have\n"
-                  "the same. Empty: the one from which this machine reaches the store or, where\n"
-                  "nothing tells that, one of the interface that has the default route." },
-        { .name = "metadata",
-          .parse = config_value_metadata,
-          .offset = offsetof(Config, metadata),
-          .kind = KIND_METADATA,
-          .initial = "",
-          .help = "What MachineMetadata= of a unit is compared with: KEY=VALUE,KEY=VALUE." },
-        { .name = "agent_ttl",
-          .parse = config_value_ttl,
-          .offset = offsetof(Config, agent_ttl_us),
-          .kind = KIND_UINT64,
-          .initial = "15s",
-          .help = "After so long a silence the others consider this machine lost, and its units\n"
-                  "run elsewhere. It says that it lives three times in this time. At least 2s." },
-        { .name = "leave_timeout",
-          .parse = config_value_duration,
-          .offset = offsetof(Config, leave_timeout_us),
-          .kind = KIND_UINT64,
-          .initial = "60s",
-          .help = "systemctl stop fleet has the units of this machine run elsewhere before they "
-                  "are\n"
-                  "stopped here. What no other machine runs after so long is stopped all the same. "
-                  "0:\n"
-                  "do not wait for other machines." },
-        { .name = "units_directory",
-          .parse = config_value_path,
-          .offset = offsetof(Config, units_directory),
-          .needs_restart = true,
-          .initial = "/run/fleet/units/",
-          .help = "Where the unit files of this machine are kept." },
-        { .name = "systemd_user",
-          .parse = config_value_bool,
-          .offset = offsetof(Config, systemd_user),
-          .kind = KIND_BOOL,
-          .needs_restart = true,
-          .initial = "false",
-          .help = "Run units in the service manager of the user that runs fleetd, in place of the\n"
-                  "system's. units_directory must be one that this user can write." },
-        { .name = "token_limit",
-          .parse = config_value_page_size,
-          .offset = offsetof(Config, token_limit),
-          .kind = KIND_UINT16,
-          .initial = "100",
-          .help = "Entries of a page of the HTTP API, 1 to 65535." },
-        { .name = "disable_engine",
-          .parse = config_value_bool,
-          .offset = offsetof(Config, disable_engine),
-          .kind = KIND_BOOL,
-          .initial = "false",
-          .help = "Never lead the cluster. At least one machine must be able to." },
-        { .name = "eviction_limit",
-          .parse = config_value_evictions,
-          .offset = offsetof(Config, eviction_limit),
-          .kind = KIND_RULE,
-          .initial = "33%",
-          .help = "When more machines than this vanish within twice agent_ttl, no unit is moved\n"
-                  "away from them until they are back, or fleetctl evict gives them up: a share\n"
-                  "of the machines, rounded and never less than 2, or a number of them. 0: no\n"
-                  "unit ever moves without fleetctl evict; 100%: they always move. What the\n"
-                  "leader has counts, so every machine of a cluster should have the same." },
-        { .name = "verbosity",
-          .parse = config_value_verbosity,
-          .offset = offsetof(Config, verbosity),
-          .kind = KIND_INT,
-          .initial = "0",
-          .help = "Above 0, debug lines are logged." },
-        { .name = "etcd_request_timeout",
-          .parse = config_value_seconds,
-          .offset = offsetof(Config, etcd_request_timeout),
-          .kind = KIND_SECONDS,
-          .initial = "2.5",
-          .help = "After so many seconds without an answer an ordinary request to etcd is given\n"
-                  "up, and the API answers 503; fleetctl waits for 2.7. Renewals of leases and\n"
-                  "long lists have deadlines of their own." },
-        { .name = "disable_watches",
-          .parse = config_value_bool,
-          .offset = offsetof(Config, disable_watches),
-          .kind = KIND_BOOL,
-          .initial = "false",
-          .help = "Read etcd again and again in place of watching it: for networks that break\n"
-                  "long-lived streams. Costs etcd much, and every change waits for the next "
-                  "read." },
-        { .name = "engine_reconcile_interval",
-          .parse = config_value_seconds,
-          .offset = offsetof(Config, engine_reconcile_interval),
-          .kind = KIND_SECONDS,
-          .initial = "2.0",
-          .help = "Seconds from one reading to the next with disable_watches. Without that, every\n"
-                  "change is acted upon at once, and nothing waits for this." },
-
-        /* Validated, but without effect. */
-        { .name = "enable_grpc",
-          .parse = config_value_bool,
-          .offset = offsetof(Config, unused.flag),
-          .kind = KIND_BOOL,
-          .initial = "false",
-          .unused = "machines share nothing but etcd" },
-        { .name = "verify_units",
-          .parse = config_value_string,
-          .offset = offsetof(Config, unused.text),
-          .initial = "",
-          .unused = "there are no signed units" },
-        { .name = "authorized_keys_file",
-          .parse = config_value_string,
-          .offset = offsetof(Config, unused.text),
-          .initial = "",
-          .unused = "there are no signed units" },
-};
-
 /* A configuration while it is read. */
 typedef struct ConfigReader {
-        Config *config;                   /* borrowed */
-        StrList *notices;                 /* borrowed */
-        const char *path;                 /* borrowed; the file being read */
-        unsigned lines[ELEMENTSOF(keys)]; /* the line of each key in the file, 0 = not in it */
+        Config *config;                  /* borrowed */
+        StrList *notices;                /* borrowed */
+        const char *path;                /* borrowed; the file being read */
+        unsigned lines[CONFIG_KEYS_MAX]; /* the line of each key in the file, 0 = not in it */
 } ConfigReader;
 
 static const ConfigKey *key_find(const char *name) {
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (streq(keys[i].name, name))
-                        return &keys[i];
+        for (size_t i = 0; i < config_n_keys; i++)
+                if (streq(config_keys[i].name, name))
+                        return &config_keys[i];
         return NULL;
 }
 
@@ -371,13 +92,13 @@ static int on_assignment(const char *name, const char *value, unsigned line, voi
                                 "there is no key \"%s\"; fleetd --help names those that there are",
                                 name);
 
-        if (reader->lines[key - keys] > 0) {
+        if (reader->lines[key - config_keys] > 0) {
                 r = notice_add(reader->notices, "%s:%u: %s is set again; line %u does not count",
-                               reader->path, line, name, reader->lines[key - keys]);
+                               reader->path, line, name, reader->lines[key - config_keys]);
                 if (r < 0)
                         return r;
         }
-        reader->lines[key - keys] = line;
+        reader->lines[key - config_keys] = line;
 
         (void)snprintf(where, sizeof(where), "%s:%u", reader->path, line);
         r = key_apply(key, reader, where, value, diag);
@@ -418,8 +139,8 @@ static int on_variable(ConfigReader *reader, const char *variable, Diag *diag) {
 }
 
 static int set_defaults(Config *config) {
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
-                int r = key_set(&keys[i], config, keys[i].initial, NULL);
+        for (size_t i = 0; i < config_n_keys; i++) {
+                int r = key_set(&config_keys[i], config, config_keys[i].initial, NULL);
 
                 assert(r == 0 || r == -ENOMEM);
                 if (r < 0)
@@ -565,12 +286,13 @@ static void key_exchange(const ConfigKey *key, Config *config, Config *other) {
 
 int config_compare(const Config *config, const Config *other, StrList *changed,
                    StrList *to_restart) {
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+        for (size_t i = 0; i < config_n_keys; i++) {
                 int r;
 
-                if (keys[i].unused || key_is_same(&keys[i], config, other))
+                if (config_keys[i].unused || key_is_same(&config_keys[i], config, other))
                         continue;
-                r = strlist_add(keys[i].needs_restart ? to_restart : changed, keys[i].name);
+                r = strlist_add(config_keys[i].needs_restart ? to_restart : changed,
+                                config_keys[i].name);
                 if (r < 0)
                         return r;
         }
@@ -578,9 +300,9 @@ int config_compare(const Config *config, const Config *other, StrList *changed,
 }
 
 void config_replace(Config *config, Config *next) {
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (!keys[i].unused && !keys[i].needs_restart)
-                        key_exchange(&keys[i], config, next);
+        for (size_t i = 0; i < config_n_keys; i++)
+                if (!config_keys[i].unused && !config_keys[i].needs_restart)
+                        key_exchange(&config_keys[i], config, next);
 }
 
 int config_read(Config *ret_config, const char *path, char *text, size_t n_bytes,
@@ -655,63 +377,4 @@ void config_done(Config *config) {
         free(config->units_directory);
         free(config->unused.text);
         *config = (Config){ 0 };
-}
-
-bool config_key_at(size_t i, ConfigKeyInfo *ret_key) {
-        if (i >= ELEMENTSOF(keys))
-                return false;
-
-        *ret_key = (ConfigKeyInfo){
-                .name = keys[i].name,
-                .initial = keys[i].initial,
-                .help = keys[i].help,
-                .unused = keys[i].unused,
-                .needs_restart = keys[i].needs_restart,
-        };
-        return true;
-}
-
-/* Prints text with a prefix before each line. */
-static void print_lines(FILE *file, const char *before, const char *text) {
-        while (*text) {
-                size_t n = strcspn(text, "\n");
-
-                (void)fprintf(file, "%s%.*s\n", before, (int)n, text);
-                text += n + (text[n] == '\n');
-        }
-}
-
-static const char restart_note[] = "A change needs a restart.";
-
-void config_print_help(FILE *file) {
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (keys[i].help)
-                        (void)fprintf(file, "  %s%s%s%s\n", keys[i].name,
-                                      *keys[i].initial ? " (default " : "", keys[i].initial,
-                                      *keys[i].initial ? ")" : "");
-
-        (void)fputs("  accepted from older configurations, without effect:\n", file);
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
-                if (keys[i].unused)
-                        (void)fprintf(file, "      %s\n", keys[i].name);
-}
-
-void config_print_sample(FILE *file) {
-        (void)fputs("# The configuration of fleetd: " CONFIG_DEFAULT_PATH
-                    ". systemctl reload fleet reads "
-                    "it again.\n"
-                    "#\n"
-                    "# Every key is shown with its default. Values may be quoted with ' or \"; "
-                    "there are no escapes. The environment variable\n"
-                    "# FLEET_ followed by the key in capitals overrides what stands here.\n",
-                    file);
-        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
-                if (!keys[i].help)
-                        continue;
-                (void)fputc('\n', file);
-                print_lines(file, "# ", keys[i].help);
-                if (keys[i].needs_restart)
-                        print_lines(file, "# ", restart_note);
-                (void)fprintf(file, "#%s=%s\n", keys[i].name, keys[i].initial);
-        }
 }
