@@ -1,4 +1,4 @@
-http = static_library('http', 'exchange.c', 'peer.c', 'relay.c', 'server.c', 'uri.c',
+http = static_library('http', 'accept.c', 'exchange.c', 'peer.c', 'relay.c', 'server.c', 'uri.c',
   dependencies: [libevent, libevent_extra],
   link_with: [base, loop],
   include_directories: root)

@@ -106,6 +106,16 @@ void http_connection_serve(HttpConnection *connection);
 /* A connection, or a relay that lingered, has ended: its place is free. */
 void http_server_release(HttpServer *server);
 
+/* End a connection while it is the client's turn. A client that has sent something is told why,
+ * unless it does not even read. */
+void http_connection_cut(HttpConnection *connection, const char *status_line, const char *body);
+
+/* accept.c: prepare a new server; turn the listeners on or off after a change of its connections; turn
+ * them off for good. */
+void http_server_begin_accepting(HttpServer *server);
+void http_server_check_accepting(HttpServer *server);
+void http_server_end_accepting(HttpServer *server);
+
 /* peer.c: begin to find out who the client is, before anything was read; evhttp gets no byte until that is known. Returns 0, or a negative errno: then end the connection. */
 int http_connection_identify(HttpConnection *connection);
 void http_connection_forget_peer(HttpConnection *connection);

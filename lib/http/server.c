@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The server over evhttp: listening sockets, connections and their number.
+/* The server over evhttp: connections and their number.
  *
  * evhttp (2.1) accepts by itself, and reports no connection before its first request. But it asks
  * us for a bufferevent for each, and that is where connections are counted. In the next turn,
@@ -10,13 +10,6 @@
  * A connection is either being served, or it is the client's turn: to send a request, or to take a
  * reply. In the client's turn it is in a list, oldest first, with a deadline that no byte extends,
  * so that a client that sends one now and then cannot keep its connection forever.
- *
- * At the connection limit all listeners are off until a connection ends. A guard of ours also
- * watches each listening descriptor. When a client tries to connect at the limit, the guard ends
- * the connection whose client we have awaited longest; otherwise idle clients could lock everyone
- * out. When descriptors run out, accept(2) fails and the socket stays readable; so below the limit
- * the guard looks for a free descriptor whenever a client connects, and stops accepting for a while
- * if there is none.
  *
  * What evhttp itself refuses (bodies over the limit, malformed requests) it answers with an HTML
  * page. While that page waits to be sent, we replace it with an error body of our own. A body over
@@ -30,7 +23,6 @@
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/event.h>
-#include <event2/listener.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
@@ -41,85 +33,13 @@
 #include "lib/http/private.h"
 
 enum {
-        /* How long to wait for descriptors before accepting again. */
-        HTTP_RETRY_US = 500 * US_PER_MS,
-        /* What every client gets for its turn, however many others want to connect. */
-        HTTP_TURN_US = 500 * US_PER_MS,
         /* Descriptors that libevent meets at the start: as many as a busy daemon has. */
         HTTP_KNOWN_DESCRIPTORS = 64,
 };
 
-/* A listening socket. */
-typedef struct HttpListener {
-        HttpServer *server;              /* borrowed */
-        struct evconnlistener *listener; /* evhttp's, which closes the descriptor */
-        LoopIo guard;
-        ListNode node;
-} HttpListener;
+/* Connections */
 
-static int socket_option(int fd, int option) {
-        int value = -1;
-        socklen_t n_bytes = sizeof(value);
-
-        return getsockopt(fd, SOL_SOCKET, option, &value, &n_bytes) == 0 ? value : -1;
-}
-
-/* Accepting */
-
-static void listener_set(HttpListener *listener, bool accept, bool guard) {
-        evutil_socket_t fd = evconnlistener_get_fd(listener->listener);
-
-        if (accept)
-                (void)evconnlistener_enable(listener->listener);
-        else
-                (void)evconnlistener_disable(listener->listener);
-        if (guard)
-                (void)loop_io_watch(listener->server->loop, &listener->guard, fd, LOOP_READ);
-        else
-                loop_io_stop(&listener->guard);
-}
-
-static bool descriptor_is_free(int fd) {
-        int spare = fcntl(fd, F_DUPFD_CLOEXEC, 0);
-
-        if (spare < 0)
-                return false;
-        (void)close(spare);
-        return true;
-}
-
-static bool server_is_full(const HttpServer *server) {
-        return server->n_connections >= server->limits.max_connections;
-}
-
-static void server_check_accepting(HttpServer *server) {
-        bool is_resting = timer_is_set(&server->retry) || server->limits.max_connections == 0;
-        /* A handshake takes milliseconds: with one client per turn, a crowd cannot hold up the loop. */
-        bool is_sated = server->tls.refused && !list_is_empty(&server->arrivals);
-        bool accept = !is_resting && !is_sated && !server_is_full(server);
-        bool can_make_room = !list_is_empty(&server->waiting) && !timer_is_set(&server->room);
-        bool guard = accept || (!is_resting && can_make_room);
-
-        if (accept == server->is_accepting && guard == server->is_guarding)
-                return;
-
-        server->is_accepting = accept;
-        server->is_guarding = guard;
-        for (ListNode *n = list_first(&server->listeners); n; n = list_next(&server->listeners, n))
-                listener_set(container_of(n, HttpListener, node), accept, guard);
-}
-
-static void on_retry(LoopTimer *timer) {
-        server_check_accepting(container_of(timer, HttpServer, retry));
-}
-
-static void on_room(LoopTimer *timer) {
-        server_check_accepting(container_of(timer, HttpServer, room));
-}
-
-/* Ends a connection while it is the client's turn. A client that has sent something is told why,
- * unless it does not even read. */
-static void connection_cut(HttpConnection *connection, const char *status_line, const char *body) {
+void http_connection_cut(HttpConnection *connection, const char *status_line, const char *body) {
         char text[512];
         int n;
 
@@ -134,68 +54,14 @@ static void connection_cut(HttpConnection *connection, const char *status_line, 
 }
 
 static void on_deadline(LoopTimer *timer) {
-        connection_cut(container_of(timer, HttpConnection, deadline), "408 Request Timeout",
-                       "{\"error\":{\"code\":408,\"message\":\"the request took too long to "
-                       "arrive\"}}");
+        http_connection_cut(container_of(timer, HttpConnection, deadline), "408 Request Timeout",
+                            "{\"error\":{\"code\":408,\"message\":\"the request took too long to "
+                            "arrive\"}}");
 }
-
-/* The client that we have awaited longest, or NULL. Strangers come first, so that they cannot displace those who have proven themselves. */
-static HttpConnection *server_longest_awaited(const HttpServer *server) {
-        ListNode *oldest = list_first(&server->waiting);
-
-        for (ListNode *n = oldest; n; n = list_next(&server->waiting, n))
-                if (container_of(n, HttpConnection, waiting)->peer.kind == HTTP_PEER_UNKNOWN)
-                        return container_of(n, HttpConnection, waiting);
-        return oldest ? container_of(oldest, HttpConnection, waiting) : NULL;
-}
-
-/* A client wants to connect, and there is no room: the one that we have awaited longest must go,
- * once it has had its time. */
-static void server_make_room(HttpServer *server) {
-        HttpConnection *connection = server_longest_awaited(server);
-        uint64_t end_us;
-
-        if (!connection)
-                return;
-
-        end_us = connection->since_us + HTTP_TURN_US;
-        if (loop_now_us(server->loop) < end_us) {
-                timer_set_at(server->loop, &server->room, end_us);
-                server_check_accepting(server);
-                return;
-        }
-        http_relay_free(connection->relay); /* lingering, it would keep the place */
-        connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
-                       "{\"error\":{\"code\":503,\"message\":\"too many connections: try "
-                       "again\"}}");
-}
-
-static void on_knock(LoopIo *guard, unsigned events) {
-        HttpListener *listener = container_of(guard, HttpListener, guard);
-        HttpServer *server = listener->server;
-
-        (void)events;
-        if (server_is_full(server)) {
-                server_make_room(server);
-                return;
-        }
-        if (descriptor_is_free(guard->fd))
-                return;
-        timer_set_in(server->loop, &server->retry, HTTP_RETRY_US);
-        server_check_accepting(server);
-}
-
-static void on_accept_error(struct evconnlistener *listener, void *userdata) {
-        /* The guard handles it; without a callback libevent would print a line each time. */
-        (void)listener;
-        (void)userdata;
-}
-
-/* Connections */
 
 void http_server_release(HttpServer *server) {
         server->n_connections--;
-        server_check_accepting(server);
+        http_server_check_accepting(server);
 }
 
 static void connection_free(HttpConnection *connection) {
@@ -233,7 +99,7 @@ static void connection_await(HttpConnection *connection, unsigned timeout_s) {
         timer_clear(&connection->deadline);
         if (timeout_s > 0)
                 timer_set_in(server->loop, &connection->deadline, (uint64_t)timeout_s * US_PER_S);
-        server_check_accepting(server);
+        http_server_check_accepting(server);
 }
 
 static void connection_receive(HttpConnection *connection) {
@@ -271,9 +137,9 @@ static void on_relief(LoopDeferred *deferred) {
 
         while (server->n_input_bytes > server->limits.max_input_bytes &&
                (connection = server_longest_sender(server)))
-                connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
-                               "{\"error\":{\"code\":503,\"message\":\"clients send more than "
-                               "there is room for: try again\"}}");
+                http_connection_cut(connection, "503 Service Unavailable\r\nRetry-After: 1",
+                                    "{\"error\":{\"code\":503,\"message\":\"clients send more than "
+                                    "there is room for: try again\"}}");
 }
 
 void http_connection_await_request(HttpConnection *connection) {
@@ -297,7 +163,7 @@ void http_connection_serve(HttpConnection *connection) {
         connection_count_input(connection, 0);
         timer_clear(&connection->deadline);
         list_remove(&connection->waiting);
-        server_check_accepting(connection->server);
+        http_server_check_accepting(connection->server);
 }
 
 static void on_input(struct evbuffer *buffer, const struct evbuffer_cb_info *info, void *userdata) {
@@ -469,7 +335,7 @@ static struct bufferevent *on_accepted(struct event_base *base, void *userdata) 
         list_append(&server->arrivals, &connection->node);
         loop_defer(server->loop, &server->adopt);
         server->n_connections++;
-        server_check_accepting(server);
+        http_server_check_accepting(server);
         return bev;
 }
 
@@ -532,9 +398,7 @@ int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name
         server->userdata = userdata;
         server->adopt.fn = on_adopt;
         server->relief.fn = on_relief;
-        server->retry.fn = on_retry;
-        server->room.fn = on_room;
-        server->is_accepting = server->is_guarding = true;
+        http_server_begin_accepting(server);
         server->name = strdup(server_name);
         server->http = evhttp_new(loop_event_base(loop));
         if (!server->name || !server->http)
@@ -555,53 +419,6 @@ int http_server_new(HttpServer **ret_server, Loop *loop, const char *server_name
         return 0;
 }
 
-/* For other families evhttp cannot print the peer's address (getnameinfo(3)), and ends the process
- * when a client connects. */
-static bool is_served_family(int family) {
-        return family == AF_UNIX || family == AF_INET || family == AF_INET6;
-}
-
-/* Can this socket be served? Returns 0 or a negative errno. */
-static int check_socket(int fd) {
-        if (fcntl(fd, F_GETFD) < 0)
-                return -errno;
-        if (socket_option(fd, SO_ACCEPTCONN) != 1 || socket_option(fd, SO_TYPE) != SOCK_STREAM)
-                return -EINVAL;
-        return is_served_family(socket_option(fd, SO_DOMAIN)) ? 0 : -EAFNOSUPPORT;
-}
-
-int http_server_listen(HttpServer *server, int fd) {
-        _cleanup_(freep) HttpListener *listener = calloc(1, sizeof(*listener));
-        struct evconnlistener *accepting;
-        int r = listener ? check_socket(fd) : -ENOMEM;
-
-        if (r == 0 && fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) < 0)
-                r = -errno;
-        if (r < 0) {
-                (void)close(fd);
-                return r;
-        }
-
-        accepting = evconnlistener_new(loop_event_base(server->loop), NULL, NULL,
-                                       LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_CLOSE_ON_FREE, 0, fd);
-        if (!accepting) {
-                (void)close(fd);
-                return -ENOMEM;
-        }
-        if (!evhttp_bind_listener(server->http, accepting)) {
-                evconnlistener_free(accepting);
-                return -ENOMEM;
-        }
-
-        evconnlistener_set_error_cb(accepting, on_accept_error);
-        listener->server = server;
-        listener->listener = accepting;
-        listener->guard.fn = on_knock;
-        list_append(&server->listeners, &listener->node);
-        listener_set(TAKE(listener), server->is_accepting, server->is_guarding);
-        return 0;
-}
-
 HttpServer *http_server_free(HttpServer *server) {
         ListNode *node;
 
@@ -609,11 +426,7 @@ HttpServer *http_server_free(HttpServer *server) {
                 return NULL;
 
         on_adopt(&server->adopt);
-        /* From here on nothing is accepted, whatever ends below. */
-        server->limits.max_connections = 0;
-        server_check_accepting(server);
-        while ((node = list_pop(&server->listeners)))
-                free(container_of(node, HttpListener, node));
+        http_server_end_accepting(server);
         if (server->http)
                 evhttp_free(server->http);
         while ((node = list_pop(&server->lingering)))
@@ -623,8 +436,6 @@ HttpServer *http_server_free(HttpServer *server) {
 
         loop_defer_cancel(&server->adopt);
         loop_defer_cancel(&server->relief);
-        timer_clear(&server->retry);
-        timer_clear(&server->room);
         free(server->name);
         free(server);
         return NULL;

@@ -2,7 +2,7 @@
 """Mistakes in lib/http; `run` explains the rows."""
 
 MUTATIONS = [
-    ("strangers-displace-people", "lib/http/server.c",
+    ("strangers-displace-people", "lib/http/accept.c",
      "->peer.kind == HTTP_PEER_UNKNOWN)", "->peer.kind == HTTP_PEER_UID)",
      "tests/unit/fleetd/test_api_listen.py", "a port scan disconnects nobody"),
     ("tls-ends-before-the-reply", "lib/http/server.c",
