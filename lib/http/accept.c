@@ -33,7 +33,7 @@ typedef struct HttpListener {
         ListNode node;
 } HttpListener;
 
-static int socket_option(int fd, int option) {
+int http_socket_option(int fd, int option) {
         int value = -1;
         socklen_t n_bytes = sizeof(value);
 
@@ -153,9 +153,10 @@ static bool is_served_family(int family) {
 static int check_socket(int fd) {
         if (fcntl(fd, F_GETFD) < 0)
                 return -errno;
-        if (socket_option(fd, SO_ACCEPTCONN) != 1 || socket_option(fd, SO_TYPE) != SOCK_STREAM)
+        if (http_socket_option(fd, SO_ACCEPTCONN) != 1 ||
+            http_socket_option(fd, SO_TYPE) != SOCK_STREAM)
                 return -EINVAL;
-        return is_served_family(socket_option(fd, SO_DOMAIN)) ? 0 : -EAFNOSUPPORT;
+        return is_served_family(http_socket_option(fd, SO_DOMAIN)) ? 0 : -EAFNOSUPPORT;
 }
 
 int http_server_listen(HttpServer *server, int fd) {

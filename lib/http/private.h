@@ -116,6 +116,9 @@ void http_server_begin_accepting(HttpServer *server);
 void http_server_check_accepting(HttpServer *server);
 void http_server_end_accepting(HttpServer *server);
 
+/* An integer option of SOL_SOCKET, or -1. */
+int http_socket_option(int fd, int option);
+
 /* peer.c: begin to find out who the client is, before anything was read; evhttp gets no byte until that is known. Returns 0, or a negative errno: then end the connection. */
 int http_connection_identify(HttpConnection *connection);
 void http_connection_forget_peer(HttpConnection *connection);

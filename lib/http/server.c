@@ -243,7 +243,7 @@ static void on_refusal(LoopDeferred *deferred) {
 static bool peer_is_gone(int fd) {
         struct pollfd p = { .fd = fd };
 
-        return socket_option(fd, SO_DOMAIN) != AF_UNIX || poll(&p, 1, 0) != 0;
+        return http_socket_option(fd, SO_DOMAIN) != AF_UNIX || poll(&p, 1, 0) != 0;
 }
 
 static void on_watched_event(struct bufferevent *bev, short what, void *userdata) {
