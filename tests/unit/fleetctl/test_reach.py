@@ -3,8 +3,10 @@
 
 import json
 import os
+import signal
 import subprocess
 import sys
+import time
 import unittest
 
 import test_commands
@@ -111,6 +113,18 @@ class All(Named):
         done = subprocess.run([test_commands.FLEETCTL, "ssh", "--all", "cat; echo in"], input="yes\nno\nrest\n", capture_output=True, text=True,
                               env=self.environment(FAKE_ASK=json.dumps([QUESTION % "h"])), timeout=60, check=False)
         self.assertEqual((done.stdout.split()[1:], done.stderr.count("(yes/no)? ")), (["in"], 2))
+
+    def test_ssh_all_leaves_nothing_when_it_is_ended(self):
+        """A worker removes its folder once its ssh has ended; tearDown() looks for those."""
+        for number in (signal.SIGINT, signal.SIGPIPE):
+            with subprocess.Popen([test_commands.FLEETCTL, "ssh", "--metadata=disk=ssd", "exec yes"], env=self.environment(), stdout=subprocess.PIPE,
+                                  preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as process:
+                self.assertEqual(process.stdout.readline(), b"one.example: y\n")
+                process.send_signal(number)
+                self.assertEqual(process.wait(60), -number)
+        end = time.monotonic() + 30
+        while any(name.startswith("fleetctl-") for name in os.listdir(self.directory)) and time.monotonic() < end:
+            time.sleep(0.01)
 
     def test_ssh_all_refuses(self):
         for words in ("--all", "--all --machine=two id", "--all --parallel=0 id", "--all --parallel=257 id", "--metadata= id"):
