@@ -318,4 +318,8 @@ MUTATIONS = [
      "was_up && unit->falls_before == host_unit->n_falls",
      "was_up",
      "tests/unit/agent/test-edges", "a unit that keeps dying keeps its reason"),
+    ("move-ends-when-one-machine-was-seen", "agent/after.c",
+     "n_seen == n ||",
+     "n_seen > 0 ||",
+     "tests/unit/agent/test-needs", "a unit that moves waits for each machine that may still have it"),
 ]

@@ -159,4 +159,12 @@ MUTATIONS = [
      "list->token.revision = page->revision;\n        if (page->n_records == 0)",
      "if (page->n_records == 0)",
      "tests/unit/api/test-lists", "all pages are of one revision"),
+    ("old-token-skips-a-page-too-many", "api/list.c",
+     "(list->token.page - 1)",
+     "(list->token.page)",
+     "tests/unit/api/test-units", "a page token of fleet 1.0 leads to its page"),
+    ("unit-page-cut-short-says-no-more", "api/unit-list.c",
+     "page->more || n < page->n_records;",
+     "page->more;",
+     "tests/unit/api/test-list-parts", "a list has all units, however many files they have"),
 ]

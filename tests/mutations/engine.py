@@ -174,4 +174,8 @@ MUTATIONS = [
      "unit && status == 0 && page->n_records == 0",
      "unit && status == 0 && page",
      "tests/sim/test-moves", "a unit waits for the machine where it still stops"),
+    ("pulse-keeps-last-not-longest-lease", "engine/pulse.c",
+     "        if (look->left_s > pulse->silent_left_s)\n                pulse->silent_left_s",
+     "        pulse->silent_left_s",
+     "tests/sim/test-brake", "machines that vanish together keep their units until the last lease has ended"),
 ]

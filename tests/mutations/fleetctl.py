@@ -168,4 +168,12 @@ MUTATIONS = [
      "has_ended(other) && other->state != STEP_DONE",
      "other->state == STEP_FAILED",
      "tests/unit/fleetctl/test-order", "apply leaves alone what needs a unit that was left or reverted"),
+    ("evict-forgets-failure-after-wait", "fleetctl/commands/evict.c",
+     "r == 0 ? code :",
+     "r == 0 ? EXIT_OK :",
+     "tests/unit/fleetctl/test_trouble.py", "evict fails if one of the machines was not given up"),
+    ("dstate-filter-reads-current-state", "fleetctl/units/filter.c",
+     "&filter->desired, unit->desired_state",
+     "&filter->desired, unit->current_state",
+     "tests/unit/fleetctl/test-filter", "--dstate selects by the desired state"),
 ]

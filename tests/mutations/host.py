@@ -219,4 +219,12 @@ MUTATIONS = [
      "streq(basename(target), link) || !strlist_has(names, basename(target))",
      "!strlist_has(names, basename(target))",
      "tests/unit/host/test-links", "disabling leaves the unit's own link"),
+    ("restart-of-active-unit-skips-renewal", "lib/host/systemd-job.c",
+     "is_running = op->base.verb == HOST_VERB_START && streq(",
+     "is_running = streq(",
+     "tests/unit/host/test-systemd-reload", "a restart never brings old content under the new hash"),
+    ("job-credit-not-counted-back", "lib/host/systemd-job.c",
+     "        host->n_jobs--;\n",
+     "",
+     "tests/unit/host/test-systemd-job", "a job that has ended makes room for the next"),
 ]

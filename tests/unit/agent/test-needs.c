@@ -235,6 +235,35 @@ START_TEST(test_move_ends_during_a_compaction) {
 }
 END_TEST
 
+/* That one machine has ended the unit says nothing about another, which has yet to report it. */
+START_TEST(test_move_from_two_machines) {
+        static const char slow_machine[] = "state/22222222222222222222222222222222/app.service";
+        char row[256], hash[UNIT_HASH_BYTES];
+        Sim sim;
+
+        set_up(&sim);
+        rig_set(&sim.rig, other_machine, state);
+        rig_set_file(&sim.rig, "", hash);
+        (void)snprintf(row, sizeof(row),
+                       "{\"after\":[\"11111111111111111111111111111111\","
+                       "\"22222222222222222222222222222222\"],\"desired\":\"launched\","
+                       "\"file\":\"%s\",\"generation\":1}",
+                       hash);
+        rig_set(&sim.rig, "schedule/00000000000000000000000000000000/app.service", row);
+        rig_run_ms(&sim.rig, 200);
+        rig_remove(&sim.rig, other_machine);
+        rig_run_ms(&sim.rig, 200);
+        rig_set(&sim.rig, slow_machine, state);
+        rig_run_ms(&sim.rig, 5000);
+        ck_assert_uint_eq(n_starts(&sim, "app.service"), 0);
+
+        rig_remove(&sim.rig, slow_machine);
+        rig_run_ms(&sim.rig, STEP_MS);
+        ck_assert(is_active(&sim, "app.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_waits_for_a_move,
@@ -248,6 +277,7 @@ int main(void) {
                 test_returns_after_a_crash,
                 test_does_not_return_after_a_stop,
                 test_move_ends_during_a_compaction,
+                test_move_from_two_machines,
         };
 
         return tests_run("agent needs", tests, ELEMENTSOF(tests));

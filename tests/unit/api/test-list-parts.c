@@ -206,11 +206,23 @@ START_TEST(test_waits_in_a_large_cluster) {
 }
 END_TEST
 
+/* The store gives all units at once, but a page has room for only one file. */
+START_TEST(test_large_pages_end_by_files) {
+        Fixture *f = start_three(1);
+
+        ck_assert_uint_gt(expect_list(f, "units?pages=large",
+                                      "b2/v.path:launched b2/w@1.path:launched a/w@2.path:launched "
+                                      "b1/x.path:launched "),
+                          1);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_prefixes_select,          test_lists_by_machine_and_leftovers,
                 test_large_pages_end_by_bytes, test_facts_are_shown_on_request,
-                test_waits_in_a_large_cluster,
+                test_waits_in_a_large_cluster, test_large_pages_end_by_files,
         };
 
         return tests_run("api list parts", tests, ELEMENTSOF(tests));

@@ -358,6 +358,28 @@ START_TEST(test_probe_without_an_answer) {
 }
 END_TEST
 
+/* A restart of a running unit brings the content of a load that was given up. */
+START_TEST(test_restart_after_a_cancelled_load) {
+        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+        Ask ask = { 0 };
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        ck_assert_int_eq(do_start(harness, "a.service"), 0);
+        fake_systemd_hold(harness->systemd, "LinkUnitFiles");
+        ask_load(harness, &ask, "a.service", other);
+        harness_until_called(harness, "LinkUnitFiles a.service", 2);
+        host_cancel(&ask.request);
+        ck_assert_int_eq(harness_wait(harness, &ask), -ECANCELED);
+        fake_systemd_hold(harness->systemd, NULL);
+        fake_systemd_release(harness->systemd);
+
+        ck_assert_str_eq(fake_systemd_loaded_text(harness->systemd, "a.service"), plain);
+        ck_assert_int_eq(do_restart(harness, "a.service"), 0);
+        ck_assert_str_eq(fake_systemd_loaded_text(harness->systemd, "a.service"), other);
+        harness_close(harness);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_reload_is_shared,
@@ -373,6 +395,7 @@ int main(void) {
                 test_reference_before_a_change,
                 test_reference_before_a_refusal,
                 test_probe_without_an_answer,
+                test_restart_after_a_cancelled_load,
         };
 
         return tests_run("host systemd reload", tests, ELEMENTSOF(tests));

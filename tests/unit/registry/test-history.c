@@ -427,6 +427,26 @@ START_TEST(test_history_out_of_memory) {
 }
 END_TEST
 
+/* A failed check is not repeated once that of a new connection has succeeded. */
+START_TEST(test_reconnection_ends_the_retry) {
+        uint64_t n_requests;
+        Fixture f;
+
+        set_up(&f);
+        registry_follow_stop(&f.follow);
+        cut(&f);
+        store_memory_set_faults(f.rig.stores[0], &(StoreFaults){ .unreachable_ppm = 1000000 });
+        rig_run_ms(&f.rig, 10);
+        cut(&f);
+        rig_cut(&f.rig, 0, false);
+        rig_run_ms(&f.rig, 10);
+        n_requests = store_stats(f.rig.stores[0]).n_requests;
+        rig_run_ms(&f.rig, 5000);
+        ck_assert_uint_eq(store_stats(f.rig.stores[0]).n_requests, n_requests);
+        rig_done(&f.rig);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_rolled_back,
@@ -442,6 +462,7 @@ int main(void) {
                 test_the_right_store_comes_back,
                 test_the_question_is_lost,
                 test_history_out_of_memory,
+                test_reconnection_ends_the_retry,
         };
 
         return tests_run("registry history", tests, ELEMENTSOF(tests));
