@@ -93,6 +93,8 @@ class OnAMachine(ClusterTest):
                     words = line.split("#")[0].split()
                     if words[0] == "etcdctl":
                         self.cluster.etcdctl(*words[1:])
+                    elif words[0] == "fleet-certs":
+                        self.machines[0].exec("env", "-C", "/root", *words).ok()
                     elif words[0] == "etcd":
                         for flag in (word for word in words if word.startswith("--")):
                             self.assertIn(f"{flag} ", etcd_help.stdout + etcd_help.stderr)
