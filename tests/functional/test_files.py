@@ -16,6 +16,7 @@ File=key
 
 class Files(ClusterTest):
     n_machines = 2
+    store_apart = True
 
     def bring(self, version, *flags):
         machine = self.cluster.machines[0]
