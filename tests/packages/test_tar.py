@@ -31,7 +31,7 @@ class Tar(FreshTest):
         self.cluster.wait_for_machines([plain, sealed])
 
     def assert_needs_little(self, machine):
-        files = sh(machine, "ls /usr/bin/fleet* /usr/lib/fleet/fleet-*").split()
+        files = sh(machine, "ls /usr/bin/fleetd /usr/bin/fleetctl /usr/lib/fleet/fleet-*").split()
         dynamic = subprocess.run(["readelf", "-d", *(f"{machine.root}{file}" for file in files)], capture_output=True, text=True, check=True)
         self.assertEqual(set(re.findall(r"NEEDED.*\[(lib[^.]*)", dynamic.stdout)) - {"libm"}, {"libc", "libsystemd"})
 
