@@ -105,6 +105,12 @@ MisfitKind fit_keeps_off(Cluster *cluster, const ClusterUnit *other, const Clust
         return MISFIT_NONE;
 }
 
+/* Is this an unreadable row where its unit is not placed, and not planned yet? No leader wrote it. */
+static bool is_stray(const ClusterRow *row) {
+        return row->is_stored && row->wanted.file[0] == '\0' && !row->unit->requirements->global &&
+               !streq_optional(row->unit->stored.machine, row->machine->id);
+}
+
 /* Finds a unit that keeps this one off the machine: any, or the first by name. */
 static Misfit find_rival(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine,
                          bool is_first_wanted) {
@@ -125,7 +131,7 @@ static Misfit find_rival(Cluster *cluster, const ClusterUnit *unit, const Cluste
                     (found.other && strcmp(other->name, found.other->name) > 0))
                         continue;
                 kind = fit_keeps_off(cluster, other, unit);
-                if (kind != MISFIT_NONE)
+                if (kind != MISFIT_NONE && !is_stray(row))
                         found = (Misfit){ .kind = kind, .other = other };
                 if (found.other && !is_first_wanted)
                         break;
