@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "engine/fit.h"
+#include "engine/home.h"
 #include "lib/base/sorted.h"
 
 enum {
@@ -294,12 +295,13 @@ void candidates_named(Candidates *candidates, const char *machine_id, size_t *re
         *ret_n = end - first;
 }
 
-static ClusterMachine *choose_named(Candidates *candidates, const ClusterUnit *unit) {
+static ClusterMachine *choose_named(Candidates *candidates, const ClusterUnit *unit,
+                                    const char *id) {
         Cluster *cluster = candidates->cluster;
         ClusterMachine *best = NULL;
         size_t first, n;
 
-        candidates_named(candidates, unit->requirements->machine_id, &first, &n);
+        candidates_named(candidates, id, &first, &n);
         for (size_t i = first; i < first + n; i++)
                 if (machine_is_better(cluster->by_id[i], best) &&
                     fit_holds(cluster, unit, cluster->by_id[i]))
@@ -322,6 +324,8 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine) {
         Cluster *cluster = candidates->cluster;
         const ClusterUnit *peer = first_peer(unit);
+        const char *home = home_of(unit).machine;
+        const char *only = home ? home : unit->requirements->machine_id;
 
         *ret_machine = NULL;
         if (cluster->n_present == 0)
@@ -329,8 +333,8 @@ int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
         /* Instances are spread over the machines of a global peer, too. */
         if (peer && !(unit->family && peer->requirements && peer->requirements->global))
                 *ret_machine = choose_among_peers(cluster, unit, peer);
-        else if (unit->requirements->machine_id)
-                *ret_machine = choose_named(candidates, unit);
+        else if (only)
+                *ret_machine = choose_named(candidates, unit, only);
         else
                 return choose_in_pool(candidates, unit, ret_machine);
         return 0;

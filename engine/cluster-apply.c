@@ -6,6 +6,8 @@
 #include <errno.h>
 
 #include "engine/cluster-private.h"
+#include "engine/home.h"
+#include "lib/unit/data.h"
 #include "lib/unit/exclusive.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
@@ -56,6 +58,8 @@ static int cluster_link_peers(Cluster *cluster, ClusterUnit *unit) {
 static void cluster_forget_requirements(Cluster *cluster, ClusterUnit *unit) {
         cluster_count_unit(unit, false);
         cluster->has_new_chains |= !list_is_empty(&unit->follows);
+        if (!list_is_empty(&unit->follows) && unit->file->has_local_data)
+                cluster_mark_waiting_dirty(cluster);
         cluster_unlink_peers(cluster, unit);
         if (unit->requirements &&
             (unit->requirements->conflicts.n_items > 0 || unit->requirements->replaces.n_items > 0))
@@ -150,6 +154,7 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
         /* Only a file written past the API has no valid stop time: assume the longest. */
         if (fleet && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
+        file->has_local_data = fleet && unit_data_is_local(parsed);
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
         file_touch(file);
         r = !!file->fleet != !!fleet ? cluster_set_options(cluster, file, TAKE(fleet)) : 0;
@@ -190,6 +195,8 @@ static int cluster_apply_unit(Cluster *cluster, const Record *record) {
                 return 0;
 
         unit->is_known = !record->is_deleted;
+        if (record->is_deleted)
+                home_forget(unit);
         unit_record_done(&unit->record);
         if (!record->is_deleted && unit_record_copy(&record->unit, &unit->record) < 0)
                 return -ENOMEM;

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "engine/cluster-private.h"
+#include "engine/home.h"
 
 /* Rows */
 
@@ -251,13 +252,14 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
         PlacementRecord record = {
                 .machine = machine,
                 .why = why,
+                .home = home_to_keep(cluster, unit, machine),
                 .generation = unit->record.generation,
         };
         int r;
 
         forget_left(cluster, unit, machine);
         record.left = unit->left;
-        unit->has_wanted = machine || why || record.left.n_items > 0;
+        unit->has_wanted = machine || why || record.home || record.left.n_items > 0;
         if (!unit->has_wanted)
                 placement_record_done(&unit->wanted);
         else {

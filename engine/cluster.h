@@ -33,6 +33,7 @@ struct ClusterFile {
         Requirements *shared; /* owned: of all its units; NULL if they depend on the name */
         uint32_t stop_s;      /* for Exclusive units: how long systemd may take to stop it; valid
                             while `fleet` is set */
+        bool has_local_data;  /* lib/unit/data.h; valid while `fleet` is set */
         int64_t mod_revision; /* 0 while the record is missing */
         List units;           /* ClusterUnit.file_node: units that refer to it */
         uint64_t unused_since_us; /* when it was first found unused; 0 = in use */
@@ -208,8 +209,8 @@ int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machin
 /* Stop wanting this row. May free it. */
 void cluster_unwant_row(Cluster *cluster, ClusterRow *row);
 
-/* Want this placement: a machine, a reason, or both; with neither, no placement. Copies the
- * strings. Returns 0 or -ENOMEM. */
+/* Want this placement: a machine, a reason, or both; with neither, no placement, unless the unit
+ * has a home (engine/home.h). Copies the strings. Returns 0 or -ENOMEM. */
 int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
                            const char *why);
 

@@ -16,6 +16,7 @@
 
 #include "engine/fit.h"
 
+#include "engine/home.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -181,6 +182,8 @@ static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *ma
 }
 
 static bool admits(const ClusterUnit *unit, const ClusterMachine *machine) {
+        if (!home_allows(unit, machine))
+                return false;
         return machine->is_present && requirements_allow_machine(unit->requirements, machine->id) &&
                !why_refused(unit, machine);
 }
@@ -214,6 +217,8 @@ Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachi
                 return (Misfit){ .kind = MISFIT_ABSENT };
         if (!requirements_allow_machine(requirements, machine->id))
                 return (Misfit){ .kind = MISFIT_MACHINE_ID };
+        if (!home_allows(unit, machine))
+                return (Misfit){ .kind = MISFIT_HOME };
 
         key = metadata_unmet_key(&machine->merged, requirements);
         if (key)

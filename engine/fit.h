@@ -13,6 +13,7 @@ typedef enum MisfitKind {
         MISFIT_NONE, /* it fits */
         MISFIT_ABSENT,
         MISFIT_MACHINE_ID,
+        MISFIT_HOME, /* its data is elsewhere (engine/home.h) */
         MISFIT_METADATA,
         MISFIT_REFUSED,  /* the machine has a unit of its own of that name: `why` */
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */

@@ -18,6 +18,7 @@
 #include <stdio.h>
 
 #include "engine/fit.h"
+#include "engine/home.h"
 
 enum {
         LIST_BYTES_MAX = 700, /* for the named machines */
@@ -316,11 +317,36 @@ static int write_companion(Why *why, Buf *out) {
                                    &lacks, out);
 }
 
+static int write_home(Why *why, Home home, Buf *out) {
+        const ClusterMachine *machine = cluster_find_machine(why->candidates->cluster,
+                                                             home.machine);
+        int r = home.owner == why->unit ? buf_append_string(out, "its data")
+                                        : buf_printf(out, "the data of %s", home.owner->name);
+
+        if (r == 0)
+                r = buf_printf(out, " is on machine %.8s", home.machine);
+        if (r < 0)
+                return r;
+        if (!machine || !machine->is_present)
+                return buf_printf(out,
+                                  ", which is %s; to begin elsewhere without the data, "
+                                  "destroy %s and start it again",
+                                  machine && machine->is_leaving ? "leaving" : "not there",
+                                  home.owner->name);
+
+        list_machine(why, machine);
+        r = buf_append_string(out, "; ");
+        return r < 0 ? r : append_listed(why, out);
+}
+
 int why_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
               Buf *out) {
         Why why = { .candidates = candidates, .unit = unit };
+        Home home = home_of(unit);
         int r = 0;
 
+        if (home.machine)
+                return write_home(&why, home, out);
         if (lost)
                 r = buf_printf(out, "its machine %.8s is %s, and no other fits: ", lost->id,
                                lost->is_leaving ? "leaving" : "not there");

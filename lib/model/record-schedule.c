@@ -103,6 +103,7 @@ int schedule_record_decode(const char *json, size_t n_bytes, ScheduleRecord *ret
 }
 
 void placement_record_done(PlacementRecord *record) {
+        free_text(record->home);
         free_text(record->machine);
         free_text(record->why);
         strlist_done(&record->left);
@@ -114,6 +115,7 @@ int placement_record_copy(const PlacementRecord *record, PlacementRecord *ret_to
 
         if ((record->machine && !(copy.machine = strdup(record->machine))) ||
             (record->why && !(copy.why = strdup(record->why))) ||
+            (record->home && !(copy.home = strdup(record->home))) ||
             strlist_copy(&record->left, &copy.left) < 0) {
                 placement_record_done(&copy);
                 return -ENOMEM;
@@ -130,7 +132,8 @@ static bool same_text(const char *a, const char *b) {
 
 bool placement_record_equals(const PlacementRecord *a, const PlacementRecord *b) {
         return a->generation == b->generation && same_text(a->machine, b->machine) &&
-               same_text(a->why, b->why) && strlist_equals(&a->left, &b->left);
+               same_text(a->why, b->why) && same_text(a->home, b->home) &&
+               strlist_equals(&a->left, &b->left);
 }
 
 int placement_record_encode(const PlacementRecord *record, char **ret_json) {
@@ -139,12 +142,21 @@ int placement_record_encode(const PlacementRecord *record, char **ret_json) {
 
         json_out_open(&out, '{');
         json_out_number(&out, "generation", record->generation);
+        json_out_string(&out, "home", record->home);
         if (record->left.n_items > 0)
                 json_out_strings(&out, "left", &record->left);
         json_out_string(&out, "machine", record->machine);
         json_out_string(&out, "why", record->why);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
+}
+
+static int get_machine(const json_t *root, const char *name, const char **ret_id, Diag *diag) {
+        int r = json_in_get_string(root, name, ret_id, diag);
+
+        if (r == 0 && *ret_id && !is_machine_id(*ret_id))
+                return diag_set(diag, -EBADMSG, "\"%s\" must be a machine ID", name);
+        return r;
 }
 
 int placement_record_decode(const char *json, size_t n_bytes, PlacementRecord *ret_record,
@@ -157,11 +169,11 @@ int placement_record_decode(const char *json, size_t n_bytes, PlacementRecord *r
         if (r == 0)
                 r = json_in_get_number(root, "generation", &record.generation, diag);
         if (r == 0)
+                r = get_machine(root, "home", &record.home, diag);
+        if (r == 0)
                 r = get_machines(root, "left", &record.left, diag);
         if (r == 0)
-                r = json_in_get_string(root, "machine", &record.machine, diag);
-        if (r == 0 && record.machine && !is_machine_id(record.machine))
-                r = diag_set(diag, -EBADMSG, "\"machine\" must be a machine ID");
+                r = get_machine(root, "machine", &record.machine, diag);
         if (r == 0)
                 r = json_in_get_string(root, "why", &record.why, diag);
         if (r < 0)

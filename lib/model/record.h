@@ -101,6 +101,7 @@ typedef struct PlacementRecord {
         StrList left; /* IDs of the machines that the unit was taken from and that may still have a
                          state of it, while it has no machine. Its next machine waits for them. At
                          most SCHEDULE_AFTER_MAX; empty if `machine` is set */
+        const char *home; /* ID of the machine that has its data (engine/home.h), or NULL */
 } PlacementRecord;
 
 /* Replace the content of `ret_to` with a copy. Returns 0, or -ENOMEM, in which case `ret_to` is

@@ -25,6 +25,7 @@
 
 #include "lib/base/boolean.h"
 #include "lib/unit/attached.h"
+#include "lib/unit/data.h"
 #include "lib/unit/exclusive.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
@@ -46,6 +47,7 @@ typedef enum Kind {
         KIND_EXCLUSIVE,
         KIND_REPLACES,
         KIND_SPREAD,
+        KIND_DATA, /* lib/unit/data.h */
         KIND_FILE, /* lib/unit/attached.h */
 } Kind;
 
@@ -71,6 +73,7 @@ static const Key keys[] = {
         { "Replaces", KIND_REPLACES, 0 },
         { "Spread", KIND_SPREAD, 0 },
         { "File", KIND_FILE, 0 },
+        { "Data", KIND_DATA, 0 },
 };
 
 /* The state of reading the section. */
@@ -186,6 +189,7 @@ static int read_part(Reader *reader, const Key *key, const char *part) {
                 return 0;
         case KIND_REPLACES:
                 return strlist_add(&reader->requirements->replaces, part);
+        case KIND_DATA:
         case KIND_FILE:
                 return 0;
         }
@@ -407,6 +411,8 @@ int requirements_check(const Requirements *requirements, const UnitFile *file, D
         if (r == 0)
                 r = attached_check(file, diag);
         if (r == 0)
+                r = unit_data_check(file, diag);
+        if (r == 0)
                 r = check_sizes(requirements, diag);
         if (r == 0)
                 r = check_peers(&requirements->machine_of, &requirements->conflicts, "conflict",
@@ -457,8 +463,8 @@ int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys) {
 bool requirements_key_is_single(const char *name) {
         const Key *key = key_find(name);
 
-        return key && (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
-                       key->kind == KIND_EXCLUSIVE);
+        return key && (key->kind == KIND_MACHINE_ID || key->kind == KIND_DATA ||
+                       key->kind == KIND_GLOBAL || key->kind == KIND_EXCLUSIVE);
 }
 
 const char *requirements_key(size_t number) {

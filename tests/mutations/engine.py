@@ -2,6 +2,10 @@
 """Mutations of engine/; `run` says what the columns are."""
 
 MUTATIONS = [
+    ("home-lost-with-unload", "engine/cluster-wishes.c", " || record.home", "",
+     "tests/unit/engine/test-home", "an unloaded unit returns to its data"),
+    ("home-outlasts-destroy", "engine/home.c", "free_text(TAKE(unit->stored.home));", "(void)unit;",
+     "tests/unit/engine/test-home", "a new unit of the same name may go anywhere"),
     ("engine-without-fence", "engine/engine.c",
      "        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);\n", "",
      "tests/sim/simulate", "no write of a deposed engine is accepted"),

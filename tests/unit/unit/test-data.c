@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <errno.h>
+
+#include "lib/unit/data.h"
+#include "lib/unit/requirements.h"
+#include "tests/unit/fault.h"
+
+static UnitFile *parse(const char *text) {
+        UnitFile *file = NULL;
+
+        ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
+        return file;
+}
+
+static void expect(const char *const *texts, size_t n_texts, bool is_local) {
+        for (size_t i = 0; i < n_texts; i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse(texts[i]);
+
+                ck_assert_msg(unit_data_is_local(file) == is_local, "%s", texts[i]);
+                ck_assert_int_eq(unit_data_check(file, NULL), 0);
+        }
+}
+
+START_TEST(test_data_that_is_local) {
+        static const char *const texts[] = {
+                "[Container]\nVolume=data.volume:/data",
+                "[Container]\nVolume=db-%i:/data:ro",
+                "[Container]\nVolume=/srv/db:/data:Z,rw",
+                "[Container]\nVolume=/runs:/ro",
+                "[Container]\nVolume=%S/db:/data\nVolume=/run/a:/a",
+                "[Container]\nVolume=db:/data\nMount=",
+                "[Container]\nMount=type=volume,source=db,target=/data",
+                "[Container]\nMount=src=/srv,type=bind,dst=/data,ro=false",
+                "[Container]\nVolume=db:/data\n[X-Fleet]\nData=shared\nData=",
+                "[Pod]\nVolume=db:/data",
+                "[X-Fleet]\nData=local",
+        };
+
+        expect(texts, ELEMENTSOF(texts), true);
+}
+END_TEST
+
+START_TEST(test_data_that_is_not_local) {
+        static const char *const texts[] = {
+                "[Container]\nVolume=/cache",
+                "[Container]\nVolume=/etc/ssl:/ssl:z,ro",
+                "[Container]\nVolume=/srv:/srv:O",
+                "[Container]\nVolume=/dev:/dev\nVolume=%t/a.sock:/a.sock",
+                "[Container]\nVolume=./web.conf:/etc/web.conf",
+                "[Container]\nVolume=db:/data\nVolume=",
+                "[Container]\nMount=type=tmpfs,target=/data",
+                "[Container]\nMount=type=image,source=tools,target=/tools",
+                "[Container]\nMount=type=bind,src=/srv,readonly,dst=/srv",
+                "[Container]\nMount=type=bind,src",
+                "[Container]\nVolume=db:/data\n[X-Fleet]\nData=shared",
+                "[Container]\nVolume=db:/data\n[X-Fleet]\nData=disposable",
+                "[Service]\nVolume=db:/data\nStateDirectory=db",
+        };
+
+        expect(texts, ELEMENTSOF(texts), false);
+}
+END_TEST
+
+START_TEST(test_a_misspelt_kind_of_data_is_refused) {
+        _cleanup_(unit_file_freep) UnitFile *file = parse("[X-Fleet]\nData=locale");
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        Diag diag = { 0 };
+
+        ck_assert_int_eq(requirements_new(&requirements, file, NULL), 0);
+        ck_assert_int_eq(requirements_check(requirements, file, &diag), -EINVAL);
+        ck_assert_str_eq(diag.message, "Data=locale: it must be local, shared or disposable");
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_data_that_is_local,
+                test_data_that_is_not_local,
+                test_a_misspelt_kind_of_data_is_refused,
+        };
+
+        return tests_run("unit data", tests, ELEMENTSOF(tests));
+}
