@@ -16,7 +16,7 @@
 #include <syslog.h>
 
 #include "agent/job-file.h"
-#include "agent/job-private.h"
+#include "agent/job-runs.h"
 #include "lib/base/log.h"
 
 enum {
@@ -26,7 +26,7 @@ enum {
 
 /* Reads the record. While the job waits, watches it, and the unit's state on another machine. */
 struct JobWatch {
-        AgentJob *job; /* back pointer */
+        JobRuns *runs; /* back pointer */
         RegistryFollow follow;
         char *machine;     /* owned: that machine, or NULL */
         uint64_t first_us; /* when its state was first known; 0 = not yet */
@@ -36,12 +36,12 @@ struct JobWatch {
         char text[80];     /* what the job waits for */
 };
 
-static bool is_global(const AgentJob *job) {
-        return job->unit->job_kind == AGENT_JOB_GLOBAL;
+static bool is_global(const JobRuns *runs) {
+        return runs->unit->job_kind == AGENT_JOB_GLOBAL;
 }
 
-static void runs_retry_later(AgentJob *job) {
-        timer_set_in(job->unit->agent->loop, &job->timer, RUNS_RETRY_US);
+static void runs_retry_later(JobRuns *runs) {
+        timer_set_in(runs->unit->agent->loop, &runs->timer, RUNS_RETRY_US);
 }
 
 /* The file of this machine */
@@ -61,29 +61,42 @@ static JobFile agent_job_file(Agent *agent) {
         return file;
 }
 
-static int file_ask(AgentJob *job) {
-        Agent *agent = job->unit->agent;
-        const JobFile file = agent_job_file(agent);
-        const JobRun run = job_file_read(&file, job->unit->name);
+static void on_file_read(LoopDeferred *deferred) {
+        JobRuns *runs = container_of(deferred, JobRuns, answer);
 
-        job_runs_leave(job);
-        job_record_done(&job->record);
-        job->is_bad = false;
+        runs->judge(runs);
+}
+
+static void on_file_written(LoopDeferred *deferred) {
+        JobRuns *runs = container_of(deferred, JobRuns, answer);
+
+        runs->written(runs);
+}
+
+static int file_ask(JobRuns *runs) {
+        Agent *agent = runs->unit->agent;
+        const JobFile file = agent_job_file(agent);
+        const JobRun run = job_file_read(&file, runs->unit->name);
+
+        job_runs_leave(runs);
+        job_record_done(&runs->record);
+        runs->is_bad = false;
         if (run.generation > 0) {
-                job->record = (JobRecord){ .machine = strdup(agent->machine),
-                                           .boot_id = agent->boot_id ? strdup(agent->boot_id)
-                                                                     : NULL,
-                                           .generation = run.generation,
-                                           .has_ended = run.has_ended };
-                if (!job->record.machine || (agent->boot_id && !job->record.boot_id))
+                runs->record = (JobRecord){ .machine = strdup(agent->machine),
+                                            .boot_id = agent->boot_id ? strdup(agent->boot_id)
+                                                                      : NULL,
+                                            .generation = run.generation,
+                                            .has_ended = run.has_ended };
+                if (!runs->record.machine || (agent->boot_id && !runs->record.boot_id))
                         return -ENOMEM;
         }
-        loop_defer(agent->loop, &job->answer);
+        runs->answer.fn = on_file_read;
+        loop_defer(agent->loop, &runs->answer);
         return 0;
 }
 
-static void file_note(AgentJob *job, const JobRun *run) {
-        const AgentUnit *unit = job->unit;
+static void file_note(JobRuns *runs, const JobRun *run) {
+        const AgentUnit *unit = runs->unit;
         const JobFile file = agent_job_file(unit->agent);
         int r = job_file_write(&file, unit->name, run);
 
@@ -92,74 +105,66 @@ static void file_note(AgentJob *job, const JobRun *run) {
                          "Cannot note in %s how far %s is: %s; it may run again when fleet is "
                          "restarted",
                          file.path, unit->name, strerror(-r));
-        loop_defer(unit->agent->loop, &job->answer);
-}
-
-static void on_answer(LoopDeferred *deferred) {
-        AgentJob *job = container_of(deferred, AgentJob, answer);
-
-        if (job->phase == JOB_CLAIMING || job->phase == JOB_ENDING)
-                job_written(job);
-        else
-                job_judge(job);
+        runs->answer.fn = on_file_written;
+        loop_defer(unit->agent->loop, &runs->answer);
 }
 
 /* Reading the record */
 
-static AgentJob *job_of(RegistryFollow *follow) {
-        return container_of(follow, JobWatch, follow)->job;
+static JobRuns *runs_of(RegistryFollow *follow) {
+        return container_of(follow, JobWatch, follow)->runs;
 }
 
 static void on_reset(RegistryFollow *follow) {
-        AgentJob *job = job_of(follow);
+        JobRuns *runs = runs_of(follow);
 
-        job_record_done(&job->record);
-        job->revision = 0;
-        job->is_bad = job->watch->has_state = false;
+        job_record_done(&runs->record);
+        runs->revision = 0;
+        runs->is_bad = runs->watch->has_state = false;
 }
 
-static void job_take_record(AgentJob *job, const Record *record) {
+static void runs_take_record(JobRuns *runs, const Record *record) {
         bool is_there = !record->is_deleted && !record->is_bad;
 
-        job_record_done(&job->record);
-        job->revision = record->is_deleted ? 0 : record->mod_revision;
-        job->is_bad = record->is_bad;
+        job_record_done(&runs->record);
+        runs->revision = record->is_deleted ? 0 : record->mod_revision;
+        runs->is_bad = record->is_bad;
         if (!is_there)
                 return;
-        job->record = record->job;
-        job->record.machine = strdup(record->job.machine);
-        job->record.boot_id = record->job.boot_id ? strdup(record->job.boot_id) : NULL;
+        runs->record = record->job;
+        runs->record.machine = strdup(record->job.machine);
+        runs->record.boot_id = record->job.boot_id ? strdup(record->job.boot_id) : NULL;
         /* Out of memory: what cannot be read is read again. */
-        job->is_bad = !job->record.machine || (record->job.boot_id && !job->record.boot_id);
+        runs->is_bad = !runs->record.machine || (record->job.boot_id && !runs->record.boot_id);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
-        AgentJob *job = job_of(follow);
+        JobRuns *runs = runs_of(follow);
 
         if (record->key.kind == RECORD_JOB)
-                job_take_record(job, record);
+                runs_take_record(runs, record);
         else {
-                job->watch->has_state = !record->is_deleted;
-                job->watch->had_state = true;
+                runs->watch->has_state = !record->is_deleted;
+                runs->watch->had_state = true;
         }
         if (follow->is_synced)
-                job_judge(job);
+                runs->judge(runs);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
-        AgentJob *job = job_of(follow);
+        JobRuns *runs = runs_of(follow);
 
         (void)revision;
-        if (job->watch->first_us == 0)
-                job->watch->first_us = loop_now_us(job->unit->agent->loop);
-        job_judge(job);
+        if (runs->watch->first_us == 0)
+                runs->watch->first_us = loop_now_us(runs->unit->agent->loop);
+        runs->judge(runs);
 }
 
 static int watch_start(JobWatch *watch) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_synced = on_synced };
-        const AgentUnit *unit = watch->job->unit;
+        const AgentUnit *unit = watch->runs->unit;
         const RegistryFollowKey keys[] = {
                 { .key = { .kind = RECORD_JOB, .unit = unit->name },
                   .is_list_only = !watch->is_lasting },
@@ -171,45 +176,45 @@ static int watch_start(JobWatch *watch) {
 }
 
 /* Begins to read the record, and with `is_lasting` to watch it. */
-static int watch_begin(AgentJob *job, bool is_lasting) {
-        const char *machine = is_lasting ? job->record.machine : NULL;
+static int watch_begin(JobRuns *runs, bool is_lasting) {
+        const char *machine = is_lasting ? runs->record.machine : NULL;
         JobWatch *watch = calloc(1, sizeof(*watch));
 
-        job_runs_leave(job);
+        job_runs_leave(runs);
         if (!watch)
                 return -ENOMEM;
-        job->watch = watch;
-        watch->job = job;
+        runs->watch = watch;
+        watch->runs = runs;
         watch->is_lasting = is_lasting;
         watch->machine = machine ? strdup(machine) : NULL;
         return machine && !watch->machine ? -ENOMEM : watch_start(watch);
 }
 
-static void runs_ask(AgentJob *job, bool is_lasting) {
-        int r = is_global(job) ? file_ask(job) : watch_begin(job, is_lasting);
+static void runs_ask(JobRuns *runs, bool is_lasting) {
+        int r = is_global(runs) ? file_ask(runs) : watch_begin(runs, is_lasting);
 
         if (r < 0) {
-                job_runs_leave(job);
-                runs_retry_later(job);
+                job_runs_leave(runs);
+                runs_retry_later(runs);
         }
 }
 
-void job_runs_ask(AgentJob *job) {
-        runs_ask(job, false);
+void job_runs_ask(JobRuns *runs) {
+        runs_ask(runs, false);
 }
 
-JobAway job_runs_watch(AgentJob *job) {
-        Loop *loop = job->unit->agent->loop;
-        JobWatch *watch = job->watch;
+JobAway job_runs_watch(JobRuns *runs) {
+        Loop *loop = runs->unit->agent->loop;
+        JobWatch *watch = runs->watch;
         uint64_t counts_us;
 
-        if (!watch->is_lasting || !streq_optional(watch->machine, job->record.machine)) {
-                runs_ask(job, true);
+        if (!watch->is_lasting || !streq_optional(watch->machine, runs->record.machine)) {
+                runs_ask(runs, true);
                 return JOB_AWAY_ASKED;
         }
 
-        timer_clear(&job->timer);
-        if (job->is_bad) {
+        timer_clear(&runs->timer);
+        if (runs->is_bad) {
                 (void)snprintf(watch->text, sizeof(watch->text),
                                "waits: the record of its last run cannot be read");
                 return JOB_AWAY_THERE;
@@ -222,18 +227,18 @@ JobAway job_runs_watch(AgentJob *job) {
         counts_us = watch->first_us + RUNS_ABSENT_US;
         if (watch->had_state || loop_now_us(loop) >= counts_us)
                 return JOB_AWAY_GONE;
-        timer_set_at(loop, &job->timer, counts_us);
+        timer_set_at(loop, &runs->timer, counts_us);
         return JOB_AWAY_THERE;
 }
 
-const char *job_runs_text(const AgentJob *job) {
-        return job->phase == JOB_AWAITING && job->watch ? job->watch->text : NULL;
+const char *job_runs_text(const JobRuns *runs) {
+        return runs->watch ? runs->watch->text : NULL;
 }
 
-void job_runs_leave(AgentJob *job) {
-        JobWatch *watch = TAKE(job->watch);
+void job_runs_leave(JobRuns *runs) {
+        JobWatch *watch = TAKE(runs->watch);
 
-        timer_clear(&job->timer);
+        timer_clear(&runs->timer);
         if (!watch)
                 return;
         registry_follow_stop(&watch->follow);
@@ -242,19 +247,19 @@ void job_runs_leave(AgentJob *job) {
 }
 
 static void on_timer(LoopTimer *timer) {
-        AgentJob *job = container_of(timer, AgentJob, timer);
+        JobRuns *runs = container_of(timer, JobRuns, timer);
 
-        if (!job->watch)
-                runs_ask(job, false);
-        else if (job->watch->follow.is_synced)
-                job_judge(job);
+        if (!runs->watch)
+                runs_ask(runs, false);
+        else if (runs->watch->follow.is_synced)
+                runs->judge(runs);
 }
 
 /* Writing it */
 
 static void on_written(RegistryWrite *write, int status, int64_t revision) {
-        AgentJob *job = container_of(write, AgentJob, write);
-        Agent *agent = job->unit->agent;
+        JobRuns *runs = container_of(write, JobRuns, write);
+        Agent *agent = runs->unit->agent;
 
         agent->n_writes--;
         registry_write_clear(write);
@@ -264,72 +269,74 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
         }
 
         if (status != 0) {
-                runs_retry_later(job);
+                runs_retry_later(runs);
                 return;
         }
-        job->revision = revision;
-        job_written(job);
+        runs->revision = revision;
+        runs->written(runs);
 }
 
 /* `run` is NULL if there is nothing to keep. */
-static void record_write(AgentJob *job, const JobRun *run) {
-        const AgentUnit *unit = job->unit;
+static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
+        const AgentUnit *unit = runs->unit;
         Agent *agent = unit->agent;
         const RecordKey key = { .kind = RECORD_JOB, .unit = unit->name };
         const RecordKey row = { .kind = RECORD_SCHEDULE,
                                 .machine = agent->machine,
                                 .unit = unit->name };
 
-        registry_write_begin(&job->write, agent->registry);
-        registry_write_if_open(&job->write);
-        registry_write_if_modified_at(&job->write, key, job->revision);
-        if (job->phase == JOB_CLAIMING)
-                registry_write_if_modified_at(&job->write, row, unit->row_revision);
+        registry_write_begin(&runs->write, agent->registry);
+        registry_write_if_open(&runs->write);
+        registry_write_if_modified_at(&runs->write, key, runs->revision);
+        if (is_claim)
+                registry_write_if_modified_at(&runs->write, row, unit->row_revision);
         if (run) {
-                const JobRecord record = { .machine = agent->machine,
-                                           .boot_id = agent->boot_id,
-                                           .generation = run->generation,
-                                           .has_ended = run->has_ended };
+                JobRecord record = *run;
 
-                registry_write_put_job(&job->write, unit->name, &record);
+                record.machine = agent->machine;
+                record.boot_id = agent->boot_id;
+                registry_write_put_job(&runs->write, unit->name, &record);
         } else
-                registry_write_delete(&job->write, key);
-        if (registry_write_commit(&job->write, on_written) < 0)
-                runs_retry_later(job);
+                registry_write_delete(&runs->write, key);
+        if (registry_write_commit(&runs->write, on_written) < 0)
+                runs_retry_later(runs);
         else
                 agent->n_writes++;
 }
 
-void job_runs_write(AgentJob *job) {
-        const JobRun run = { .generation = job->generation, .has_ended = job->phase == JOB_ENDING };
-        bool is_kept = job->phase == JOB_CLAIMING || job->is_well;
-
-        if (is_global(job))
-                file_note(job, is_kept ? &run : NULL);
+void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
+        if (!is_global(runs))
+                record_write(runs, run, is_claim);
+        else if (run)
+                file_note(runs,
+                          &(JobRun){ .generation = run->generation, .has_ended = run->has_ended });
         else
-                record_write(job, is_kept ? &run : NULL);
+                file_note(runs, NULL);
 }
 
-bool job_runs_is_busy(const AgentJob *job) {
-        return registry_write_is_pending(&job->write) || list_node_is_linked(&job->answer.node);
+bool job_runs_is_busy(const JobRuns *runs) {
+        return registry_write_is_pending(&runs->write) || list_node_is_linked(&runs->answer.node);
 }
 
 /* Beginning and end */
 
-void job_runs_init(AgentJob *job) {
-        job->timer.fn = on_timer;
-        job->answer.fn = on_answer;
+void job_runs_init(JobRuns *runs, AgentUnit *unit, void (*judge)(JobRuns *runs),
+                   void (*written)(JobRuns *runs)) {
+        runs->unit = unit;
+        runs->judge = judge;
+        runs->written = written;
+        runs->timer.fn = on_timer;
 }
 
-void job_runs_close(AgentJob *job) {
-        job_runs_leave(job);
-        loop_defer_cancel(&job->answer);
-        registry_write_cancel(&job->write);
+void job_runs_close(JobRuns *runs) {
+        job_runs_leave(runs);
+        loop_defer_cancel(&runs->answer);
+        registry_write_cancel(&runs->write);
 }
 
-void job_runs_done(AgentJob *job) {
-        job_runs_leave(job);
-        loop_defer_cancel(&job->answer);
-        registry_write_clear(&job->write);
-        job_record_done(&job->record);
+void job_runs_done(JobRuns *runs) {
+        job_runs_leave(runs);
+        loop_defer_cancel(&runs->answer);
+        registry_write_clear(&runs->write);
+        job_record_done(&runs->record);
 }

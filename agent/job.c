@@ -32,7 +32,8 @@
 
 #include <syslog.h>
 
-#include "agent/job-private.h"
+#include "agent/job-runs.h"
+#include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
 #include "lib/base/log.h"
@@ -40,6 +41,25 @@
 #include "lib/unit/requirements.h"
 
 enum { JOB_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
+
+typedef enum JobPhase {
+        JOB_ASKING,   /* its record is being read */
+        JOB_AWAITING, /* another machine may still run it, or the record is unreadable */
+        JOB_CLAIMING, /* the record that it begins here is being written */
+        JOB_CLAIMED,  /* it may start, or a step is starting it */
+        JOB_RUNNING,  /* it runs, and no step waits for its end */
+        JOB_ENDING,   /* the record of its end is being written */
+        JOB_ENDED,    /* the request is done */
+        JOB_FINDING,  /* no row says which request it was for: its record is being read */
+} JobPhase;
+
+struct AgentJob {
+        AgentUnit *unit; /* back pointer */
+        JobRuns runs;
+        uint64_t generation; /* of the request */
+        JobPhase phase;
+        bool is_well; /* ENDING: it ended well */
+};
 
 int agent_job_kind(const UnitFile *file, AgentJobKind *ret_kind) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
@@ -56,7 +76,7 @@ int agent_job_kind(const UnitFile *file, AgentJobKind *ret_kind) {
 static void job_free(AgentJob *job) {
         AgentUnit *unit = job->unit;
 
-        job_runs_done(job);
+        job_runs_done(&job->runs);
         unit->job = NULL;
         free(job);
         agent_mark_state(unit);
@@ -76,7 +96,9 @@ static const char *unit_active(const AgentUnit *unit) {
 
 /* The record */
 
-void job_written(AgentJob *job) {
+static void job_written(JobRuns *runs) {
+        AgentJob *job = container_of(runs, AgentJob, runs);
+
         if (job->phase == JOB_CLAIMING)
                 job_set_phase(job, JOB_CLAIMED);
         else if (job->is_well)
@@ -88,10 +110,13 @@ void job_written(AgentJob *job) {
 }
 
 static void job_write(AgentJob *job, JobPhase phase) {
-        job_runs_leave(job);
+        const JobRecord run = { .generation = job->generation, .has_ended = phase == JOB_ENDING };
+        const bool is_claim = phase == JOB_CLAIMING;
+
+        job_runs_leave(&job->runs);
         job->phase = phase;
         job->unit->knows_runs = true;
-        job_runs_write(job);
+        job_runs_write(&job->runs, is_claim || job->is_well ? &run : NULL, is_claim);
 }
 
 static void job_end(AgentJob *job, bool is_well) {
@@ -119,15 +144,15 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
 static bool job_may_have_run(const AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
-        return !unit->knows_runs && job->record.boot_id &&
-               streq_optional(job->record.boot_id, unit->agent->boot_id);
+        return !unit->knows_runs && job->runs.record.boot_id &&
+               streq_optional(job->runs.record.boot_id, unit->agent->boot_id);
 }
 
 static void job_resume(AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
         if (!job_may_have_run(job) || !streq(unit_active(unit), "inactive")) {
-                job_runs_leave(job);
+                job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_CLAIMED);
                 return;
         }
@@ -137,7 +162,7 @@ static void job_resume(AgentJob *job) {
 
 /* Another machine began the job, or the record cannot be read. */
 static void job_await(AgentJob *job) {
-        switch (job_runs_watch(job)) {
+        switch (job_runs_watch(&job->runs)) {
         case JOB_AWAY_ASKED:
                 break;
         case JOB_AWAY_THERE:
@@ -164,9 +189,9 @@ static void job_found(AgentJob *job) {
         bool may_have_run = job_may_have_run(job);
 
         job->unit->knows_runs = true;
-        job->generation = job->record.generation;
-        if (may_have_run && job_past(&job->record, machine, job->generation) == PAST_HERE) {
-                job_runs_leave(job);
+        job->generation = job->runs.record.generation;
+        if (may_have_run && job_past(&job->runs.record, machine, job->generation) == PAST_HERE) {
+                job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_RUNNING);
                 return;
         }
@@ -174,12 +199,13 @@ static void job_found(AgentJob *job) {
         job_free(job);
 }
 
-void job_judge(AgentJob *job) {
-        JobPast past = job_past(&job->record, job->unit->agent->machine, job->generation);
+static void job_judge(JobRuns *runs) {
+        AgentJob *job = container_of(runs, AgentJob, runs);
+        JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
 
         if (job->phase == JOB_FINDING)
                 job_found(job);
-        else if (job->is_bad || (past == PAST_ELSEWHERE && job->phase != JOB_ENDING))
+        else if (job->runs.is_bad || (past == PAST_ELSEWHERE && job->phase != JOB_ENDING))
                 job_await(job);
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
@@ -190,7 +216,7 @@ void job_judge(AgentJob *job) {
         else {
                 log_unit(LOG_INFO, job->unit->name, "%s has run and is not run again",
                          job->unit->name);
-                job_runs_leave(job);
+                job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_ENDED);
         }
 }
@@ -208,7 +234,8 @@ void agent_job_look(AgentUnit *unit) {
         AgentJob *job = unit->job;
         const char *active;
 
-        if (!job || job->phase == JOB_ENDING || job->phase == JOB_FINDING || job_runs_is_busy(job))
+        if (!job || job->phase == JOB_ENDING || job->phase == JOB_FINDING ||
+            job_runs_is_busy(&job->runs))
                 return;
 
         active = unit_active(job->unit);
@@ -224,7 +251,7 @@ void agent_job_look(AgentUnit *unit) {
 static void job_begin(AgentJob *job, uint64_t generation) {
         job->generation = generation;
         job->phase = generation == 0 ? JOB_FINDING : JOB_ASKING;
-        job_runs_ask(job);
+        job_runs_ask(&job->runs);
 }
 
 static void unit_begin_job(AgentUnit *unit, uint64_t generation) {
@@ -234,7 +261,7 @@ static void unit_begin_job(AgentUnit *unit, uint64_t generation) {
                 return;
         }
         unit->job->unit = unit;
-        job_runs_init(unit->job);
+        job_runs_init(&unit->job->runs, unit, job_judge, job_written);
         job_begin(unit->job, generation);
 }
 
@@ -257,7 +284,7 @@ static bool unit_must_stay(AgentUnit *unit) {
 /* The step for a job that is to be started or restarted. */
 static AgentStep job_step(AgentJob *job, AgentStep step) {
         bool is_started = job->phase == JOB_RUNNING && step == AGENT_STEP_START;
-        bool is_busy = job->phase == JOB_ENDING || job_runs_is_busy(job);
+        bool is_busy = job->phase == JOB_ENDING || job_runs_is_busy(&job->runs);
 
         if (is_busy || is_started)
                 return AGENT_STEP_NONE;
@@ -293,7 +320,7 @@ AgentStep agent_job_step(AgentUnit *unit, AgentStep step) {
         case AGENT_STEP_STOP:
                 /* It is interrupted. */
                 unit->knows_runs = true;
-                if (job && job->phase != JOB_ENDING && !job_runs_is_busy(job))
+                if (job && job->phase != JOB_ENDING && !job_runs_is_busy(&job->runs))
                         job_free(job);
                 return step;
         case AGENT_STEP_UNLOAD:
@@ -314,12 +341,13 @@ bool agent_job_ended(AgentUnit *unit, bool is_well) {
 }
 
 const char *agent_job_text(const AgentUnit *unit) {
-        return unit->job ? job_runs_text(unit->job) : NULL;
+        return unit->job && unit->job->phase == JOB_AWAITING ? job_runs_text(&unit->job->runs)
+                                                             : NULL;
 }
 
 void agent_job_close(AgentUnit *unit) {
         if (unit->job)
-                job_runs_close(unit->job);
+                job_runs_close(&unit->job->runs);
 }
 
 void agent_job_free(AgentUnit *unit) {
