@@ -5,7 +5,7 @@
  * step.c (doing it), after.c and handover.c (waiting for other machines before a unit starts here,
  * or stops here), wait.c (what both share), needs.c (waiting for the files of other units), job.c
  * (jobs, which run once per request), exclusive.c (units that never run twice), leave.c (leaving the
- * cluster), state.c (reports). */
+ * cluster), timer.c (persistent timers), state.c (reports). */
 
 #include "agent/agent.h"
 #include "agent/pace.h"
@@ -21,6 +21,7 @@ typedef struct AgentWait AgentWait;
 typedef struct AgentHold AgentHold;
 typedef struct AgentNeeds AgentNeeds;
 typedef struct AgentJob AgentJob;
+typedef struct AgentTimer AgentTimer;
 
 /* What the schedule says of a unit on this machine. */
 typedef enum AgentRowState {
@@ -68,6 +69,7 @@ struct AgentUnit {
         AgentHold *hold;          /* owned: its hold, if we have or want one, or NULL */
         AgentNeeds *needs;        /* owned: the units that it needs, or NULL */
         AgentJob *job;            /* owned: the run of a job, while it is not done; or NULL */
+        AgentTimer *timer;        /* owned: the runs of a persistent timer, or NULL */
         char *why;                /* owned: why the last request failed, or NULL */
         LoopTimer retry;          /* while set, the next step waits */
         ListNode work_node;       /* Agent.to_work */
@@ -148,6 +150,7 @@ struct Agent {
         HashMap files;
         List to_work;     /* units that need a decision */
         List needing;     /* AgentNeeds.node */
+        List timers;      /* AgentTimer.node */
         List states_due;  /* units whose state may differ from the store */
         List states_sent; /* units whose state is being written */
         RegistryFollow follow;

@@ -25,6 +25,7 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 
@@ -64,6 +65,7 @@ void agent_unit_free(AgentUnit *unit) {
         agent_hold_free(unit);
         agent_needs_free(unit);
         agent_job_free(unit);
+        agent_timer_free(unit);
         timer_clear(&unit->retry);
         list_remove(&unit->work_node);
         list_remove(&unit->state_node);
@@ -284,6 +286,7 @@ static void on_host_unit(const HostUnit *host_unit, void *userdata) {
                 return;
         }
 
+        agent_timer_notice(unit);
         agent_mark_work(unit);
         agent_mark_state(unit);
 }
@@ -381,6 +384,7 @@ void agent_close_rest(Agent *agent) {
 
                 agent_hold_close(unit);
                 agent_job_close(unit);
+                agent_timer_close(unit);
                 agent_wait_end(unit);
         }
         for (HashNode *node = hash_map_first(&agent->files); node;

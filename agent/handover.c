@@ -16,6 +16,9 @@
  * successor's machine is lost, the leader places the unit on another machine, or on this one again,
  * which then gets a row. While the store is unreachable, the unit keeps running.
  *
+ * A persistent timer is let go as soon as N has loaded it, and its service may first finish a run
+ * (timer.c).
+ *
  * A global unit has no placement. While the machine was away for long, its row here may have been
  * removed (engine/gone.h); the leader writes it again when it sees the machine return. So a machine
  * that has just returned also reads the unit's own record, and keeps a unit that is to run for a
@@ -30,6 +33,7 @@
 #include <syslog.h>
 
 #include "agent/agent-private.h"
+#include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 
@@ -61,6 +65,8 @@ typedef struct Handover {
                                           run */
         bool is_over;                  /* the wait for a new row is over */
         bool must_end;                 /* base.machine waits for us or is not to run the unit */
+        bool is_awaited;               /* ...it waits for us */
+        bool is_loaded;                /* base.machine has the unit's file */
         bool has_failed;               /* base.machine could not carry out its request */
         unsigned progress;             /* of the successor, see agent_progress() */
         uint64_t generation;           /* of the placement */
@@ -98,6 +104,8 @@ static bool successor_is_there(const Handover *handover) {
         const HostUnit *here = host_find(unit->agent->host, unit->name);
         bool is_answered = handover->successor_generation >= handover->generation;
 
+        if (unit->timer)
+                return handover->is_loaded && !handover->has_failed;
         if (handover->progress > 0)
                 return !here || handover->progress >= agent_progress(here->active);
         return is_answered && !handover->has_failed;
@@ -158,6 +166,10 @@ static void handover_check(Handover *handover) {
                 return;
         else if (may_get_its_row(handover))
                 handover_await_row(handover);
+        else if (handover->place == PLACE_MACHINE && !handover->is_awaited &&
+                 agent_timer_keeps(handover->base.unit))
+                agent_wait_say(&handover->base,
+                               "runs on: the run that the timer began has not ended");
         else if (handover->place != PLACE_MACHINE || handover->must_end ||
                  (!is_here(handover) && successor_is_there(handover)))
                 handover_let_go(handover);
@@ -206,10 +218,13 @@ static void on_placement(Handover *handover, const Record *record) {
 
 static void on_row(Handover *handover, const Record *record) {
         const ScheduleRecord *row = &record->schedule;
+        bool is_there = !record->is_deleted && !record->is_bad;
 
-        handover->must_end = !record->is_deleted && !record->is_bad &&
-                             (row->desired != JOB_STATE_LAUNCHED || row->exclusive_s > 0 ||
-                              strlist_has(&row->after, handover->base.unit->agent->machine));
+        handover->is_awaited = is_there &&
+                               (row->exclusive_s > 0 ||
+                                strlist_has(&row->after, handover->base.unit->agent->machine));
+        handover->must_end = handover->is_awaited ||
+                             (is_there && row->desired != JOB_STATE_LAUNCHED);
 }
 
 static void on_state(Handover *handover, const Record *record) {
@@ -217,6 +232,7 @@ static void on_state(Handover *handover, const Record *record) {
         bool is_there = !record->is_deleted && !record->is_bad;
 
         handover->progress = is_there ? agent_progress(state->active) : 0;
+        handover->is_loaded = is_there && state->hash[0] != '\0';
         handover->successor_generation = is_there ? state->generation : 0;
         handover->has_failed = is_there && (state->why || streq(state->active, "failed"));
 }
@@ -226,6 +242,7 @@ static void on_reset(RegistryFollow *follow) {
 
         handover->place = PLACE_UNDECIDED;
         handover->must_end = handover->has_failed = handover->is_to_run = false;
+        handover->is_awaited = handover->is_loaded = false;
         handover->progress = 0;
         handover->generation = handover->successor_generation = 0;
 }

@@ -290,6 +290,10 @@ static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
         registry_write_if_modified_at(&runs->write, key, runs->revision);
         if (is_claim)
                 registry_write_if_modified_at(&runs->write, row, unit->row_revision);
+        /* The row outlives a destroyed unit for a moment, and nobody would remove a timer's record. */
+        if (unit->timer)
+                registry_write_if_present(&runs->write,
+                                          (RecordKey){ .kind = RECORD_UNIT, .unit = unit->name });
         if (run) {
                 JobRecord record = *run;
 

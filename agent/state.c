@@ -22,6 +22,7 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 
@@ -65,6 +66,8 @@ static const char *unit_waits(const AgentUnit *unit) {
                 return agent_needs_text(unit);
         if (agent_job_text(unit))
                 return agent_job_text(unit);
+        if (agent_timer_text(unit))
+                return agent_timer_text(unit);
         if (agent_refusal_text(unit))
                 return agent_refusal_text(unit);
         return unit->lacks ? lack_text : agent_hold_text(unit);
@@ -194,9 +197,9 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
 static void unit_collect(AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
 
-        if (!unit->op && !unit->hold && !unit->job && unit->report == AGENT_REPORT_IDLE &&
-            unit->state_revision == 0 && !unit_has_state(unit, host_unit) &&
-            !list_node_is_linked(&unit->work_node))
+        if (!unit->op && !unit->hold && !unit->job && !unit->timer &&
+            unit->report == AGENT_REPORT_IDLE && unit->state_revision == 0 &&
+            !unit_has_state(unit, host_unit) && !list_node_is_linked(&unit->work_node))
                 agent_unit_free(unit);
 }
 

@@ -25,6 +25,7 @@
 #include "agent/leave.h"
 #include "agent/needs.h"
 #include "agent/step.h"
+#include "agent/timer.h"
 #include "agent/wait.h"
 
 enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that runs for this long keeps running */ };
@@ -127,25 +128,7 @@ static void unit_await(AgentUnit *unit, AgentStep step) {
                 agent_retry_later(unit);
 }
 
-static void unit_decide(AgentUnit *unit) {
-        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
-        AgentStep step;
-
-        unit_check_adopted(unit);
-        unit_recover(unit, host_unit);
-        agent_job_look(unit);
-        agent_hold_update(unit, agent_must_wait(unit));
-        step = unit_plan(unit, host_unit);
-        if (step == AGENT_STEP_WAIT || step == AGENT_STEP_KEEP) {
-                unit_await(unit, step);
-                return;
-        }
-        agent_wait_end(unit);
-        if (agent_needs_wait(unit, step == AGENT_STEP_START))
-                return;
-        step = agent_job_step(unit, step);
-        if (step == AGENT_STEP_NONE)
-                return;
+static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep step) {
         unit->n_falls = host_unit ? host_unit->n_falls : 0;
         if (step == AGENT_STEP_FORGET) {
                 unit_forget(unit);
@@ -164,6 +147,31 @@ static void unit_decide(AgentUnit *unit) {
                 return;
         }
         agent_begin(unit, step);
+}
+
+static void unit_decide(AgentUnit *unit) {
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+        AgentStep step;
+
+        unit_check_adopted(unit);
+        unit_recover(unit, host_unit);
+        agent_job_look(unit);
+        if (!agent_timer_look(unit)) {
+                agent_retry_later(unit);
+                return;
+        }
+        agent_hold_update(unit, agent_must_wait(unit));
+        step = unit_plan(unit, host_unit);
+        if (step == AGENT_STEP_WAIT || step == AGENT_STEP_KEEP) {
+                unit_await(unit, step);
+                return;
+        }
+        agent_wait_end(unit);
+        if (agent_needs_wait(unit, step == AGENT_STEP_START))
+                return;
+        step = agent_job_step(unit, agent_timer_step(unit, step));
+        if (step != AGENT_STEP_NONE)
+                unit_take_step(unit, host_unit, step);
 }
 
 void agent_work(Agent *agent) {

@@ -520,6 +520,14 @@ uint64_t host_guarded_until_us(const Host *host) {
         return host->vtable->guarded_until_us(host);
 }
 
+uint64_t host_stamp_us(const Host *host, const char *name) {
+        return host->vtable->stamp_us(host, name);
+}
+
+int host_set_stamp(Host *host, const char *name, uint64_t wall_us) {
+        return host->vtable->set_stamp(host, name, wall_us);
+}
+
 void host_close(Host *host, void (*closed)(Host *host, void *userdata), void *userdata) {
         assert(!host->is_closing);
 

@@ -151,6 +151,14 @@ int host_guard_until(Host *host, uint64_t until_us);
 /* The time set last, by this run of the daemon or an earlier one since boot; 0 = none. */
 uint64_t host_guarded_until_us(const Host *host);
 
+/* The stamp of a persistent timer: when it last fired on this machine (env_wall_us()); 0 if that is
+ * unknown. It outlives the unit's file and the boot. */
+uint64_t host_stamp_us(const Host *host, const char *name);
+
+/* Set it. The service manager reads it only when the timer starts, which then fires at once if it
+ * was due since. Returns 0 or a negative errno. */
+int host_set_stamp(Host *host, const char *name, uint64_t wall_us);
+
 /* Stop waiting for a request: its callback runs from the loop with -ECANCELED. The service manager
  * is not asked to undo anything. Does nothing if the request is idle or has already ended and its
  * callback is due. */

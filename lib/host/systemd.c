@@ -35,6 +35,7 @@
 #include "lib/base/log.h"
 #include "lib/host/attached-files.h"
 #include "lib/host/guard.h"
+#include "lib/host/stamp.h"
 #include "lib/host/systemd-ping.h"
 #include "lib/host/systemd-private.h"
 #include "lib/unit/unit-name.h"
@@ -555,6 +556,14 @@ static int host_systemd_attach(Host *base, const char *name, const char *hash, c
         return attached_files_put(host->files_directory, name, hash, data, n_bytes);
 }
 
+static uint64_t host_systemd_stamp_us(const Host *base, const char *name) {
+        return stamp_read_us(container_of(base, const HostSystemd, base)->use_user_manager, name);
+}
+
+static int host_systemd_set_stamp(Host *base, const char *name, uint64_t wall_us) {
+        return stamp_write(container_of(base, HostSystemd, base)->use_user_manager, name, wall_us);
+}
+
 static const HostVtable host_systemd_vtable = {
         .op_bytes = sizeof(SystemdOp),
         .entry_bytes = sizeof(SystemdUnit),
@@ -567,6 +576,8 @@ static const HostVtable host_systemd_vtable = {
         .attach = host_systemd_attach,
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
+        .stamp_us = host_systemd_stamp_us,
+        .set_stamp = host_systemd_set_stamp,
         .ask_end = systemd_end_begin,
         .ping = systemd_ping,
         .close = host_systemd_close,

@@ -25,6 +25,8 @@ int job_record_encode(const JobRecord *record, char **ret_json) {
         json_out_string(&out, "bootID", record->boot_id);
         json_out_true(&out, "ended", record->has_ended);
         json_out_number(&out, "generation", record->generation);
+        if (record->last_us > 0)
+                json_out_number(&out, "last", record->last_us);
         json_out_string(&out, "machine", record->machine);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
@@ -42,6 +44,8 @@ int job_record_decode(const char *json, size_t n_bytes, JobRecord *ret_record, D
                 r = json_in_get_bool(root, "ended", &record.has_ended, diag);
         if (r == 0)
                 r = json_in_get_number(root, "generation", &record.generation, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "last", &record.last_us, diag);
         if (r == 0)
                 r = json_in_require_string(root, "machine", &record.machine, diag);
         if (r < 0)

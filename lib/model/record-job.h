@@ -12,12 +12,14 @@
 
 /* job/<unit>: the last run of a job, a unit that is to run once per request (agent/job.c). Not on a
  * lease. Written by the agent of the machine that runs it, before the start and after a good end;
- * deleted when the run fails, and with the unit. */
+ * deleted when the run fails, and with the unit. For a persistent timer (agent/timer.c), it names
+ * the machine that may let it fire, and never ends. */
 typedef struct JobRecord {
         const char *machine; /* ID of the machine that began the run */
         const char *boot_id; /* of its boot, as in MachineRecord; or NULL */
         uint64_t generation; /* of the request that it carries out */
-        bool has_ended;      /* it ended well, so the request is done */
+        uint64_t last_us; /* timers: wall time at which the last run began that has ended; else 0 */
+        bool has_ended;   /* it ended well, so the request is done */
 } JobRecord;
 
 /* Free the members and zero them; to JSON; from JSON. As described in record.h. */

@@ -11,3 +11,10 @@ bool unit_runs_once(const UnitFile *file) {
 
         return type && streq(type, "oneshot") && !(remains && boolean_parse(remains) > 0);
 }
+
+bool unit_is_persistent_timer(const UnitFile *file) {
+        const char *calendar = unit_file_get_last(file, "Timer", "OnCalendar");
+        const char *persistent = unit_file_get_last(file, "Timer", "Persistent");
+
+        return calendar && *calendar != '\0' && persistent && boolean_parse(persistent) > 0;
+}

@@ -16,6 +16,7 @@ typedef struct FakeHabits {
         uint64_t queue_us;
         uint64_t start_us;
         uint64_t stop_us;
+        uint64_t period_us; /* of a persistent timer; 0 = it is none */
         bool fails, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
 } FakeHabits;
 
@@ -39,12 +40,20 @@ typedef struct FakeUnit {
         size_t n_bytes;                  /* of `text` */
         const char *load, *active, *sub; /* static */
         FakeJob job;
-        LoopTimer timer; /* the job's end */
+        LoopTimer timer;   /* the job's end */
+        LoopTimer elapse;  /* of a persistent timer */
+        uint64_t fired_us; /* wall time from which that counts */
         unsigned n_starts;
         unsigned n_deaths; /* since the last start job */
         bool has_file;
         bool is_queued; /* the job is a start that has not begun */
 } FakeUnit;
+
+/* The stamp of a persistent timer. */
+typedef struct FakeStamp {
+        char name[32]; /* "" = unused */
+        uint64_t wall_us;
+} FakeStamp;
 
 /* The machine. */
 struct FakeMachine {
@@ -53,6 +62,7 @@ struct FakeMachine {
         FakeHost *host;            /* borrowed; or NULL */
         LoopTimer guard;           /* set while Exclusive units may run */
         uint64_t guarded_until_us; /* 0 = never set since the boot */
+        FakeStamp stamps[4];       /* on its disk */
         bool is_connected;
         const char *taken; /* borrowed: name that the machine uses itself, or NULL */
         bool is_full;
@@ -107,3 +117,12 @@ void host_fake_unit_begin_job(FakeUnit *unit, FakeJob job);
  * `ret_needs` in any case. */
 int host_fake_habits_read(const char *name, const char *text, size_t n_bytes,
                           FakeHabits *ret_habits, UnitNeeds *ret_needs);
+
+/* host-fake-timer.c: the start job of a persistent timer is done; a unit that such timers may have
+ * started has ended. */
+void host_fake_timer_start(FakeUnit *unit);
+void host_fake_timers_go_on(const FakeUnit *service);
+
+/* See HostVtable. */
+uint64_t host_fake_stamp_us(const Host *base, const char *name);
+int host_fake_set_stamp(Host *base, const char *name, uint64_t wall_us);

@@ -54,6 +54,10 @@ void host_fake_unit_set_state(FakeUnit *unit, const char *active, const char *su
         if (was_active != is_active && machine->observer)
                 machine->observer(unit->name, is_active, machine->observer_userdata);
         fake_machine_publish(machine, unit);
+        if (!is_active)
+                timer_clear(&unit->elapse);
+        if (host_fake_unit_is_dead(unit))
+                host_fake_timers_go_on(unit);
 }
 
 static void unit_end_job(FakeUnit *unit, int status, const char *why) {
@@ -139,6 +143,9 @@ static void unit_on_timer(LoopTimer *timer) {
                 unit_run_start(unit);
         } else if (unit->job == FAKE_JOB_STOP || unit->job == FAKE_JOB_RESTART) {
                 unit_end_stop(unit);
+        } else if (unit->habits.period_us > 0) {
+                host_fake_timer_start(unit);
+                unit_end_job(unit, 0, NULL);
         } else if (unit->habits.dies) {
                 unit_live_and_die(unit);
         } else if (unit->habits.fails) {
@@ -161,7 +168,7 @@ static void unit_take_along(const FakeUnit *unit, FakeJob job) {
                 FakeUnit *other = container_of(node, FakeUnit, node);
 
                 if (host_fake_unit_is_active(other) && other->job == FAKE_JOB_NONE &&
-                    unit_needs_stop_with(&other->needs, unit->name))
+                    other->habits.period_us == 0 && unit_needs_stop_with(&other->needs, unit->name))
                         host_fake_unit_begin_job(other, job);
         }
 }
@@ -182,6 +189,7 @@ void host_fake_unit_begin_job(FakeUnit *unit, FakeJob job) {
 static FakeUnit *unit_free(FakeUnit *unit) {
         if (unit) {
                 timer_clear(&unit->timer);
+                timer_clear(&unit->elapse);
                 unit_needs_done(&unit->needs);
                 free(unit->text);
                 free(unit->name);

@@ -22,7 +22,7 @@ foreach name : ['cluster', 'leave', 'moves', 'brake', 'late', 'exclusive', 'gone
 endforeach
 
 # Plays stories; see `simulate --help`.
-story = static_library('story', 'mirror.c', 'story.c', 'story-calm.c', 'story-check.c', 'story-hand.c', 'story-history.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-trouble.c', 'story-user.c',
+story = static_library('story', 'mirror.c', 'story.c', 'story-calm.c', 'story-check.c', 'story-hand.c', 'story-history.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c',
   dependencies: check, link_with: [sim_cluster, fleetd_parts], include_directories: root)
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
 test('sim stories', simulate, args: ['--seeds', '100', '--steps', '8000'], suite: 'sim', timeout: 120)
@@ -36,6 +36,8 @@ test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds',
 test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', '60', '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with instances that are spread (story-spread.h).
 test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
+# Stories with persistent timers (story-timers.h).
+test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
 test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: 'sim', timeout: 120)
 test('sim fresh stories', simulate, args: ['--fresh', '--seeds', '100', '--steps', '8000'], suite: 'sim', timeout: 120)
 

@@ -260,7 +260,7 @@ static void set_quorum(Story *story, uint64_t for_us) {
 static bool mishap_comes(Story *story, unsigned what, size_t i) {
         if (what == 1)
                 memory_store_compact(story->sim.rig.memory, rig_revision(&story->sim.rig));
-        else if (what == 2)
+        else if (what == 2 && !story_has_timers(story))
                 story->sim.rig.env.wall_offset_us += (story_draw(story, 2) ? 1 : -1) * 3600LL *
                                                      US_PER_S;
         else if (what == 3 && story->sim.machines[i].agent)

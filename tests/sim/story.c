@@ -143,6 +143,8 @@ static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *
                 story_strain_note_lease(story, (size_t)key.machine, kv->lease);
         if (story->changes.n_former > 0 && !is_deletion)
                 story_check_former(story, &key, kv);
+        if (story_has_timers(story) && !is_deletion)
+                story_timers_check_commit(story, kv);
         mirror_apply(&story->mirror, &key, kv->value, is_deletion, story->sim.rig.env.now_us);
         if (key.kind == MIRROR_STATE && key.unit && key.machine >= 0)
                 story_note_state(story, &key);
@@ -154,7 +156,7 @@ static void on_activity(const char *name, bool is_active, void *userdata) {
         MirrorUnit *unit = mirror_find(&story->mirror, name, strlen(name));
         size_t i = (size_t)(machine - story->machines);
 
-        if (story->is_over)
+        if (story->is_over || !unit)
                 return;
         story_tell(story, "  machine %zu: %s %s", i, name, is_active ? "is active" : "ends");
         if (i == story_clone(story))
@@ -173,7 +175,9 @@ void story_observe(Story *story, size_t i) {
 /* The course */
 
 static void begin_class(Story *story) {
-        if (story->options.seed >= STORY_SPREAD_FROM)
+        if (story_has_timers(story))
+                story_timers_begin(story);
+        else if (story->options.seed >= STORY_SPREAD_FROM)
                 story_spread_begin(story);
         else if (story->options.seed >= STORY_LIFELIKE_FROM)
                 story_life_begin(story);
@@ -430,7 +434,9 @@ bool story_play(Story *story, const StoryOptions *options) {
                 play_calm(story);
         if (!story->is_violated && has_changes(options->seed))
                 play_changes(story);
-        if (options->seed >= STORY_SPREAD_FROM)
+        if (story_has_timers(story))
+                story_timers_in_calm(story);
+        else if (options->seed >= STORY_SPREAD_FROM)
                 story_spread_in_calm(story);
         story_end(story);
         return !story->is_violated;

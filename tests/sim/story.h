@@ -14,6 +14,7 @@
 #include "tests/sim/story-requests.h"
 #include "tests/sim/story-spread.h"
 #include "tests/sim/story-strain.h"
+#include "tests/sim/story-timers.h"
 
 enum { STORY_UNITS_MAX = MIRROR_UNITS_MAX };
 
@@ -110,6 +111,7 @@ struct Story {
         uint64_t random_state; /* its own, so that events do not depend on what daemons draw */
         StoryUnit units[STORY_UNITS_MAX];
         StoryMachine machines[SIM_MACHINES_MAX];
+        StoryTimer timers[STORY_TIMERS];
         StoryRequest requests[STORY_REQUESTS_MAX];
         StoryWait waits[STORY_WAITS_MAX];
         unsigned char owner[MIRROR_CLIENTS_MAX]; /* number of the client's machine, plus one */

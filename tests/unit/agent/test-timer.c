@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A persistent timer on two machines. It begins on the first, and is due every 100 seconds. */
+
+#include <stdio.h>
+
+#include "tests/unit/agent/fixture.h"
+#include "tests/unit/fault.h"
+
+#define TIMER   "[Timer]\nOnCalendar=daily\nPersistent=true\n[X-Fake]\nPeriodMs=100000\n[X-Fleet]\n"
+#define SERVICE "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=10000\n[X-Fleet]\n"
+
+static Sim sim;
+static uint64_t zero_us;
+static char runs[64]; /* the machine of each run, and a dot when it ends */
+
+static void on_run(const char *name, bool has_ended, void *userdata) {
+        const SimMachine *machine = userdata;
+
+        ck_assert_uint_lt(strlen(runs), sizeof(runs) - 1);
+        if (streq(name, "a.service"))
+                runs[strlen(runs)] = *(has_ended ? "." : machine->id);
+}
+
+static void until_ms(uint64_t ms) {
+        rig_run_ms(&sim.rig, ms - (sim.rig.env.now_us - zero_us) / US_PER_MS);
+}
+
+static void begin_with(const char *timer, const char *service) {
+        memset(runs, 0, sizeof(runs));
+        sim_init(&sim, 1, 2, false);
+        zero_us = sim.rig.env.now_us;
+        for (size_t i = 0; i < 2; i++)
+                fake_machine_set_run_observer(sim.machines[i].fake, on_run, &sim.machines[i]);
+        until_ms(1000);
+        sim_submit(&sim, "a.service", service, JOB_STATE_LOADED);
+        sim_submit(&sim, "a.timer", timer, JOB_STATE_LAUNCHED);
+}
+
+static void begin_until_ms(uint64_t ms) {
+        begin_with(TIMER, SERVICE "MachineOf=a.timer\n");
+        until_ms(ms);
+}
+
+static void end_with(const char *expected) {
+        until_ms(190000);
+        ck_assert_str_eq(runs, expected);
+        ck_assert_uint_eq(sim_copies(&sim, "a.timer"), 1);
+        sim_done(&sim);
+}
+
+static void lose(void) {
+        sim_power_off(&sim, 0);
+}
+
+static void boot(void) {
+        sim_power_off(&sim, 0);
+        sim_start(&sim, 0);
+}
+
+static void crash(void) {
+        sim_crash(&sim, 0);
+        rig_run_ms(&sim.rig, 4000);
+        sim_start(&sim, 0);
+}
+
+static void crash_and_lose(void) {
+        crash();
+        rig_run_ms(&sim.rig, 2000);
+        lose();
+}
+
+static void crash_and_forget(void) {
+        sim_crash(&sim, 0);
+        rig_remove(&sim.rig, "state/00000000000000000000000000000000/a.service");
+        sim_start(&sim, 0);
+}
+
+static void leave(void) {
+        sim_leave(&sim, 0);
+}
+
+static void leave_and_crash(void) {
+        leave();
+        rig_run_ms(&sim.rig, 2000);
+        crash();
+}
+
+static void leave_now(void) {
+        leave();
+        agent_leave_now(sim.machines[0].agent);
+}
+
+static void leave_with_clock_ahead(void) {
+        sim.rig.env.wall_offset_us -= 30 * US_PER_S;
+        leave();
+}
+
+static void stop_and_start(void) {
+        sim_submit(&sim, "a.timer", TIMER, JOB_STATE_LOADED);
+        rig_run_ms(&sim.rig, 3000);
+        sim_submit(&sim, "a.timer", TIMER, JOB_STATE_LAUNCHED);
+}
+
+START_TEST(test_timer_fires_once) {
+        static const struct {
+                void (*event)(void);
+                uint64_t at_ms;
+                const char *runs;
+        } rows[] = {
+                { lose, 95000, "1." },
+                { lose, 105000, "01." },
+                { lose, 111000, "0." },
+                { boot, 105000, "00." },
+                { boot, 111000, "0." },
+                { crash, 98000, "0." },
+                { crash_and_lose, 98000, "01." },
+                { crash_and_lose, 108000, "0." },
+                { crash_and_forget, 101000, "0." },
+                { leave, 95000, "1." },
+                { leave, 105000, "0." },
+                { leave, 111000, "0." },
+                { leave_and_crash, 101000, "0." },
+                { leave_and_crash, 106000, "0." },
+                { leave_now, 105000, "01." },
+                { leave_now, 110050, "0." },
+                { leave_with_clock_ahead, 111000, "0." },
+                { stop_and_start, 99000, "0." },
+                { stop_and_start, 109000, "0." },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                begin_until_ms(rows[i].at_ms);
+                rows[i].event();
+                until_ms(180000);
+                ck_assert_msg(streq(runs, rows[i].runs), "row %zu: %s", i, runs);
+                end_with(rows[i].runs);
+        }
+}
+END_TEST
+
+/* It falls due at every moment of a handover. */
+START_TEST(test_timer_due_while_handed_over) {
+        for (uint64_t at_ms = 99300; at_ms < 100010; at_ms += at_ms < 99900 ? 20 : 1) {
+                begin_until_ms(at_ms);
+                leave();
+                until_ms(115000);
+                ck_assert(sim.machines[0].has_left);
+                end_with(runs[0] == '0' ? "0." : "1.");
+        }
+}
+END_TEST
+
+START_TEST(test_timer_says_what_it_waits_for) {
+        begin_until_ms(101000);
+        leave();
+        sim_wait_state(&sim, 1, "a.timer", "waits for machine 00000000", 2000);
+        sim_wait_state(&sim, 0, "a.service", "the run that the timer began has not ended", 2000);
+        end_with("0.");
+}
+END_TEST
+
+START_TEST(test_timer_runs_on_if_its_successor_fails) {
+        begin_until_ms(50000);
+        fake_machine_set_full(sim.machines[1].fake, true);
+        sim_cut(&sim, 0, true);
+        until_ms(80000);
+        sim_cut(&sim, 0, false);
+        end_with("0.");
+}
+END_TEST
+
+START_TEST(test_destroying_a_timer_waits_for_no_run) {
+        begin_until_ms(101000);
+        sim_destroy(&sim, "a.timer");
+        rig_remove(&sim.rig, "job/a.timer");
+        until_ms(103000);
+        ck_assert_uint_eq(agent_stats(sim.machines[0].agent).n_units, 0);
+        ck_assert(!rig_has(&sim.rig, "job/a.timer"));
+        sim_submit(&sim, "a.timer", TIMER, JOB_STATE_LAUNCHED);
+        end_with("0");
+}
+END_TEST
+
+START_TEST(test_exclusive_timer_that_is_cut_off) {
+        begin_with(TIMER "Exclusive=true\n", SERVICE "MachineOf=a.timer\n");
+        until_ms(80000);
+        sim_cut(&sim, 0, true);
+        until_ms(150000);
+        sim_cut(&sim, 0, false);
+        end_with("1.");
+}
+END_TEST
+
+START_TEST(test_global_timer_has_no_record) {
+        begin_with(TIMER "Global=true\n", SERVICE "Global=true\n");
+        until_ms(150000);
+        ck_assert_uint_eq(strlen(runs), 4);
+        ck_assert(!rig_has(&sim.rig, "job/a.timer"));
+        sim_done(&sim);
+}
+END_TEST
+
+/* An earlier version has started it, and left no record. */
+START_TEST(test_timer_is_adopted) {
+        int64_t revision;
+
+        begin_until_ms(20000);
+        rig_remove(&sim.rig, "job/a.timer");
+        crash();
+        until_ms(40000);
+        revision = rig_revision(&sim.rig);
+        until_ms(95000);
+        ck_assert_int_eq(rig_revision(&sim.rig), revision);
+        lose();
+        end_with("1.");
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_timer_fires_once,
+                                       test_timer_due_while_handed_over,
+                                       test_timer_says_what_it_waits_for,
+                                       test_timer_runs_on_if_its_successor_fails,
+                                       test_destroying_a_timer_waits_for_no_run,
+                                       test_exclusive_timer_that_is_cut_off,
+                                       test_global_timer_has_no_record,
+                                       test_timer_is_adopted };
+
+        return tests_run("agent timer", tests, ELEMENTSOF(tests));
+}
