@@ -44,8 +44,11 @@ int schedule_record_encode(const ScheduleRecord *record, char **ret_json) {
         json_out_string(&out, "file", record->file);
         json_out_number(&out, "generation", record->generation);
         json_out_true(&out, "leaving", record->is_leaving);
+        if (record->memory_mib > 0)
+                json_out_number(&out, "memory", record->memory_mib);
         if (record->restart > 0)
                 json_out_number(&out, "restart", record->restart);
+        json_out_true(&out, "short", record->is_short);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
@@ -94,6 +97,10 @@ int schedule_record_decode(const char *json, size_t n_bytes, ScheduleRecord *ret
                 r = get_machines(root, "after", &record.after, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "leaving", &record.is_leaving, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "memory", &record.memory_mib, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "short", &record.is_short, diag);
         if (r < 0)
                 return r;
 
@@ -106,16 +113,20 @@ void placement_record_done(PlacementRecord *record) {
         free_text(record->home);
         free_text(record->machine);
         free_text(record->why);
+        free_text(record->from);
         strlist_done(&record->left);
         *record = (PlacementRecord){ 0 };
 }
 
 int placement_record_copy(const PlacementRecord *record, PlacementRecord *ret_to) {
-        PlacementRecord copy = { .generation = record->generation };
+        PlacementRecord copy = { .generation = record->generation,
+                                 .moved_s = record->moved_s,
+                                 .is_return = record->is_return };
 
         if ((record->machine && !(copy.machine = strdup(record->machine))) ||
             (record->why && !(copy.why = strdup(record->why))) ||
             (record->home && !(copy.home = strdup(record->home))) ||
+            (record->from && !(copy.from = strdup(record->from))) ||
             strlist_copy(&record->left, &copy.left) < 0) {
                 placement_record_done(&copy);
                 return -ENOMEM;
@@ -126,14 +137,11 @@ int placement_record_copy(const PlacementRecord *record, PlacementRecord *ret_to
         return 0;
 }
 
-static bool same_text(const char *a, const char *b) {
-        return a == b || (a && b && streq(a, b));
-}
-
 bool placement_record_equals(const PlacementRecord *a, const PlacementRecord *b) {
-        return a->generation == b->generation && same_text(a->machine, b->machine) &&
-               same_text(a->why, b->why) && same_text(a->home, b->home) &&
-               strlist_equals(&a->left, &b->left);
+        return a->generation == b->generation && streq_optional(a->machine, b->machine) &&
+               streq_optional(a->why, b->why) && strlist_equals(&a->left, &b->left) &&
+               streq_optional(a->from, b->from) && a->moved_s == b->moved_s &&
+               a->is_return == b->is_return && streq_optional(a->home, b->home);
 }
 
 int placement_record_encode(const PlacementRecord *record, char **ret_json) {
@@ -141,11 +149,15 @@ int placement_record_encode(const PlacementRecord *record, char **ret_json) {
         JsonOut out = json_out_begin(&buf);
 
         json_out_open(&out, '{');
+        json_out_string(&out, "from", record->from);
         json_out_number(&out, "generation", record->generation);
         json_out_string(&out, "home", record->home);
         if (record->left.n_items > 0)
                 json_out_strings(&out, "left", &record->left);
         json_out_string(&out, "machine", record->machine);
+        if (record->moved_s > 0)
+                json_out_number(&out, "moved", record->moved_s);
+        json_out_true(&out, "return", record->is_return);
         json_out_string(&out, "why", record->why);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
@@ -174,6 +186,12 @@ int placement_record_decode(const char *json, size_t n_bytes, PlacementRecord *r
                 r = get_machines(root, "left", &record.left, diag);
         if (r == 0)
                 r = get_machine(root, "machine", &record.machine, diag);
+        if (r == 0)
+                r = get_machine(root, "from", &record.from, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "moved", &record.moved_s, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "return", &record.is_return, diag);
         if (r == 0)
                 r = json_in_get_string(root, "why", &record.why, diag);
         if (r < 0)

@@ -79,6 +79,8 @@ typedef struct ScheduleRecord {
                                  take to stop it; it may be here only while the machine has its
                                  hold */
         bool is_leaving;      /* the machine is leaving, and the unit has no other place */
+        bool is_short;        /* the unit asked for more memory while the machine was away */
+        uint64_t memory_mib;  /* set aside for it there */
 } ScheduleRecord;
 
 /* Copy. Returns 0 or -ENOMEM. */
@@ -102,6 +104,9 @@ typedef struct PlacementRecord {
                          state of it, while it has no machine. Its next machine waits for them. At
                          most SCHEDULE_AFTER_MAX; empty if `machine` is set */
         const char *home; /* ID of the machine that has its data (engine/home.h), or NULL */
+        const char *from; /* while an order moves it: its old machine; else NULL */
+        uint64_t moved_s; /* when it last went from one machine to another, since 1970; 0 = never */
+        bool is_return;   /* it comes back, because it failed on `from` */
 } PlacementRecord;
 
 /* Replace the content of `ret_to` with a copy. Returns 0, or -ENOMEM, in which case `ret_to` is

@@ -80,11 +80,9 @@ static bool key_is(const CopySide *side, RecordKey key, const StoreBytes *bytes)
 }
 
 static Class classify(const CopySide *side, const StoreKv *kv) {
-        static const RecordKey local[] = { { .kind = RECORD_CLOSED },
-                                           { .kind = RECORD_ORIGIN },
-                                           { .kind = RECORD_LEADER },
-                                           { .kind = RECORD_CHECKUP },
-                                           { .kind = RECORD_REPORT } };
+        static const RecordKey local[] = { { .kind = RECORD_CLOSED },   { .kind = RECORD_ORIGIN },
+                                           { .kind = RECORD_LEADER },   { .kind = RECORD_CHECKUP },
+                                           { .kind = RECORD_PROGRESS }, { .kind = RECORD_REPORT } };
 
         for (size_t i = 0; i < ELEMENTSOF(local); i++)
                 if (key_is(side, local[i], &kv->key))

@@ -133,6 +133,22 @@ static int decode_evict(const StoreKv *kv, Record *record, Diag *diag) {
         return evict_record_decode(kv->value.data, kv->value.n_bytes, &record->evict, diag);
 }
 
+static int decode_order(const StoreKv *kv, Record *record, Diag *diag) {
+        return order_record_decode(kv->value.data, kv->value.n_bytes, &record->order, diag);
+}
+
+static void free_order(Record *record) {
+        order_record_done(&record->order);
+}
+
+static int decode_progress(const StoreKv *kv, Record *record, Diag *diag) {
+        return progress_record_decode(kv->value.data, kv->value.n_bytes, &record->progress, diag);
+}
+
+static void free_progress(Record *record) {
+        progress_record_done(&record->progress);
+}
+
 static int decode_closed(const StoreKv *kv, Record *record, Diag *diag) {
         return closed_record_decode(kv->value.data, kv->value.n_bytes, &record->closed, diag);
 }
@@ -174,8 +190,10 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_KEPT] = { "kept/", false, true, decode_file, NULL },
         [RECORD_MACHINE] = { "machine/", true, false, decode_machine, free_machine },
         [RECORD_METADATA] = { "metadata/", true, false, decode_metadata, free_metadata },
+        [RECORD_ORDER] = { "order/", true, true, decode_order, free_order },
         [RECORD_ORIGIN] = { "origin", false, false, decode_origin, NULL },
         [RECORD_PLACEMENT] = { "placement/", false, true, decode_placement, free_placement },
+        [RECORD_PROGRESS] = { "progress/", true, true, decode_progress, free_progress },
         [RECORD_REMOVED] = { "removed/", false, true, decode_removed, NULL },
         [RECORD_REPORT] = { "report/", true, true, decode_report, free_report },
         [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule, free_schedule },
@@ -302,6 +320,8 @@ static bool record_key_split(const RecordFormat *format, char *parts, RecordKey 
                 return unit_hash_is_valid(key->unit);
         if (key->unit && key->kind == RECORD_REMOVED)
                 return removed_slot_is_valid(key->unit);
+        if (key->kind == RECORD_ORDER || key->kind == RECORD_PROGRESS)
+                return order_verb_from_string(key->unit) >= 0;
         if (key->kind == RECORD_REPORT)
                 return *key->unit && strspn(key->unit, "0123456789abcdef") == strlen(key->unit);
         return !key->unit || unit_name_check(key->unit, NULL) == 0;

@@ -14,6 +14,7 @@
 #include "lib/base/macro.h"
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
+#include "lib/model/record-order.h"
 #include "lib/model/record-versions.h"
 #include "lib/model/record.h"
 #include "lib/store/store.h"
@@ -61,8 +62,10 @@ typedef enum RecordKind {
         RECORD_KEPT,      /* kept/<sha1>: a content that units had before */
         RECORD_MACHINE,   /* machine/<machine> */
         RECORD_METADATA,  /* metadata/<machine> */
+        RECORD_ORDER,     /* order/<machine>/<verb> */
         RECORD_ORIGIN,    /* origin */
         RECORD_PLACEMENT, /* placement/<unit> */
+        RECORD_PROGRESS,  /* progress/<machine>/<verb> */
         RECORD_REMOVED,   /* removed/<slot>: four hexadecimal digits, shared by several names */
         RECORD_REPORT,    /* report/<machine>/<lease> */
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
@@ -77,10 +80,10 @@ typedef enum RecordKind {
  * Strings are borrowed. */
 typedef struct RecordKey {
         RecordKind kind;
-        /* For EVICT, HELD, MACHINE, METADATA, REPORT, SCHEDULE, STATE; or NULL. */
+        /* For EVICT, HELD, MACHINE, METADATA, ORDER, PROGRESS, REPORT, SCHEDULE, STATE; or NULL. */
         const char *machine;
-        /* Unit name; FILE, KEPT: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal; or
-         * NULL. */
+        /* Unit name; FILE, KEPT: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
+         * ORDER, PROGRESS: the verb; or NULL. */
         const char *unit;
 } RecordKey;
 
@@ -111,6 +114,8 @@ typedef struct Record {
                 JobRecord job;
                 BrakeRecord brake;
                 EvictRecord evict;
+                OrderRecord order;
+                ProgressRecord progress;
                 ClosedRecord closed;
                 OriginRecord origin;
                 VersionsRecord versions;

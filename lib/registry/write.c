@@ -309,6 +309,24 @@ void registry_write_put_brake(RegistryWrite *write, const BrakeRecord *record) {
         write_put_json(write, (RecordKey){ .kind = RECORD_BRAKE }, r, json, 0);
 }
 
+void registry_write_put_order(RegistryWrite *write, const char *machine, OrderVerb verb,
+                              const OrderRecord *record) {
+        char *json = NULL;
+        int r = order_record_encode(record, &json);
+
+        write_put_json(write, (RecordKey){ RECORD_ORDER, machine, order_verb_to_string(verb) }, r,
+                       json, 0);
+}
+
+void registry_write_put_progress(RegistryWrite *write, const char *machine, OrderVerb verb,
+                                 const ProgressRecord *record) {
+        char *json = NULL;
+        int r = progress_record_encode(record, &json);
+
+        write_put_json(write, (RecordKey){ RECORD_PROGRESS, machine, order_verb_to_string(verb) },
+                       r, json, 0);
+}
+
 void registry_write_put_evict(RegistryWrite *write, const char *machine,
                               const EvictRecord *record) {
         char *json = NULL;

@@ -88,6 +88,10 @@ void registry_write_delete_hold(RegistryWrite *write, const char *unit, const ch
 void registry_write_put_job(RegistryWrite *write, const char *unit, const JobRecord *record);
 void registry_write_put_brake(RegistryWrite *write, const BrakeRecord *record);
 void registry_write_put_evict(RegistryWrite *write, const char *machine, const EvictRecord *record);
+void registry_write_put_order(RegistryWrite *write, const char *machine, OrderVerb verb,
+                              const OrderRecord *record);
+void registry_write_put_progress(RegistryWrite *write, const char *machine, OrderVerb verb,
+                                 const ProgressRecord *record);
 /* Delete one record. */
 void registry_write_delete(RegistryWrite *write, RecordKey key);
 /* Delete a unit, its versions and what is known of its runs as a job, and record that one was removed

@@ -27,6 +27,7 @@
 #include "lib/unit/attached.h"
 #include "lib/unit/data.h"
 #include "lib/unit/exclusive.h"
+#include "lib/unit/memory.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
@@ -48,6 +49,7 @@ typedef enum Kind {
         KIND_REPLACES,
         KIND_SPREAD,
         KIND_DATA, /* lib/unit/data.h */
+        KIND_MEMORY,
         KIND_FILE, /* lib/unit/attached.h */
 } Kind;
 
@@ -72,6 +74,7 @@ static const Key keys[] = {
         { "Exclusive", KIND_EXCLUSIVE, 0 },
         { "Replaces", KIND_REPLACES, 0 },
         { "Spread", KIND_SPREAD, 0 },
+        { "Memory", KIND_MEMORY, 0 },
         { "File", KIND_FILE, 0 },
         { "Data", KIND_DATA, 0 },
 };
@@ -181,6 +184,10 @@ static int read_part(Reader *reader, const Key *key, const char *part) {
                 return read_words(&reader->requirements->conflicts, part, " \t\n\v\f\r");
         case KIND_SPREAD:
                 return read_spread(reader, part);
+        case KIND_MEMORY:
+                if (memory_parse(part, &reader->requirements->memory_mib) < 0)
+                        reader->requirements->memory_mib = 0;
+                return 0;
         case KIND_GLOBAL:
                 reader->requirements->global = read_boolean(reader, part);
                 return 0;
@@ -285,6 +292,8 @@ int requirements_new(Requirements **ret_requirements, const UnitFile *file, cons
                         return r;
         }
 
+        requirements->memory_hint_mib = requirements->memory_mib > 0 ? requirements->memory_mib
+                                                                     : memory_hint_mib(file);
         *ret_requirements = TAKE(requirements);
         return 0;
 }
@@ -409,6 +418,8 @@ int requirements_check(const Requirements *requirements, const UnitFile *file, D
         if (r == 0)
                 r = check_comparisons(requirements, diag);
         if (r == 0)
+                r = memory_check(file, diag);
+        if (r == 0)
                 r = attached_check(file, diag);
         if (r == 0)
                 r = unit_data_check(file, diag);
@@ -463,8 +474,9 @@ int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys) {
 bool requirements_key_is_single(const char *name) {
         const Key *key = key_find(name);
 
-        return key && (key->kind == KIND_MACHINE_ID || key->kind == KIND_DATA ||
-                       key->kind == KIND_GLOBAL || key->kind == KIND_EXCLUSIVE);
+        return key &&
+               (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
+                key->kind == KIND_EXCLUSIVE || key->kind == KIND_MEMORY || key->kind == KIND_DATA);
 }
 
 const char *requirements_key(size_t number) {

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
@@ -27,8 +28,10 @@ struct Requirements {
         StrList spread;     /* metadata keys over which the instances of its template are spread */
         MetadataComparison *metadata; /* owned array: MachineMetadata; see metadata_unmet_key() */
         size_t n_metadata;            /* how many */
-        bool global;                  /* runs on every machine that fits */
-        bool exclusive;               /* never runs twice, whatever fails */
+        uint32_t memory_mib;          /* Memory: set aside on its machine; 0 = none */
+        uint32_t memory_hint_mib; /* what it is expected to need: Memory, else memory_hint_mib() */
+        bool global;              /* runs on every machine that fits */
+        bool exclusive;           /* never runs twice, whatever fails */
         unsigned unclear; /* number of the first option that should be a boolean and is not, from 1
                               in the file; 0 if there is none */
 };

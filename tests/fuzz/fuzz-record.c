@@ -7,6 +7,7 @@
 
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
+#include "lib/model/record-order.h"
 #include "lib/model/record.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -80,6 +81,30 @@ static char *recode_placement(const char *json, size_t n_bytes) {
         if (r < 0)
                 return refuse(r, &diag);
         fuzz_require(placement_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
+static char *recode_order(const char *json, size_t n_bytes) {
+        _cleanup_(order_record_done) OrderRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = order_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(order_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
+static char *recode_progress(const char *json, size_t n_bytes) {
+        _cleanup_(progress_record_done) ProgressRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = progress_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(progress_record_encode(&record, &text) == 0, "a record can be encoded");
         return text;
 }
 
@@ -182,10 +207,10 @@ static char *recode_job(const char *json, size_t n_bytes) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         static const Recode recodes[] = { recode_unit,     recode_schedule,  recode_machine,
-                                          recode_metadata, recode_placement, recode_state,
-                                          recode_leader,   recode_checkup,   recode_report,
-                                          recode_hold,     recode_closed,    recode_origin,
-                                          recode_job };
+                                          recode_metadata, recode_placement, recode_order,
+                                          recode_progress, recode_state,     recode_leader,
+                                          recode_checkup,  recode_report,    recode_hold,
+                                          recode_closed,   recode_origin,    recode_job };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(freep) char *text = recodes[i]((const char *)data, n_bytes);

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What an operator has asked the leader to do, and how far it has come (docs/records.md). Encoders
+ * and decoders work as record.h describes. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/diag.h"
+
+/* Limits. */
+enum {
+        ORDER_PARALLEL_DEFAULT = 2,
+        ORDER_PARALLEL_MAX = 64,
+        PROGRESS_UNITS_MAX = 256, /* units that one record names */
+};
+
+/* Stands in the place of a machine's ID in the keys of orders for the whole cluster. */
+#define ORDER_CLUSTER "cluster"
+
+/* The last part of an order's key. */
+typedef enum OrderVerb {
+        ORDER_DRAIN,     /* for a machine; holds until the API removes it */
+        ORDER_REBALANCE, /* the leader removes it when it is done */
+        ORDER_PREVIEW,   /* the same, but the moves are only named */
+        ORDER_AUTO,      /* rebalance whenever a machine has come; holds until the API removes it */
+        _ORDER_VERB_MAX,
+        _ORDER_VERB_INVALID = -1,
+} OrderVerb;
+
+/* The word of a verb, static; the verb of a word, or _ORDER_VERB_INVALID. */
+const char *order_verb_to_string(OrderVerb verb);
+OrderVerb order_verb_from_string(const char *string);
+
+/* order/<machine>/<verb>. Written by the API; each write is a new request. */
+typedef struct OrderRecord {
+        uint64_t asked_s;    /* when, since 1970; for people */
+        const char *by;      /* who asked, or NULL */
+        uint64_t n_parallel; /* units that move at a time, up to ORDER_PARALLEL_MAX; 0 = default */
+} OrderRecord;
+
+/* Free the members and zero them; to JSON; from JSON. */
+void order_record_done(OrderRecord *record);
+int order_record_encode(const OrderRecord *record, char **ret_json);
+int order_record_decode(const char *json, size_t n_bytes, OrderRecord *ret_record, Diag *diag);
+
+/* What an order means for one unit. */
+typedef enum ProgressState {
+        PROGRESS_PLANNED,
+        PROGRESS_MOVING,  /* `why` may say what it waits for */
+        PROGRESS_MOVED,   /* `why` is set if it does not run there */
+        PROGRESS_STUCK,   /* its successor failed, or it cannot be stopped: it runs on at `from` */
+        PROGRESS_PINNED,  /* it belongs to its machine */
+        PROGRESS_MISFIT,  /* it fits nowhere else */
+        PROGRESS_RESTING, /* it would move, but has moved within the last hour */
+        _PROGRESS_STATE_MAX,
+} ProgressState;
+
+/* The word of a state. Static. */
+const char *progress_state_to_string(ProgressState state);
+
+/* One unit of a progress record. */
+typedef struct ProgressUnit {
+        const char *unit;
+        const char *from; /* machine ID */
+        const char *to;   /* machine ID, or NULL */
+        const char *why;  /* or NULL */
+        ProgressState state;
+} ProgressUnit;
+
+/* Up to PROGRESS_UNITS_MAX of them. Zeroed, it is empty. */
+typedef struct ProgressList {
+        ProgressUnit *items; /* owned, with their strings */
+        size_t n_items;
+        uint64_t n_more; /* for which there was no room */
+} ProgressList;
+
+/* Append a copy, or count it if the list is full. Returns 0 or -ENOMEM. */
+int progress_list_add(ProgressList *list, ProgressUnit unit);
+
+/* The same for all of another list. */
+int progress_list_add_all(ProgressList *list, const ProgressList *more);
+
+/* The entry of this unit, or NULL. Borrowed. */
+const ProgressUnit *progress_list_find(const ProgressList *list, const char *unit);
+
+/* Remove the first entry, which must exist; remove all and zero the list. */
+void progress_list_shift(ProgressList *list);
+void progress_list_done(ProgressList *list);
+
+/* progress/<machine>/<verb>: the leader's answer to the order with the same key. The API removes it
+ * together with that. */
+typedef struct ProgressRecord {
+        uint64_t order;     /* modification revision of the order that it answers */
+        uint64_t n_left;    /* units that move, or are known to wait for their turn */
+        uint64_t n_moved;   /* under this leader; `units` has only the latest */
+        ProgressList units; /* those that stay against the order come first */
+        bool is_done;       /* the leader can do no more for now */
+        bool is_partial;    /* of a preview: more moves may follow those that are named */
+} ProgressRecord;
+
+/* Free the members and zero them; to JSON; from JSON, where an unknown state counts as stuck. */
+void progress_record_done(ProgressRecord *record);
+int progress_record_encode(const ProgressRecord *record, char **ret_json);
+int progress_record_decode(const char *json, size_t n_bytes, ProgressRecord *ret_record,
+                           Diag *diag);
