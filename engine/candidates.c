@@ -12,13 +12,16 @@
 #include "engine/candidates.h"
 
 #include <errno.h>
+#include <inttypes.h>
 
 #include "engine/fit.h"
 #include "engine/home.h"
+#include "engine/room.h"
 #include "lib/base/sorted.h"
 
 enum {
         MACHINE_ID_SHORT = 8, /* length of the short form of a MachineID (compatibility.md 6) */
+        COUNTS_PER_LOOK = 8,  /* counting so many rows takes as long as examining one */
 };
 
 void candidates_init(Candidates *candidates, Cluster *cluster) {
@@ -40,7 +43,8 @@ static void pool_free(CandidatesPool *pool) {
         hash_map_done(&pool->excluded);
         free(pool->key);
         free(pool->ranks);
-        ranking_free(pool->ranking);
+        for (CandidatesTier tier = 0; tier < _TIER_MAX; tier++)
+                ranking_free(pool->rankings[tier]);
         free(pool);
 }
 
@@ -69,6 +73,18 @@ static void count_missing(CandidatesPool *pool, const char *key) {
         pool->missing[i].n_machines++;
 }
 
+static void pool_add(CandidatesPool *pool, const ClusterMachine *machine,
+                     const Requirements *requirements) {
+        pool->ranks[pool->n_machines++] = machine->rank;
+        if (machine->is_drained) {
+                pool->n_drained++;
+                return;
+        }
+        pool->n_full += requirements->memory_mib > room_left_mib(machine, 0);
+        if (machine->memory_mib > pool->largest_mib)
+                pool->largest_mib = machine->memory_mib;
+}
+
 static void pool_fill(const Cluster *cluster, CandidatesPool *pool,
                       const Requirements *requirements) {
         for (size_t i = 0; i < cluster->n_present; i++) {
@@ -78,7 +94,7 @@ static void pool_fill(const Cluster *cluster, CandidatesPool *pool,
                 if (key)
                         count_missing(pool, key);
                 else
-                        pool->ranks[pool->n_machines++] = machine->rank;
+                        pool_add(pool, machine, requirements);
         }
 }
 
@@ -124,6 +140,9 @@ static int pool_key(const ClusterUnit *unit, Buf *key) {
         const Requirements *requirements = unit->requirements;
         int r = key_append(key, unit->family ? strrchr(unit->name, '.') : "");
 
+        if (r == 0 && requirements->memory_hint_mib > 0)
+                r = buf_printf(key, "%" PRIu32 " %" PRIu32 "\n", requirements->memory_mib,
+                               requirements->memory_hint_mib);
         if (r == 0)
                 r = key_append_list(key, &requirements->spread);
         for (size_t i = 0; r == 0 && i < requirements->n_metadata; i++) {
@@ -153,8 +172,7 @@ static int add_pool(Candidates *candidates, const Requirements *requirements, co
                 return r;
         }
 
-        candidates->n_bytes += cluster->n_present * sizeof(uint32_t) +
-                               ranking_bytes(cluster, pool->n_machines);
+        candidates->n_bytes += cluster->n_present * sizeof(uint32_t);
         *ret_pool = pool;
         return 0;
 }
@@ -199,17 +217,84 @@ static bool machine_is_better(const ClusterMachine *a, const ClusterMachine *b) 
         return strcmp(a->id, b->id) < 0;
 }
 
+/* Makes sure that the pool has the tier's ranking, and that it counts the unit's family. */
+static int pool_rank(Candidates *candidates, CandidatesPool *pool, CandidatesTier tier,
+                     const ClusterUnit *unit) {
+        if (!pool->rankings[tier]) {
+                int r = ranking_new(&pool->rankings[tier], candidates->cluster, pool->ranks,
+                                    pool->n_machines, &unit->requirements->spread);
+
+                if (r < 0)
+                        return r;
+                candidates->n_bytes += ranking_bytes(candidates->cluster, pool->n_machines);
+        }
+        /* With MachineMetadata=hostname=%i, each instance has a pool of its own, and no choice. */
+        ranking_count(pool->rankings[tier], pool->n_machines > 1 ? unit->family : NULL);
+        return 0;
+}
+
+int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking **ret_ranking) {
+        const ClusterUnit *last = candidates->last_unit;
+        Cluster *cluster = candidates->cluster;
+        CandidatesPool *pool;
+        int r;
+
+        /* The ranking may have to be built, or to count another family. */
+        if (!last || last->family != unit->family || candidates->n_released != cluster->n_released)
+                cluster->n_looked += (cluster->n_present +
+                                      (unit->family ? unit->family->n_units : 0)) /
+                                     COUNTS_PER_LOOK;
+        r = candidates_pool(candidates, unit, &pool);
+        if (r == 0 && pool->n_machines > 1)
+                r = pool_rank(candidates, pool, TIER_ANY, unit);
+        if (r == 0)
+                *ret_ranking = pool->rankings[TIER_ANY];
+        return r;
+}
+
+/* The answer is the same for all units of a pool, and once it is no, it stays so. */
+static bool is_in_tier(const CandidatesPool *pool, CandidatesTier tier,
+                       const Requirements *requirements, const ClusterMachine *machine) {
+        const uint64_t hint_mib = requirements->memory_hint_mib;
+
+        if (machine->is_drained || requirements->memory_mib > room_left_mib(machine, 0))
+                return false;
+        if (tier == TIER_ROOMY)
+                return room_excess_mib(machine, machine->asked_mib + hint_mib) == 0;
+        return tier == TIER_ANY || machine->memory_mib >= hint_mib ||
+               machine->memory_mib == pool->largest_mib;
+}
+
 static ClusterMachine *choose_ranked(Cluster *cluster, const CandidatesPool *pool,
-                                     const ClusterUnit *unit) {
+                                     CandidatesTier tier, const ClusterUnit *unit) {
+        Ranking *ranking = pool->rankings[tier];
         ClusterMachine *machine;
 
-        /* With MachineMetadata=hostname=%i, each instance has a pool of its own, and no choice. */
-        ranking_count(pool->ranking, pool->n_machines > 1 ? unit->family : NULL);
-        while ((machine = ranking_first(pool->ranking)) &&
-               !fit_holds_in_pool(cluster, unit, machine))
-                ranking_pass_over(pool->ranking, machine);
-        ranking_take_back(pool->ranking);
+        while ((machine = ranking_first(ranking))) {
+                if (!is_in_tier(pool, tier, unit->requirements, machine)) {
+                        cluster->n_looked++;
+                        ranking_drop(ranking, machine);
+                } else if (fit_holds_in_pool(cluster, unit, machine))
+                        break;
+                else
+                        ranking_pass_over(ranking, machine);
+        }
+        ranking_take_back(ranking);
         return machine;
+}
+
+static int choose_by_tier(Candidates *candidates, CandidatesPool *pool, const ClusterUnit *unit,
+                          ClusterMachine **ret_machine) {
+        CandidatesTier tier = unit->requirements->memory_hint_mib > 0 ? TIER_ROOMY : TIER_ANY;
+
+        for (; !*ret_machine && tier < _TIER_MAX; tier++) {
+                int r = pool_rank(candidates, pool, tier, unit);
+
+                if (r < 0)
+                        return r;
+                *ret_machine = choose_ranked(candidates->cluster, pool, tier, unit);
+        }
+        return 0;
 }
 
 /* Called when a unit fits nowhere. If its Conflicts alone exclude every machine, remembers them: no
@@ -220,9 +305,12 @@ static int remember_excluded(const Candidates *candidates, CandidatesPool *pool,
         CandidatesExcluded *excluded;
         int r;
 
-        for (size_t i = 0; i < pool->n_machines; i++)
-                if (!fit_excludes_itself(unit, candidates->cluster->by_id[pool->ranks[i]]))
+        for (size_t i = 0; i < pool->n_machines; i++) {
+                const ClusterMachine *machine = candidates->cluster->by_id[pool->ranks[i]];
+
+                if (!machine->is_drained && !fit_excludes_itself(unit, machine))
                         return 0;
+        }
 
         excluded = calloc(1, sizeof(*excluded));
         if (!excluded)
@@ -246,17 +334,14 @@ static int choose_in_pool(Candidates *candidates, const ClusterUnit *unit,
         r = candidates_pool(candidates, unit, &pool);
         if (r < 0 || pool->n_machines == 0)
                 return r;
-        if (!pool->ranking)
-                r = ranking_new(&pool->ranking, candidates->cluster, pool->ranks, pool->n_machines,
-                                &requirements->spread);
-        if (r == 0 && requirements->conflicts.n_items > 0)
+        if (requirements->conflicts.n_items > 0)
                 r = key_append_list(&conflicts, &requirements->conflicts);
         if (r < 0 || (conflicts.data && hash_map_get(&pool->excluded, conflicts.data)))
                 return r;
 
-        *ret_machine = choose_ranked(candidates->cluster, pool, unit);
-        return *ret_machine || !conflicts.data
-                       ? 0
+        r = choose_by_tier(candidates, pool, unit, ret_machine);
+        return r < 0 || *ret_machine || !conflicts.data
+                       ? r
                        : remember_excluded(candidates, pool, unit, conflicts.data);
 }
 

@@ -28,13 +28,24 @@ typedef struct CandidatesExcluded {
         char *key; /* owned: the globs */
 } CandidatesExcluded;
 
+/* Which machines a unit that asks for memory tries, in this order. */
+typedef enum CandidatesTier {
+        TIER_ROOMY, /* no other unit has asked for that memory */
+        TIER_LARGE, /* it has that much in all, or no machine of the pool has more */
+        TIER_ANY,
+        _TIER_MAX,
+} CandidatesTier;
+
 /* The present machines that satisfy one MachineMetadata. */
 typedef struct CandidatesPool {
         HashNode node;   /* Candidates.pools */
         char *key;       /* owned */
         uint32_t *ranks; /* owned: of its machines, ascending */
         size_t n_machines;
-        Ranking *ranking;                           /* owned; NULL until a machine is chosen */
+        uint64_t largest_mib; /* the most memory that one of them has */
+        size_t n_drained;     /* of them */
+        size_t n_full; /* of the others, those without room for Memory when the pool was made */
+        Ranking *rankings[_TIER_MAX];               /* owned; NULL until a machine is chosen */
         CandidatesMissing missing[CANDIDATES_KEYS]; /* why the other machines do not satisfy it,
                                                        by their first missing key */
         size_t n_missing;
@@ -59,7 +70,11 @@ void candidates_done(Candidates *candidates);
  * -ENOMEM. */
 int candidates_pool(Candidates *candidates, const ClusterUnit *unit, CandidatesPool **ret_pool);
 
-/* Choose the first machine that the unit fits on, in the order of engine/ranking.h; NULL if there is
+/* Get the ranking of the unit's pool, with its family counted; NULL if the pool offers no choice. Valid until
+ * the next call. Returns 0 or -ENOMEM. */
+int candidates_ranking(Candidates *candidates, const ClusterUnit *unit, Ranking **ret_ranking);
+
+/* Choose the first machine that the unit fits on, by tier and in the order of engine/ranking.h; NULL if there is
  * none. Returns 0 or -ENOMEM. */
 int candidates_choose(Candidates *candidates, const ClusterUnit *unit,
                       ClusterMachine **ret_machine);

@@ -7,8 +7,11 @@
 
 #include "engine/cluster-private.h"
 #include "engine/home.h"
+#include "engine/room.h"
 #include "lib/unit/data.h"
 #include "lib/unit/exclusive.h"
+#include "lib/unit/memory.h"
+#include "lib/unit/once.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         _cleanup_(unit_file_freep) UnitFile *fleet = NULL;
@@ -17,7 +20,7 @@ static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         for (size_t i = 0; r == 0 && i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
 
-                if (streq(option->section, "X-Fleet"))
+                if (streq(option->section, "X-Fleet") || memory_is_hint(option))
                         r = unit_file_add(fleet, option->section, option->name, option->value);
         }
         if (r < 0)
@@ -155,6 +158,7 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
         if (fleet && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
         file->has_local_data = fleet && unit_data_is_local(parsed);
+        file->runs_once = fleet && unit_runs_once(parsed);
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
         file_touch(file);
         r = !!file->fleet != !!fleet ? cluster_set_options(cluster, file, TAKE(fleet)) : 0;
@@ -234,6 +238,7 @@ static int machine_take_record(ClusterMachine *machine, const Record *record) {
         refusals_done(&machine->refused);
         machine->configured = configured;
         machine->merged = merged;
+        machine->memory_mib = room_of_metadata(&merged);
         machine->refused = refused;
         return 0;
 }
@@ -296,6 +301,7 @@ static int cluster_apply_metadata(Cluster *cluster, const Record *record) {
         metadata_done(&machine->merged);
         machine->over = over;
         machine->merged = merged;
+        machine->memory_mib = room_of_metadata(&merged);
         cluster_mark_machine_dirty(cluster, machine);
         return 0;
 }
@@ -314,6 +320,8 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
         if (!row)
                 return -ENOMEM;
 
+        if (row->is_wanted)
+                cluster_count_row(cluster, row, false);
         /* A bad row is kept as empty: it differs from any wanted row, so the first plan repairs
          * it. */
         schedule_record_done(&row->stored);
@@ -322,8 +330,7 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
                                 schedule_record_copy(&record->schedule, &row->wanted) < 0))
                 return -ENOMEM;
         row->is_stored = true;
-        if (!row->is_wanted)
-                cluster_count_row(cluster, row, true);
+        cluster_count_row(cluster, row, true);
         cluster_mark_dirty(cluster, unit);
         return 0;
 }
@@ -344,6 +351,20 @@ static int cluster_apply_placement(Cluster *cluster, const Record *record) {
         return r < 0 ? r : placement_record_copy(&record->placement, &unit->stored);
 }
 
+static int cluster_apply_order(Cluster *cluster, const Record *record) {
+        ClusterMachine *machine;
+
+        if (order_verb_from_string(record->key.unit) != ORDER_DRAIN)
+                return 0;
+
+        machine = cluster_machine(cluster, record->key.machine);
+        if (!machine)
+                return -ENOMEM;
+        machine->is_drained = !record->is_deleted;
+        cluster_mark_machine_dirty(cluster, machine);
+        return 0;
+}
+
 int cluster_apply(Cluster *cluster, const Record *record) {
         cluster->is_settled = false;
 
@@ -354,6 +375,8 @@ int cluster_apply(Cluster *cluster, const Record *record) {
                 return cluster_apply_machine(cluster, record);
         case RECORD_METADATA:
                 return cluster_apply_metadata(cluster, record);
+        case RECORD_ORDER:
+                return cluster_apply_order(cluster, record);
         case RECORD_PLACEMENT:
                 return cluster_apply_placement(cluster, record);
         case RECORD_SCHEDULE:

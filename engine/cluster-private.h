@@ -47,5 +47,5 @@ void cluster_present_remove(Cluster *cluster, ClusterMachine *machine);
 /* Set whether a row is wanted, and update its machine's load. */
 void cluster_count_row(Cluster *cluster, ClusterRow *row, bool is_wanted);
 
-/* Count the Conflicts and Replaces of a unit wanted on the machine, in or out. */
+/* Count the Conflicts, Replaces and memory of a unit wanted on the machine, in or out. */
 void cluster_count_rules(ClusterMachine *machine, const Requirements *requirements, bool is_in);

@@ -9,7 +9,9 @@
 #include <errno.h>
 
 #include "engine/cluster-private.h"
+#include "engine/cluster-wishes.h"
 #include "engine/home.h"
+#include "engine/room.h"
 
 /* Rows */
 
@@ -20,6 +22,8 @@ void cluster_count_rules(ClusterMachine *machine, const Requirements *requiremen
                 machine->n_conflicts += is_in ? 1 : (size_t)-1;
         if (requirements->replaces.n_items > 0)
                 machine->n_replaces += is_in ? 1 : (size_t)-1;
+        machine->asked_mib += is_in ? requirements->memory_hint_mib
+                                    : -(uint64_t)requirements->memory_hint_mib;
 }
 
 void cluster_count_row(Cluster *cluster, ClusterRow *row, bool is_wanted) {
@@ -30,6 +34,7 @@ void cluster_count_row(Cluster *cluster, ClusterRow *row, bool is_wanted) {
         if (is_wanted && row->unit->family)
                 list_append(&row->unit->family->rows, &row->family_node);
         machine->n_wanted += is_wanted ? 1 : (size_t)-1;
+        machine->set_aside_mib += is_wanted ? row->wanted.memory_mib : -row->wanted.memory_mib;
         cluster_count_rules(machine, row->unit->requirements, is_wanted);
         cluster->n_released += machine->is_present && !is_wanted;
 }
@@ -38,6 +43,7 @@ static bool schedule_equals(const ScheduleRecord *a, const ScheduleRecord *b) {
         return a->desired == b->desired && a->generation == b->generation &&
                a->restart == b->restart && a->exclusive_s == b->exclusive_s &&
                a->is_leaving == b->is_leaving && streq(a->file, b->file) &&
+               a->memory_mib == b->memory_mib && a->is_short == b->is_short &&
                strlist_equals(&a->after, &b->after);
 }
 
@@ -144,6 +150,23 @@ static void row_set_wanted(ClusterRow *row) {
                                                                          : 0;
 }
 
+/* Sets aside what the unit asks for. Whether there is more on a machine that is away is decided
+ * when it is back (engine/room.h). Call it before the row gets the unit's new content. */
+static void row_set_aside(Cluster *cluster, ClusterRow *row) {
+        const ClusterUnit *unit = row->unit;
+        ScheduleRecord *wanted = &row->wanted;
+
+        wanted->is_short = !row->machine->is_present && !room_is_granted(row);
+        if (wanted->is_short)
+                return;
+        if (unit->requirements->memory_mib < wanted->memory_mib) {
+                cluster->n_released++;
+                cluster_mark_waiting_dirty(cluster);
+        }
+        row->machine->set_aside_mib += unit->requirements->memory_mib - wanted->memory_mib;
+        wanted->memory_mib = unit->requirements->memory_mib;
+}
+
 int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
                      ClusterRow *row) {
         _cleanup_(strlist_done) StrList origins = { 0 };
@@ -166,6 +189,8 @@ int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machin
                 cluster_count_row(cluster, row, true);
                 cluster_mark_companions_dirty(cluster, unit);
         }
+        if (unit->requirements)
+                row_set_aside(cluster, row);
         row_set_wanted(row);
         if (cluster_row_differs(row))
                 cluster_mark_uncommitted(cluster, unit);
@@ -247,6 +272,46 @@ static void forget_left(Cluster *cluster, ClusterUnit *unit, bool is_somewhere) 
         }
 }
 
+const PlacementRecord *cluster_placement(const ClusterUnit *unit) {
+        return unit->has_wanted ? &unit->wanted : &unit->stored;
+}
+
+/* Does the next commit take the unit from another machine to this one? */
+static bool goes_to(const Cluster *cluster, const ClusterUnit *unit, const char *id) {
+        const ClusterRow *row;
+
+        if (!unit->stored.machine || streq(unit->stored.machine, id))
+                return false;
+        row = cluster_find_row(unit, cluster_find_machine(cluster, id));
+        return row && !row->is_stored;
+}
+
+/* Carries what is known of the unit's moves over into its next placement. If that is on no machine,
+ * the copy that waited for a successor ends, too. */
+static int carry_move(Cluster *cluster, ClusterUnit *unit, PlacementRecord *next) {
+        const PlacementRecord *known = cluster_placement(unit);
+
+        if (!next->machine)
+                return known->from ? add_origin(cluster, &unit->left, known->from) : 0;
+
+        next->moved_s = goes_to(cluster, unit, next->machine) ? cluster->wall_s
+                                                              : unit->stored.moved_s;
+        if (known->from && !streq(known->from, next->machine)) {
+                next->from = known->from;
+                next->is_return = known->is_return;
+        }
+        return 0;
+}
+
+static void note_placement(Cluster *cluster, ClusterUnit *unit) {
+        if (!unit->wanted.from)
+                list_remove(&unit->moving_node);
+        else if (!list_node_is_linked(&unit->moving_node))
+                list_append(&cluster->moving, &unit->moving_node);
+        if (cluster_placement_differs(unit))
+                cluster_mark_uncommitted(cluster, unit);
+}
+
 int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
                            const char *why) {
         PlacementRecord record = {
@@ -257,6 +322,9 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
         };
         int r;
 
+        r = carry_move(cluster, unit, &record);
+        if (r < 0)
+                return r;
         forget_left(cluster, unit, machine);
         record.left = unit->left;
         unit->has_wanted = machine || why || record.home || record.left.n_items > 0;
@@ -268,7 +336,37 @@ int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *mach
                         return r;
         }
 
-        if (cluster_placement_differs(unit))
-                cluster_mark_uncommitted(cluster, unit);
+        note_placement(cluster, unit);
         return 0;
+}
+
+/* Moves */
+
+int cluster_begin_move(Cluster *cluster, ClusterRow *row, ClusterMachine *to) {
+        ClusterUnit *unit = row->unit;
+        _cleanup_(freep) char *from = strdup(row->machine->id);
+        bool is_return = streq_optional(unit->wanted.from, to->id);
+        int r;
+
+        r = from ? cluster_want_row(cluster, unit, to, cluster_find_row(unit, to)) : -ENOMEM;
+        if (r < 0)
+                return r;
+        /* The successor does not wait: the old agent does (agent/handover.c). */
+        strlist_remove(&cluster_find_row(unit, to)->wanted.after, from);
+        cluster_unwant_row(cluster, row);
+        r = cluster_want_placement(cluster, unit, to->id, NULL);
+        if (r < 0)
+                return r;
+
+        free_text(unit->wanted.from);
+        unit->wanted.from = TAKE(from);
+        unit->wanted.is_return = is_return;
+        note_placement(cluster, unit);
+        return 0;
+}
+
+void cluster_end_move(Cluster *cluster, ClusterUnit *unit) {
+        free_text(TAKE(unit->wanted.from));
+        unit->wanted.is_return = false;
+        note_placement(cluster, unit);
 }

@@ -126,12 +126,17 @@ static void cluster_leave_family(Cluster *cluster, ClusterUnit *unit) {
 
 /* Units */
 
-ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
+ClusterUnit *cluster_find_unit(const Cluster *cluster, const char *name) {
         HashNode *node = hash_map_get(&cluster->units, name);
-        ClusterUnit *unit;
 
-        if (node)
-                return container_of(node, ClusterUnit, node);
+        return node ? container_of(node, ClusterUnit, node) : NULL;
+}
+
+ClusterUnit *cluster_unit(Cluster *cluster, const char *name) {
+        ClusterUnit *unit = cluster_find_unit(cluster, name);
+
+        if (unit)
+                return unit;
 
         unit = calloc(1, sizeof(*unit) + strlen(name) + 1);
         if (!unit)
@@ -170,6 +175,7 @@ static void cluster_unit_free(Cluster *cluster, ClusterUnit *unit) {
         list_remove(&unit->global_node);
         list_remove(&unit->replacer_node);
         list_remove(&unit->unplaced_node);
+        list_remove(&unit->moving_node);
         list_remove(&unit->leaving_node);
         list_remove(&unit->left_due_node);
         placement_record_done(&unit->wanted);
@@ -225,6 +231,16 @@ ClusterRow *cluster_row_new(ClusterUnit *unit, ClusterMachine *machine) {
         unit->n_rows++;
         machine->n_rows++;
         return row;
+}
+
+void cluster_shift_row(Cluster *cluster, ClusterRow *row, ClusterMachine *machine) {
+        cluster_count_row(cluster, row, false);
+        list_remove(&row->machine_node);
+        row->machine->n_rows--;
+        row->machine = machine;
+        list_append(&machine->rows, &row->machine_node);
+        machine->n_rows++;
+        cluster_count_row(cluster, row, true);
 }
 
 void cluster_row_free(ClusterRow *row) {

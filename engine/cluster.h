@@ -29,11 +29,13 @@ typedef struct ClusterRow ClusterRow;
 struct ClusterFile {
         HashNode node; /* Cluster.files, by hash */
         char hash[UNIT_HASH_BYTES];
-        UnitFile *fleet;      /* its [X-Fleet] options; NULL while the record is missing or bad */
+        UnitFile *
+                fleet; /* the options that Requirements has; NULL while the record is missing or bad */
         Requirements *shared; /* owned: of all its units; NULL if they depend on the name */
         uint32_t stop_s;      /* for Exclusive units: how long systemd may take to stop it; valid
                             while `fleet` is set */
         bool has_local_data;  /* lib/unit/data.h; valid while `fleet` is set */
+        bool runs_once;       /* lib/unit/once.h; valid while `fleet` is set */
         int64_t mod_revision; /* 0 while the record is missing */
         List units;           /* ClusterUnit.file_node: units that refer to it */
         uint64_t unused_since_us; /* when it was first found unused; 0 = in use */
@@ -42,26 +44,30 @@ struct ClusterFile {
 
 /* A machine that is registered, or that rows or metadata name. */
 struct ClusterMachine {
-        HashNode node;         /* Cluster.machines, by ID */
-        char *id;              /* owned */
-        Metadata configured;   /* from its record, over its facts */
-        Metadata over;         /* from the metadata record */
-        Metadata merged;       /* both */
-        Refusals refused;      /* from its record */
-        List rows;             /* ClusterRow.machine_node */
-        size_t n_rows;         /* how many */
-        size_t n_wanted;       /* rows wanted: its load (compatibility.md 6) */
-        size_t n_conflicts;    /* of these rows, those of units with Conflicts */
-        size_t n_replaces;     /* of these rows, those of units with Replaces */
-        bool is_retained;      /* missing, but keeps its units for now (engine/brake.h) */
-        bool is_overdue;       /* present, but probably dead (engine/census.h) */
-        uint32_t rank;         /* its index in Cluster.by_id, while present */
-        bool has_record;       /* it has a machine record, so Exclusive units may run there */
-        ClusterRow *mark;      /* scratch of planning a global unit */
-        bool is_present;       /* it has a record, and is not leaving */
-        bool is_leaving;       /* it has a record that says it is leaving: its units are placed as
+        HashNode node;          /* Cluster.machines, by ID */
+        char *id;               /* owned */
+        Metadata configured;    /* from its record, over its facts */
+        Metadata over;          /* from the metadata record */
+        Metadata merged;        /* both */
+        Refusals refused;       /* from its record */
+        List rows;              /* ClusterRow.machine_node */
+        size_t n_rows;          /* how many */
+        size_t n_wanted;        /* rows wanted: its load (compatibility.md 6) */
+        size_t n_conflicts;     /* of these rows, those of units with Conflicts */
+        size_t n_replaces;      /* of these rows, those of units with Replaces */
+        uint64_t memory_mib;    /* what it has, by its metadata; 0 = unknown */
+        uint64_t set_aside_mib; /* for these rows */
+        uint64_t asked_mib;     /* by their units: Requirements.memory_hint_mib */
+        bool is_drained;        /* it gets no more units, except global ones */
+        bool is_retained;       /* missing, but keeps its units for now (engine/brake.h) */
+        bool is_overdue;        /* present, but probably dead (engine/census.h) */
+        uint32_t rank;          /* its index in Cluster.by_id, while present */
+        bool has_record;        /* it has a machine record, so Exclusive units may run there */
+        ClusterRow *mark;       /* scratch of planning a global unit */
+        bool is_present;        /* it has a record, and is not leaving */
+        bool is_leaving;        /* it has a record that says it is leaving: its units are placed as
                                 if it were lost, and its copies end once the new ones run */
-        ListNode leaving_node; /* Cluster.leaving_machines, while is_leaving */
+        ListNode leaving_node;  /* Cluster.leaving_machines, while is_leaving */
 };
 
 /* The instances of one template. */
@@ -100,6 +106,7 @@ struct ClusterUnit {
         ListNode global_node;      /* Cluster.globals */
         ListNode replacer_node;    /* Cluster.replacers */
         ListNode unplaced_node;    /* Cluster.unplaced */
+        ListNode moving_node;      /* Cluster.moving */
         struct LayoutBlock *block; /* scratch of engine/layout.h; else NULL */
         uint64_t visit;            /* scratch of engine/fit.h: the last walk that visited it */
         uint32_t n_awaited;        /* scratch of a pass: peers to be placed before it */
@@ -151,6 +158,8 @@ struct Cluster {
                                (ClusterUnit.left) */
         List unplaced;       /* units that found no machine in this round and need a reason */
         List unused;         /* files to remove (engine/sweep.h) */
+        List moving;         /* units whose wanted placement has `from` */
+        uint64_t wall_s;     /* the time, since 1970; whoever plans sets it */
         uint64_t n_looked;   /* machines, rows and pairs of units examined so far */
         uint64_t n_visits;   /* walks over Replaces and MachineOf so far */
         uint64_t n_released; /* rows on present machines given up so far; if it changes, a load
@@ -168,8 +177,8 @@ void cluster_init(Cluster *cluster, uint64_t seed);
 void cluster_done(Cluster *cluster);
 
 /* Apply a record; kinds that the leader does not follow are ignored. Bad records are ignored too,
- * with two exceptions: a bad unit record freezes its unit, and a bad machine record on a lease
- * counts as a machine without metadata. Returns 0 or -ENOMEM; after -ENOMEM the view is incomplete
+ * with three exceptions: a bad unit record freezes its unit, a bad drain is a drain, and a bad
+ * machine record on a lease counts as a machine without metadata. Returns 0 or -ENOMEM; after -ENOMEM the view is incomplete
  * and must be rebuilt. */
 int cluster_apply(Cluster *cluster, const Record *record);
 
@@ -194,25 +203,18 @@ void cluster_sort_machines(Cluster *cluster);
 /* The machine with this ID, or NULL if no record has named it. */
 ClusterMachine *cluster_find_machine(const Cluster *cluster, const char *id);
 
+/* The unit of this name, or NULL. */
+ClusterUnit *cluster_find_unit(const Cluster *cluster, const char *name);
+
 /* Is this machine leaving the cluster? */
 bool cluster_is_leaving(const Cluster *cluster, const char *id);
 
 /* The row of a unit on a machine, or NULL. */
 ClusterRow *cluster_find_row(const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* Want the unit on the machine, as its record says. `row` is the unit's row there, or NULL to
- * create it. If a unit for one machine moves from machines that are still there, the new row names
- * them, and the unit starts only after it has ended on them (ScheduleRecord.after). Returns 0 or
- * -ENOMEM. */
-int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine, ClusterRow *row);
-
-/* Stop wanting this row. May free it. */
-void cluster_unwant_row(Cluster *cluster, ClusterRow *row);
-
-/* Want this placement: a machine, a reason, or both; with neither, no placement, unless the unit
- * has a home (engine/home.h). Copies the strings. Returns 0 or -ENOMEM. */
-int cluster_want_placement(Cluster *cluster, ClusterUnit *unit, const char *machine,
-                           const char *why);
+/* Put a wanted row on a machine where its unit has none, to see what would follow from a move. Marks
+ * nothing; put the row back before anything is planned or committed. */
+void cluster_shift_row(Cluster *cluster, ClusterRow *row, ClusterMachine *machine);
 
 /* Plan the unit again whenever a machine may have room, or stop doing so. */
 void cluster_set_waiting(Cluster *cluster, ClusterUnit *unit, bool is_waiting);
@@ -222,15 +224,3 @@ bool cluster_has_machine(const Cluster *cluster, const char *id);
 
 /* Free a unit that nothing refers to any more; does nothing for others. */
 void cluster_collect_unit(Cluster *cluster, ClusterUnit *unit);
-
-/* Does the stored row differ from the wanted one? */
-bool cluster_row_differs(const ClusterRow *row);
-
-/* Does the unit's stored placement differ from the wanted one? */
-bool cluster_placement_differs(const ClusterUnit *unit);
-
-/* Note that the wanted placement was written, or removed. Returns 0 or -ENOMEM. */
-int cluster_placement_stored(ClusterUnit *unit);
-
-/* Note that the wanted row was written, or removed. May free it. Returns 0 or -ENOMEM. */
-int cluster_row_stored(ClusterRow *row);

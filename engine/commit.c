@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "engine/cluster-wishes.h"
 #include "lib/base/log.h"
 
 enum {

@@ -38,6 +38,7 @@
 #include "engine/holds.h"
 #include "engine/kept.h"
 #include "engine/left.h"
+#include "engine/orders.h"
 #include "engine/placement.h"
 #include "engine/sweep.h"
 #include "lib/base/log.h"
@@ -61,6 +62,7 @@ struct Engine {
         CatchUp catch_up;
         Census census;
         Kept kept;
+        Orders orders;
         RegistryFollow follow; /* the whole view, while leading */
         RegistryWrite commit;
         LeftCheck left;
@@ -239,10 +241,29 @@ static void engine_remove_files(Engine *engine) {
                 engine->stats.n_commits++;
 }
 
+static void on_progress_written(RegistryWrite *write, int status, int64_t revision) {
+        orders_committed(&container_of(write, Engine, commit)->orders, status == 0);
+        /* On a conflict the order has changed, and the watch reports it. */
+        on_committed(write, status == REGISTRY_E_CONFLICT ? -ECANCELED : status, revision);
+}
+
+static void engine_commit_progress(Engine *engine) {
+        engine_begin_commit(engine);
+        orders_fill(&engine->orders, &engine->commit);
+        if (registry_write_commit(&engine->commit, on_progress_written) == 0)
+                engine->stats.n_commits++;
+        else {
+                orders_committed(&engine->orders, false);
+                engine_read_again_later(engine);
+        }
+}
+
 /* Commits what can wait for the schedule. */
 static void engine_commit_rest(Engine *engine) {
         if (brake_has_news(&engine->brake, &engine->cluster))
                 engine_commit_brake(engine);
+        else if (engine->is_synced && orders_have_progress(&engine->orders))
+                engine_commit_progress(engine);
         else if (engine->is_synced && !list_is_empty(&engine->cluster.unused))
                 engine_remove_files(engine);
 }
@@ -253,12 +274,26 @@ static void engine_plan(Engine *engine) {
         int r;
 
         engine->stats.n_plans++;
+        orders_on_planned(&engine->orders);
         r = placement_plan(&engine->cluster);
         if (r < 0) {
                 engine->stats.n_plans_failed++;
                 log_line(LOG_ERR, "Cannot plan: %s", strerror(-r));
         } else if (!list_is_empty(&engine->cluster.dirty))
                 loop_wake(engine->loop);
+}
+
+/* Orders wait until all else is planned and committed. Returns whether the view is still valid. */
+static bool engine_obey(Engine *engine) {
+        int r = 0;
+
+        if (list_is_empty(&engine->cluster.dirty) && list_is_empty(&engine->cluster.uncommitted))
+                r = orders_turn(&engine->orders, engine->brake.roll.is_retaining);
+        if (r < 0) {
+                log_line(LOG_ERR, "Cannot drain or rebalance: %s", strerror(-r));
+                engine_read_again_later(engine);
+        }
+        return r == 0;
 }
 
 /* Runs before every wait. */
@@ -274,11 +309,14 @@ static void on_turn(LoopHook *hook) {
         if (registry_write_is_pending(&engine->commit))
                 return;
 
+        engine->cluster.wall_s = env_wall_us(env) / US_PER_S;
         brake_turn(&engine->brake, &engine->cluster);
         plans = !list_is_empty(&engine->cluster.dirty);
         begin_us = env_now_us(env);
         if (plans)
                 engine_plan(engine);
+        if (!engine_obey(engine))
+                return;
         if (!list_is_empty(&engine->cluster.uncommitted))
                 engine_commit(engine);
         else
@@ -309,6 +347,7 @@ static void on_reset(RegistryFollow *follow) {
         catch_up_stop(&engine->catch_up);
         engine->is_synced = false;
         engine->is_tainted = registry_write_is_pending(&engine->commit);
+        orders_reset(&engine->orders);
         cluster_done(&engine->cluster);
         holds_reset(&engine->holds);
         brake_on_reset(&engine->brake);
@@ -341,6 +380,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (r == 0)
                 r = holds_apply(&engine->holds, record);
         if (r == 0)
+                r = orders_apply(&engine->orders, record);
+        if (r == 0)
                 r = brake_on_record(&engine->brake, record);
         if (r == 0 && record->key.kind == RECORD_MACHINE && record->is_deleted)
                 census_on_loss(&engine->census);
@@ -356,6 +397,7 @@ static void on_caught_up(CatchUp *catch_up) {
 
         engine->is_synced = true;
         engine->cluster.is_settled = true;
+        orders_synced(&engine->orders);
         holds_synced(&engine->holds);
         if (brake_on_synced(&engine->brake, &engine->cluster) < 0)
                 engine_read_again_later(engine);
@@ -413,6 +455,7 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_HOLD } },
         { .key = { .kind = RECORD_MACHINE } },
         { .key = { .kind = RECORD_METADATA } },
+        { .key = { .kind = RECORD_ORDER } },
         { .key = { .kind = RECORD_PLACEMENT }, .is_noticed = true },
         { .key = { .kind = RECORD_SCHEDULE }, .is_noticed = true },
         { .key = { .kind = RECORD_UNIT } },
@@ -458,6 +501,7 @@ static void engine_end(Engine *engine) {
         brake_end(&engine->brake);
         kept_end(&engine->kept);
         census_stop(&engine->census);
+        orders_end(&engine->orders);
         cluster_done(&engine->cluster);
 }
 
@@ -494,6 +538,7 @@ static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
                           .read_ended = on_left_read_ended },
         };
         cluster_init(&engine->cluster, seed);
+        orders_init(&engine->orders, registry, &engine->cluster);
         holds_init(&engine->holds, registry, &engine->cluster, &engine->brake.roll, on_holds_idle);
 }
 

@@ -17,6 +17,7 @@
 #include "engine/fit.h"
 
 #include "engine/home.h"
+#include "engine/room.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -181,16 +182,45 @@ static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *ma
                        : refusals_get(&machine->refused, unit->name, unit->record.generation);
 }
 
+/* A drained machine keeps its units until they are moved (engine/order.h), and takes one back whose
+ * move fails. Global units are part of the machine. */
+static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const PlacementRecord *stored = &unit->stored;
+        const ClusterRow *row;
+
+        if (!machine->is_drained || unit->requirements->global)
+                return false;
+        row = cluster_find_row(unit, machine);
+        return !(row && row->is_stored) && !streq_optional(stored->machine, machine->id) &&
+               !streq_optional(stored->from, machine->id);
+}
+
+static Misfit weigh(uint64_t wanted_mib, uint64_t left_mib) {
+        return (Misfit){ .kind = wanted_mib > left_mib ? MISFIT_MEMORY : MISFIT_NONE,
+                         .wanted_mib = wanted_mib,
+                         .left_mib = left_mib };
+}
+
+static Misfit find_room(const ClusterUnit *unit, const ClusterMachine *machine) {
+        const uint64_t wanted_mib = unit->requirements->memory_mib;
+        const ClusterRow *row = wanted_mib > 0 ? cluster_find_row(unit, machine) : NULL;
+
+        if (row && room_is_granted(row))
+                return (Misfit){ .kind = MISFIT_NONE };
+        return weigh(wanted_mib,
+                     room_left_mib(machine, row && row->is_wanted ? row->wanted.memory_mib : 0));
+}
+
 static bool admits(const ClusterUnit *unit, const ClusterMachine *machine) {
         if (!home_allows(unit, machine))
                 return false;
         return machine->is_present && requirements_allow_machine(unit->requirements, machine->id) &&
-               !why_refused(unit, machine);
+               !why_refused(unit, machine) && !is_closed_to(unit, machine);
 }
 
 static bool suits_neighbours(Cluster *cluster, const ClusterUnit *unit,
                              const ClusterMachine *machine) {
-        return !missing_peer(unit, machine) &&
+        return !missing_peer(unit, machine) && find_room(unit, machine).kind == MISFIT_NONE &&
                find_rival(cluster, unit, machine, false).kind == MISFIT_NONE;
 }
 
@@ -208,9 +238,9 @@ bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterM
         return admits(unit, machine) && suits_neighbours(cluster, unit, machine);
 }
 
-Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
+/* As fit_allows(), with the reason. */
+static Misfit explain_alone(const ClusterUnit *unit, const ClusterMachine *machine) {
         const Requirements *requirements = unit->requirements;
-        const ClusterUnit *peer;
         const char *key;
 
         if (!machine->is_present)
@@ -223,12 +253,62 @@ Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachi
         key = metadata_unmet_key(&machine->merged, requirements);
         if (key)
                 return (Misfit){ .kind = MISFIT_METADATA, .key = key };
+        if (is_closed_to(unit, machine))
+                return (Misfit){ .kind = MISFIT_DRAINED };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
-        peer = missing_peer(unit, machine);
+        return (Misfit){ .kind = MISFIT_NONE };
+}
+
+Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
+        const ClusterUnit *peer = missing_peer(unit, machine);
+        Misfit misfit = explain_alone(unit, machine);
+
+        if (misfit.kind != MISFIT_NONE)
+                return misfit;
         if (peer)
                 return (Misfit){ .kind = MISFIT_PEER, .other = peer };
+        misfit = find_rival(cluster, unit, machine, true);
+        return misfit.kind != MISFIT_NONE ? misfit : find_room(unit, machine);
+}
+
+/* What keeps off a unit that brings its peers along, and need not come. */
+static Misfit explain_guest(Cluster *cluster, const ClusterUnit *unit,
+                            const ClusterMachine *machine) {
+        for (ListNode *node = list_first(&unit->follows); node;
+             node = list_next(&unit->follows, node)) {
+                const ClusterUnit *peer = container_of(node, ClusterFollow, companion_node)->peer;
+
+                if (list_node_is_linked(&peer->global_node) && !fit_is_on(peer, machine))
+                        return (Misfit){ .kind = MISFIT_PEER, .other = peer };
+        }
+        for (ListNode *node = list_first(&machine->rows); node && has_replaces(unit);
+             node = list_next(&machine->rows, node)) {
+                const ClusterRow *row = container_of(node, ClusterRow, machine_node);
+
+                if (row->is_wanted && row->unit->requirements &&
+                    is_replaced(cluster, unit, row->unit))
+                        return (Misfit){ .kind = MISFIT_REPLACES, .other = row->unit };
+        }
         return find_rival(cluster, unit, machine, true);
+}
+
+Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
+                    const ClusterMachine *machine, const ClusterUnit **ret_unit) {
+        uint64_t wanted_mib = 0;
+
+        for (size_t i = 0; i < n_units; i++) {
+                Misfit misfit = explain_alone(units[i], machine);
+
+                cluster->n_looked++;
+                *ret_unit = units[i];
+                if (misfit.kind == MISFIT_NONE)
+                        misfit = explain_guest(cluster, units[i], machine);
+                if (misfit.kind != MISFIT_NONE)
+                        return misfit;
+                wanted_mib += units[i]->requirements->memory_mib;
+        }
+        return weigh(wanted_mib, room_left_mib(machine, 0));
 }
 
 bool fit_is_placeable(const ClusterUnit *unit) {

@@ -15,10 +15,13 @@ typedef enum MisfitKind {
         MISFIT_MACHINE_ID,
         MISFIT_HOME, /* its data is elsewhere (engine/home.h) */
         MISFIT_METADATA,
+        MISFIT_DRAINED,
         MISFIT_REFUSED,  /* the machine has a unit of its own of that name: `why` */
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */
         MISFIT_CONFLICT, /* with `other`, from either side */
         MISFIT_REPLACED, /* by `other` */
+        MISFIT_REPLACES, /* only for fit_together(): it would push `other` off */
+        MISFIT_MEMORY,   /* `wanted_mib` is more than `left_mib` */
 } MisfitKind;
 
 /* Why a unit cannot be on a machine. All pointers are borrowed. */
@@ -27,6 +30,8 @@ typedef struct Misfit {
         const ClusterUnit *other; /* the unit concerned, or NULL */
         const char *key;          /* the first unsatisfied key of MachineMetadata, or NULL */
         const char *why;          /* the machine's own reason, or NULL */
+        uint64_t wanted_mib;
+        uint64_t left_mib;
 } Misfit;
 
 /* Does the unit fit on the machine, next to the other units that are wanted there? */
@@ -37,6 +42,11 @@ bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterM
 
 /* The same, with the reason. If several units keep it off, the first by name. */
 Misfit fit_explain(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
+
+/* Do these units fit on a machine that none of them is on, without moving any other? They must include
+ * all their peers but global ones. `ret_unit` is the one that does not fit. */
+Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
+                    const ClusterMachine *machine, const ClusterUnit **ret_unit);
 
 /* Do MachineID and MachineMetadata allow the machine, and does it accept the unit? Other units do not
  * matter here. */

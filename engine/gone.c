@@ -4,6 +4,7 @@
 
 #include <syslog.h>
 
+#include "engine/cluster-wishes.h"
 #include "lib/base/log.h"
 #include "lib/unit/exclusive.h"
 

@@ -26,6 +26,7 @@
 #include <errno.h>
 
 #include "engine/fit.h"
+#include "engine/room.h"
 
 enum {
         BLOCKS_MAX = 128,      /* blocks lifted at a time */
@@ -38,7 +39,8 @@ typedef struct LayoutBlock LayoutBlock;
 struct LayoutBlock {
         ClusterUnit **units; /* owned; by name */
         size_t n_units;
-        uint32_t *domain; /* owned: ranks of the machines that suit all of them */
+        uint64_t memory_mib; /* of all of them */
+        uint32_t *domain;    /* owned: ranks of the machines that suit all of them */
         size_t n_domain;
         ClusterMachine *machine; /* where it was put; NULL while it is lifted */
 };
@@ -118,6 +120,7 @@ static bool block_add(LayoutBlock *block, ClusterUnit *unit) {
         if (block->n_units == BLOCK_UNITS_MAX)
                 return false;
         unit->block = block;
+        block->memory_mib += unit->requirements->memory_mib;
         block->units[block->n_units++] = unit;
         return true;
 }
@@ -354,12 +357,46 @@ static Obstacle block_obstacle(Layout *layout, const LayoutBlock *block, const C
         return worst;
 }
 
+/* Would lifting this row's unit give memory back? */
+static bool frees_memory(const ClusterRow *row) {
+        return row->is_wanted && row->wanted.memory_mib > 0 && !row->unit->block &&
+               is_movable(row->unit);
+}
+
+/* Is memory in the block's way? If so, all units that would give some back are lifted. The thorough
+ * search may put some of them on this machine again. */
+static Obstacle memory_obstacle(const Layout *layout, const LayoutBlock *block,
+                                const ClusterMachine *machine) {
+        uint64_t wanted_mib = block->memory_mib, lifted_mib = 0, liftable_mib = 0;
+
+        if (wanted_mib == 0)
+                return OBSTACLE_NONE;
+
+        for (size_t i = 0; i < layout->n_blocks; i++)
+                if (layout->blocks[i] != block && layout->blocks[i]->machine == machine)
+                        wanted_mib += layout->blocks[i]->memory_mib;
+        for (ListNode *node = list_first(&machine->rows); node;
+             node = list_next(&machine->rows, node)) {
+                const ClusterRow *row = container_of(node, ClusterRow, machine_node);
+
+                if (row->is_wanted && row->unit->block)
+                        lifted_mib += row->wanted.memory_mib;
+                else if (frees_memory(row))
+                        liftable_mib += row->wanted.memory_mib;
+        }
+        if (wanted_mib <= room_left_mib(machine, lifted_mib))
+                return OBSTACLE_NONE;
+        return wanted_mib <= room_left_mib(machine, lifted_mib + liftable_mib) ? OBSTACLE_LIFT
+                                                                               : OBSTACLE_STAY;
+}
+
 /* Can the block go on the machine once some units are lifted? Counts those. */
 static bool block_fits(Layout *layout, const LayoutBlock *block, const ClusterMachine *machine,
                        size_t *ret_n_rivals) {
-        size_t n_rivals = 0;
+        const Obstacle memory = memory_obstacle(layout, block, machine);
+        size_t n_rivals = memory == OBSTACLE_LIFT;
 
-        if (is_taken(layout, block, machine))
+        if (memory == OBSTACLE_STAY || is_taken(layout, block, machine))
                 return false;
 
         for (ListNode *node = list_first(&machine->rows); node;
@@ -379,13 +416,15 @@ static bool block_fits(Layout *layout, const LayoutBlock *block, const ClusterMa
 /* Lifts the units in the way of the block on its machine. Returns 1, 0 or -ENOMEM, as layout_lift()
  * does. */
 static int layout_lift_rivals(Layout *layout, const LayoutBlock *block) {
+        const bool needs_memory = memory_obstacle(layout, block, block->machine) == OBSTACLE_LIFT;
         int r = 1;
 
         for (ListNode *node = list_first(&block->machine->rows); r > 0 && node;
              node = list_next(&block->machine->rows, node)) {
                 const ClusterRow *row = container_of(node, ClusterRow, machine_node);
 
-                if (row->is_wanted && block_obstacle(layout, block, row->unit) == OBSTACLE_LIFT)
+                if ((needs_memory && frees_memory(row)) ||
+                    (row->is_wanted && block_obstacle(layout, block, row->unit) == OBSTACLE_LIFT))
                         r = layout_lift(layout, row->unit);
         }
         return r;

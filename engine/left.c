@@ -35,8 +35,7 @@ static void mark_due(LeftCheck *check, ClusterUnit *unit) {
 
 /* The unit that was read, if it still exists and still waits for that machine; or NULL. */
 static ClusterUnit *asked_unit(const LeftCheck *check) {
-        HashNode *node = hash_map_get(&check->cluster->units, check->unit);
-        ClusterUnit *unit = node ? container_of(node, ClusterUnit, node) : NULL;
+        ClusterUnit *unit = cluster_find_unit(check->cluster, check->unit);
 
         return unit && unit->is_asked_about && strlist_has(&unit->left, check->machine) ? unit
                                                                                         : NULL;

@@ -27,6 +27,7 @@
 #include <stdio.h>
 
 #include "engine/candidates.h"
+#include "engine/cluster-wishes.h"
 #include "engine/fit.h"
 #include "engine/layout.h"
 #include "engine/why.h"
@@ -168,7 +169,7 @@ static void settle_global(Cluster *cluster, ClusterUnit *unit) {
 /* Leaves the unit on a missing machine that may come back. If a new request has arrived for the
  * unit, writes why it is not carried out; for other units nothing is written. */
 static int keep_held(Cluster *cluster, ClusterUnit *unit, ClusterRow *current) {
-        const PlacementRecord *known = unit->has_wanted ? &unit->wanted : &unit->stored;
+        const PlacementRecord *known = cluster_placement(unit);
         const char *id = current->machine->id;
         char why[192];
         int r;
@@ -446,6 +447,17 @@ static int place_pending(Round *round, ClusterUnit **units, size_t n_units, Clus
         return r;
 }
 
+/* Global units have no other machine to go to, so they get their memory first. */
+static int place_globals_with_memory(Round *round, ClusterUnit **units, size_t n_units) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && !list_is_empty(&round->cluster->globals) && i < n_units; i++)
+                if (units[i]->is_pending && units[i]->requirements->global &&
+                    units[i]->requirements->memory_mib > 0)
+                        r = place(round, units[i]);
+        return r;
+}
+
 /* Rounds */
 
 /* Takes the dirty units, sorted by name. The array, which the caller frees, has room for twice as
@@ -485,6 +497,8 @@ static int plan_pass(Round *round) {
                         r = settle(round->cluster, unit_at(units, i, n));
         round_step(round);
         if (r == 0)
+                r = place_globals_with_memory(round, units, n);
+        if (r == 0)
                 r = place_pending(round, units, n, units + n);
 
         for (size_t i = 0; i < n; i++) {
@@ -514,6 +528,8 @@ static int explain_unplaced(Round *round, int r) {
         List *unplaced = &round->cluster->unplaced;
         ListNode *node;
 
+        /* The pools have counted the machines that were full when they were made. */
+        candidates_done(&round->candidates);
         while ((node = list_pop(unplaced))) {
                 ClusterUnit *unit = container_of(node, ClusterUnit, unplaced_node);
 

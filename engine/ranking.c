@@ -209,7 +209,7 @@ static bool count_row(Ranking *ranking, const ListNode *node, int n_more) {
         const ClusterMachine *machine = container_of(node, ClusterRow, family_node)->machine;
 
         if (machine->is_present)
-                replay(ranking, ranking->leaves[machine->rank], machine_score(machine), n_more);
+                ranking_suppose(ranking, machine, n_more);
         return machine->is_present;
 }
 
@@ -291,10 +291,28 @@ ClusterMachine *ranking_first(Ranking *ranking) {
         }
 }
 
+void ranking_suppose(Ranking *ranking, const ClusterMachine *machine, int n_more) {
+        replay(ranking, ranking->leaves[machine->rank], machine_score(machine), n_more);
+}
+
+RankingCrowd ranking_crowd(const Ranking *ranking, const ClusterMachine *machine) {
+        RankingCrowd crowd = 0;
+
+        for (uint32_t i = ranking->leaves[machine->rank]; i != NO_NODE;
+             i = ranking->nodes[i].parent)
+                crowd += ranking->nodes[i].n_instances * ranking->nodes[i].weight;
+        return crowd;
+}
+
+void ranking_drop(Ranking *ranking, const ClusterMachine *machine) {
+        replay(ranking, ranking->leaves[machine->rank],
+               (Score)1 << PASSED_OVER_BIT | machine_score(machine), 0);
+}
+
 void ranking_pass_over(Ranking *ranking, const ClusterMachine *machine) {
         uint32_t leaf = ranking->leaves[machine->rank];
 
-        replay(ranking, leaf, (Score)1 << PASSED_OVER_BIT | machine_score(machine), 0);
+        ranking_drop(ranking, machine);
         ranking->nodes[leaf].passed_before = ranking->last_passed;
         ranking->last_passed = leaf;
 }

@@ -19,6 +19,8 @@
 
 #include "engine/fit.h"
 #include "engine/home.h"
+#include "engine/room.h"
+#include "lib/unit/memory.h"
 
 enum {
         LIST_BYTES_MAX = 700, /* for the named machines */
@@ -29,6 +31,7 @@ enum {
 typedef struct Why {
         Candidates *candidates;  /* borrowed */
         const ClusterUnit *unit; /* borrowed */
+        const Group *group;      /* borrowed: the unit moves with these; or NULL */
         const ClusterMachine *machines[CANDIDATES_LISTED];
         size_t n_machines;
         size_t n_close; /* of these, those that come closest */
@@ -101,11 +104,32 @@ static int append_conflict(Buf *out, const ClusterUnit *unit, const ClusterMachi
         return buf_printf(out, "%.8s: %s conflicts with it", machine->id, other->name);
 }
 
-static int append_misfit(Buf *out, Cluster *cluster, const ClusterUnit *unit,
-                         const ClusterMachine *machine) {
-        Misfit misfit = fit_explain(cluster, unit, machine);
+static int append_memory(Buf *out, const ClusterMachine *machine, const Misfit *misfit) {
+        char wanted[MEMORY_TEXT_BYTES], left[MEMORY_TEXT_BYTES], all[MEMORY_TEXT_BYTES];
+
+        (void)memory_format(misfit->wanted_mib, wanted);
+        if (machine->memory_mib == 0)
+                return buf_printf(out, "%.8s: Memory=%s wanted, has no metadata memory in MiB",
+                                  machine->id, wanted);
+        return buf_printf(out, "%.8s: Memory=%s wanted, has %s left of %s", machine->id, wanted,
+                          memory_format(misfit->left_mib, left),
+                          memory_format(machine->memory_mib, all));
+}
+
+static int append_misfit(Buf *out, const Why *why, const ClusterMachine *machine) {
+        Cluster *cluster = why->candidates->cluster;
+        const ClusterUnit *unit = why->unit;
+        const Group *group = why->group;
+        Misfit misfit = group ? fit_together(cluster, group->units, group->n_units, machine, &unit)
+                              : fit_explain(cluster, unit, machine);
 
         switch (misfit.kind) {
+        case MISFIT_DRAINED:
+                return buf_printf(out, "%.8s: is drained", machine->id);
+        case MISFIT_MEMORY:
+                return append_memory(out, machine, &misfit);
+        case MISFIT_REPLACES:
+                return buf_printf(out, "%.8s: would replace %s", machine->id, misfit.other->name);
         case MISFIT_METADATA:
                 return append_metadata_misfit(out, unit, machine, misfit.key);
         case MISFIT_REFUSED:
@@ -150,7 +174,7 @@ static int append_listed(const Why *why, Buf *out) {
         for (size_t i = 0; r == 0 && i < why->n_machines; i++) {
                 _cleanup_(buf_done) Buf clause = buf_make(SIZE_MAX / 4);
 
-                r = append_misfit(&clause, why->candidates->cluster, why->unit, why->machines[i]);
+                r = append_misfit(&clause, why, why->machines[i]);
                 if (r == 0)
                         r = buf_append_string(out, i > 0 ? "; " : "");
                 if (r == 0)
@@ -227,9 +251,37 @@ static size_t n_listed_without(const Why *why, const char *key) {
         return n;
 }
 
+static int append_count(Buf *out, size_t n, size_t n_rest, const char *what) {
+        if (n == 0)
+                return 0;
+        if (n == n_rest)
+                return buf_append_string(out, what);
+        return buf_printf(out, "%s%zu %s", out->n_bytes > 0 ? ", " : "", n, what);
+}
+
+/* What is in the way on the unnamed machines of the pool. The named ones are its first. */
+static int append_taken(const Why *why, const CandidatesPool *pool, size_t n_rest, Buf *out) {
+        size_t n_drained = pool->n_drained, n_full = pool->n_full;
+        int r;
+
+        for (size_t i = 0; i < why->n_close; i++) {
+                const ClusterMachine *machine = why->candidates->cluster->by_id[pool->ranks[i]];
+
+                if (machine->is_drained)
+                        n_drained--;
+                else if (why->unit->requirements->memory_mib > room_left_mib(machine, 0))
+                        n_full--;
+        }
+        r = append_count(out, n_drained, n_rest, "drained");
+        if (r == 0)
+                r = append_count(out, n_full, n_rest, "with too little memory left");
+        return r < 0 ? r
+                     : append_count(out, pool->n_machines - why->n_close - n_drained - n_full,
+                                    n_rest, "conflicts");
+}
+
 /* What the unnamed machines lack, with numbers if they do not all lack the same. */
 static int append_lacks(const Why *why, const CandidatesPool *pool, size_t n_rest, Buf *out) {
-        size_t n_taken = pool->n_machines - why->n_close;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < pool->n_missing; i++) {
@@ -238,19 +290,11 @@ static int append_lacks(const Why *why, const CandidatesPool *pool, size_t n_res
 
                 if (n == 0)
                         continue;
-                r = buf_append_string(out, out->n_bytes > 0 ? ", " : "");
-                if (r == 0 && n < n_rest)
-                        r = buf_printf(out, "%zu ", n);
-                if (r == 0)
-                        r = buf_append_string(out, "metadata ");
+                r = append_count(out, n, n_rest, "metadata ");
                 if (r == 0)
                         r = append_wanted(out, why->unit->requirements, missing->key);
         }
-        if (r == 0 && n_taken > 0)
-                r = n_taken < n_rest ? buf_printf(out, "%s%zu conflicts",
-                                                  out->n_bytes > 0 ? ", " : "", n_taken)
-                                     : buf_append_string(out, "conflicts");
-        return r;
+        return r < 0 ? r : append_taken(why, pool, n_rest, out);
 }
 
 static int write_others(Why *why, Buf *out) {
@@ -362,4 +406,29 @@ int why_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMach
         if (!list_is_empty(&unit->follows))
                 return write_companion(&why, out);
         return write_others(&why, out);
+}
+
+int why_write_staying(Candidates *candidates, const Group *group, Buf *out) {
+        Why why = { .candidates = candidates, .unit = group->units[0], .group = group };
+        const Cluster *cluster = candidates->cluster;
+        const Buf nothing = { 0 };
+        CandidatesPool *pool;
+        int r;
+
+        r = candidates_pool(candidates, why.unit, &pool);
+        if (r < 0)
+                return r;
+
+        for (size_t i = 0; i < pool->n_machines && why.n_machines < CANDIDATES_LISTED; i++)
+                if (pool->ranks[i] != group->machine->rank)
+                        list_machine(&why, cluster->by_id[pool->ranks[i]]);
+        for (size_t i = 0; i < cluster->n_present && why.n_machines < CANDIDATES_LISTED; i++)
+                if (i != group->machine->rank)
+                        list_machine(&why, cluster->by_id[i]);
+        if (why.n_machines == 0)
+                return buf_append_string(out, "there is no other machine");
+
+        r = append_listed(&why, out);
+        return r < 0 ? r
+                     : append_rest(&why, cluster->n_present - 1 - why.n_machines, &nothing, out);
 }

@@ -4,6 +4,7 @@
 /* Explains to people why a unit is on no machine. */
 
 #include "engine/candidates.h"
+#include "engine/movable.h"
 #include "lib/base/buf.h"
 
 enum { WHY_BYTES_MAX = 1024 }; /* longest reason */
@@ -14,3 +15,6 @@ enum { WHY_BYTES_MAX = 1024 }; /* longest reason */
  * `out` must be empty and have room for WHY_BYTES_MAX. Returns 0 or -ENOMEM. */
 int why_write(Candidates *candidates, const ClusterUnit *unit, const ClusterMachine *lost,
               Buf *out);
+
+/* The same for a group on a present machine that fits on no other. */
+int why_write_staying(Candidates *candidates, const Group *group, Buf *out);

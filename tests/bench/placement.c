@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "engine/cluster-wishes.h"
 #include "engine/placement.h"
 
 typedef struct Scenario {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "engine/candidates.h"
+#include "engine/cluster-wishes.h"
 #include "tests/unit/engine/view.h"
 #include "tests/unit/fault.h"
 

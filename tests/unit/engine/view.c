@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/cluster-wishes.h"
 #include "engine/placement.h"
 
 static void apply(Cluster *cluster, const Record *record) {
