@@ -21,6 +21,7 @@
 #include <errno.h>
 
 #include "api/unit-rollout.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
 
@@ -87,6 +88,8 @@ int unit_change_prepare(UnitChange *change) {
                 r = unit_file_print(file, &change->text);
         if (r == 0)
                 r = check_requirements(change, file);
+        if (r == 0)
+                r = quadlet_check(file, change->asked.name, &change->diag);
         if (r == -ENOMEM)
                 return r;
         if (r < 0)

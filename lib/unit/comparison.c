@@ -7,10 +7,8 @@
 #include "lib/base/macro.h"
 
 static const char signs[][3] = {
-        [COMPARISON_EQUAL] = "=",
-        [COMPARISON_UNEQUAL] = "!=",
-        [COMPARISON_AT_LEAST] = ">=",
-        [COMPARISON_AT_MOST] = "<=",
+        [COMPARISON_EQUAL] = "=",    [COMPARISON_UNEQUAL] = "!=", [COMPARISON_AT_LEAST] = ">=",
+        [COMPARISON_AT_MOST] = "<=", [COMPARISON_PRESENT] = "",
 };
 
 static const char blanks[] = " \t";
@@ -78,6 +76,8 @@ bool comparison_lacks_integer(const MetadataComparison *comparison) {
 bool comparison_holds(const MetadataComparison *comparison, const char *value) {
         long long has, bound;
 
+        if (comparison->kind == COMPARISON_PRESENT)
+                return value;
         if (comparison->kind == COMPARISON_EQUAL)
                 return streq_optional(value, comparison->value);
         if (comparison->kind == COMPARISON_UNEQUAL)

@@ -11,9 +11,10 @@ typedef enum ComparisonKind {
         COMPARISON_UNEQUAL,  /* also holds if the machine does not have the key */
         COMPARISON_AT_LEAST, /* of decimal integers of 64 bits; holds for nothing else */
         COMPARISON_AT_MOST,  /* likewise */
+        COMPARISON_PRESENT, /* the machine has the key; implied, never written: no sign, no value */
 } ComparisonKind;
 
-/* Strings are owned, and not empty. */
+/* Strings are owned; those that were parsed are not empty. */
 typedef struct MetadataComparison {
         char *key;
         char *value;

@@ -120,6 +120,8 @@ int timespan_parse(const char *text, uint64_t *ret_us) {
 
 /* The stages of a stop */
 
+enum { GENERATED_COMMANDS = 2 /* of a container or pod: ExecStop= and ExecStopPost= */ };
+
 /* The options of a unit type. */
 typedef struct StopType {
         const char *section;
@@ -209,6 +211,12 @@ static int read_option(const StopType *type, const UnitOption *option, Stop *sto
         return check_kill(option, diag);
 }
 
+/* Does podman's generator make a service of it, with commands of its own for the stop? */
+static bool is_generated(const StopType *type, const UnitFile *file) {
+        return streq(type->section, "Service") &&
+               (unit_file_has_section(file, "Container") || unit_file_has_section(file, "Pod"));
+}
+
 static int read_stop(const StopType *type, const UnitFile *file, Stop *ret_stop, Diag *diag) {
         Stop stop = { .timeout_us = EXCLUSIVE_STOP_DEFAULT_S * second_us };
         size_t n_stop = 0, n_post = 0;
@@ -217,7 +225,7 @@ static int read_stop(const StopType *type, const UnitFile *file, Stop *ret_stop,
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 if (streq(file->options[i].section, type->section))
                         r = read_option(type, &file->options[i], &stop, &n_stop, &n_post, diag);
-        stop.n_commands = n_stop + n_post;
+        stop.n_commands = n_stop + n_post + (is_generated(type, file) ? GENERATED_COMMANDS : 0);
         *ret_stop = stop;
         return r;
 }
@@ -254,7 +262,7 @@ int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag) {
                 Stop stop;
                 int r = 0;
 
-                if (unit_file_has_section(file, types[i].section))
+                if (unit_file_has_section(file, types[i].section) || is_generated(&types[i], file))
                         r = read_stop(&types[i], file, &stop, diag);
                 else
                         continue;

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/unit/activation.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
@@ -51,6 +52,17 @@ static int add_activated(const UnitFile *file, const char *name, StrList *ret_na
         return strlist_add(ret_names, other);
 }
 
+/* A container needs the pod or container that it joins. */
+static int add_joined(const UnitFile *file, const char *name, StrList *ret_names) {
+        _cleanup_(strlist_done) StrList named = { 0 };
+        int r = quadlet_named(file, name, &named) == -ENOMEM ? -ENOMEM : 0;
+
+        for (size_t i = 0; r == 0 && i < named.n_items; i++)
+                if (!quadlet_is_resource(quadlet_kind(named.items[i])))
+                        r = strlist_add(ret_names, named.items[i]);
+        return r;
+}
+
 void unit_needs_done(UnitNeeds *needs) {
         strlist_done(&needs->to_start);
         strlist_done(&needs->part_of);
@@ -60,8 +72,15 @@ bool unit_needs_nothing(const UnitNeeds *needs) {
         return needs->to_start.n_items == 0 && needs->part_of.n_items == 0;
 }
 
+bool unit_is_among(const StrList *names, const char *name) {
+        for (size_t i = 0; i < names->n_items; i++)
+                if (quadlet_is_same_service(names->items[i], name))
+                        return true;
+        return false;
+}
+
 bool unit_needs_stop_with(const UnitNeeds *needs, const char *other) {
-        return strlist_has(&needs->to_start, other) || strlist_has(&needs->part_of, other);
+        return unit_is_among(&needs->to_start, other) || unit_is_among(&needs->part_of, other);
 }
 
 int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs) {
@@ -72,6 +91,8 @@ int unit_needs(const UnitFile *file, const char *name, UnitNeeds *ret_needs) {
                 r = add_option(&file->options[i], name, &needs);
         if (r == 0)
                 r = add_activated(file, name, &needs.to_start);
+        if (r == 0)
+                r = add_joined(file, name, &needs.to_start);
         if (r < 0) {
                 unit_needs_done(&needs);
                 return r;

@@ -9,7 +9,7 @@
 /* Zeroed is empty. */
 typedef struct UnitNeeds {
         StrList to_start; /* systemd does not start the unit without them: those of Requires=,
-                             Requisite= and BindsTo=, and what a timer, path or socket starts */
+                             Requisite= and BindsTo=, what a timer, path or socket starts, and a container's pod */
         StrList part_of;  /* those of PartOf= */
 } UnitNeeds;
 
@@ -22,6 +22,9 @@ void unit_needs_done(UnitNeeds *needs);
 
 /* Are there none? */
 bool unit_needs_nothing(const UnitNeeds *needs);
+
+/* Does one of the names mean this unit? "db.service" also means db.container. */
+bool unit_is_among(const StrList *names, const char *name);
 
 /* May systemd stop the unit when it stops `other`? */
 bool unit_needs_stop_with(const UnitNeeds *needs, const char *other);

@@ -28,6 +28,7 @@
 #include "lib/unit/data.h"
 #include "lib/unit/exclusive.h"
 #include "lib/unit/memory.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
@@ -270,6 +271,34 @@ static int read_option(Reader *reader, const UnitOption *option) {
         return read_part(reader, key, value);
 }
 
+static int imply_podman(Reader *reader) {
+        MetadataComparison *wanted;
+
+        if (metadata_reserve(reader) < 0)
+                return -ENOMEM;
+        wanted = &reader->requirements->metadata[reader->requirements->n_metadata++];
+        *wanted = (MetadataComparison){ strdup("podman"), strdup(""), COMPARISON_PRESENT };
+        return wanted->key && wanted->value ? 0 : -ENOMEM;
+}
+
+/* A Quadlet file needs podman, and the pod or container that it joins. MachineOf cannot be combined
+ * with Global or MachineID; then it is up to the author to have both in one place. */
+static int imply_quadlet(Reader *reader, const UnitFile *file) {
+        _cleanup_(strlist_done) StrList named = { 0 };
+        Requirements *requirements = reader->requirements;
+        int r = imply_podman(reader);
+
+        if (r < 0 || requirements->global || requirements->machine_id)
+                return r;
+        if (quadlet_named(file, reader->unit_name, &named) == -ENOMEM)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < named.n_items; i++)
+                if (!quadlet_is_resource(quadlet_kind(named.items[i])) &&
+                    !strlist_has(&requirements->machine_of, named.items[i]))
+                        r = strlist_add(&requirements->machine_of, named.items[i]);
+        return r;
+}
+
 int requirements_new(Requirements **ret_requirements, const UnitFile *file, const char *unit_name) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         Reader reader = { .unit_name = unit_name, .machine_id_rank = INT32_MAX };
@@ -294,6 +323,10 @@ int requirements_new(Requirements **ret_requirements, const UnitFile *file, cons
 
         requirements->memory_hint_mib = requirements->memory_mib > 0 ? requirements->memory_mib
                                                                      : memory_hint_mib(file);
+        if (unit_name && quadlet_kind(unit_name) != QUADLET_NONE &&
+            imply_quadlet(&reader, file) < 0)
+                return -ENOMEM;
+
         *ret_requirements = TAKE(requirements);
         return 0;
 }

@@ -38,6 +38,7 @@ struct Requirements {
 
 /* Read the requirements of `file`. With `unit_name`, the specifiers %n %N %p %i are expanded for
  * it; NULL leaves them, as validation without a name does (section 4.6 of docs/compatibility.md).
+ * The name of a Quadlet file adds what that implies: podman, and the machine of its pod.
  * Returns 0 or -ENOMEM. Unknown keys and malformed values are ignored, as in fleet 1.0;
  * requirements_check() and requirements_unknown_keys() report them. */
 int requirements_new(Requirements **ret_requirements, const UnitFile *file, const char *unit_name);

@@ -4,7 +4,7 @@
  *
  * Names are plain strings everywhere in fleet; nothing here keeps state. The rules are a fixed
  * sequence, because their order decides which message a user sees (section 4.6 of
- * docs/compatibility.md). The types are two static tables.
+ * docs/compatibility.md). The types are two static tables, and those of quadlet.h.
  *
  * An '@' after the last dot makes the type unknown, so all splitting looks for the first '@' before
  * the last dot.
@@ -15,6 +15,7 @@
 #include <errno.h>
 
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 
 /* The types that the API accepts (section 4.6 of docs/compatibility.md). */
 static const char *const suffixes[] = {
@@ -33,7 +34,8 @@ static bool is_one_of(const char *string, const char *const *strings, size_t n_s
 }
 
 bool unit_suffix_is_valid(const char *suffix) {
-        return is_one_of(suffix, suffixes, ELEMENTSOF(suffixes));
+        return is_one_of(suffix, suffixes, ELEMENTSOF(suffixes)) ||
+               quadlet_kind_of_suffix(suffix) != QUADLET_NONE;
 }
 
 static bool is_name_character(char c) {
@@ -74,7 +76,7 @@ int unit_name_check(const char *name, Diag *diag) {
                 return diag_set(diag, -EINVAL, "unit name cannot end in \".\"");
         if (!unit_suffix_is_valid(suffix))
                 return diag_set(diag, -EINVAL, "invalid unit type: \"%s\"", suffix);
-        if (strchr(name, '@') &&
+        if (strchr(name, '@') && quadlet_kind(name) == QUADLET_NONE &&
             !is_one_of(suffix, template_suffixes, ELEMENTSOF(template_suffixes)))
                 return diag_set(diag, -EINVAL, "invalid unit type for template: \"%s\"", suffix);
 

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Quadlet files (podman-systemd.unit(5)): units of which podman's generator makes services. */
+
+#include <stdbool.h>
+
+#include "lib/base/strlist.h"
+#include "lib/unit/unit-file.h"
+#include "lib/unit/unit-name.h"
+
+/* The type of a Quadlet file. */
+typedef enum QuadletKind {
+        QUADLET_NONE, /* a unit of systemd's own */
+        QUADLET_CONTAINER,
+        QUADLET_POD,
+        QUADLET_NETWORK,
+        QUADLET_VOLUME,
+        QUADLET_IMAGE,
+        _QUADLET_KIND_MAX,
+} QuadletKind;
+
+enum {
+        QUADLET_NAME_MAX_BYTES = 200, /* leaves room for the names that are made of it */
+        QUADLET_NAMED_MAX = 64,       /* files that one names, also by way of others */
+        QUADLET_TWINS_MAX = 2,
+};
+
+/* Room for a name that is made of another. */
+typedef struct QuadletName {
+        char text[UNIT_NAME_MAX_BYTES + sizeof("-network.service")];
+} QuadletName;
+
+/* The kind of a unit, by its name; or by its suffix, without the dot. Both take any string. */
+QuadletKind quadlet_kind(const char *name);
+QuadletKind quadlet_kind_of_suffix(const char *suffix);
+
+/* The section with podman's options, "Container"; empty for QUADLET_NONE. Static. */
+const char *quadlet_section(QuadletKind kind);
+
+/* Is it set up on every machine where a unit names it? Containers and pods are not: units that name
+ * them go to their machine. */
+bool quadlet_is_resource(QuadletKind kind);
+
+/* The name by which systemd knows a unit: web.service for web.container, app-network.service for
+ * app.network, both in `room`; `name` itself if it is no Quadlet file. */
+const char *quadlet_service(const char *name, QuadletName *room);
+
+/* Are the two one unit to systemd? */
+bool quadlet_is_same_service(const char *a, const char *b);
+
+/* The `i`-th other name, from 0, that makes the same service, in `room`; NULL after the last. */
+const char *quadlet_twin(const char *name, size_t i, QuadletName *room);
+
+/* Can this option name another Quadlet file? */
+bool quadlet_option_can_name(const UnitOption *option);
+
+/* Append the Quadlet files that the unit `name` names, unless the list has them; specifiers are
+ * expanded. Returns 0, -ENOMEM, or -E2BIG if the list would have more than QUADLET_NAMED_MAX. */
+int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names);
+
+/* Check what fleet demands of a Quadlet file; podman judges the rest. Other units pass. Returns 0,
+ * -ENOMEM, or -EINVAL with the reason. */
+int quadlet_check(const UnitFile *file, const char *name, Diag *diag);
