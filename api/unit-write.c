@@ -21,6 +21,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
+#include "api/unit-twins.h"
 #include "api/unit-versions.h"
 #include "lib/unit/unit-name.h"
 
@@ -38,6 +39,8 @@ typedef struct WriteCall {
         UnitChange *changes; /* owned, in byte order of the names */
         size_t n_changes;
         VersionsRead versions;
+        Twins twins;
+        bool reads_twins; /* comparing them is not enough (unit-twins.h) */
         bool is_batch;
         bool is_admin;
         bool is_signed;  /* the records say who has asked */
@@ -60,6 +63,7 @@ typedef struct WriteCall {
 static void write_free(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
 
+        free(write->twins.items);
         versions_read_done(&write->versions);
         unit_changes_free(write->changes, write->n_changes);
         free(write);
@@ -109,6 +113,7 @@ static void on_units_written(ApiCall *call, int status) {
                 return;
         }
 
+        write->reads_twins |= status == REGISTRY_E_CONFLICT;
         if (status == REGISTRY_E_UNKNOWN && !write->maybe_made) {
                 write->maybe_made = true;
                 write->unknown_revision = write->revision;
@@ -175,6 +180,8 @@ static void write_units(WriteCall *write) {
         registry_write_if_open(txn);
         unit_changes_compare(txn, write->changes, write->n_changes, write->revision,
                              write->unknown_revision);
+        for (size_t i = 0; write->n_changes <= TWINS_COMPARED_MAX && i < write->twins.n_items; i++)
+                registry_write_if_modified_at(txn, twins_key(&write->twins, write->changes, i), 0);
         versions_compare(&write->versions, txn, write->revision);
         for (size_t i = 0; i < write->n_changes; i++)
                 write_unit(txn, &write->changes[i]);
@@ -388,6 +395,47 @@ static void on_checked(ApiCall *call) {
                 write_read_versions(write);
 }
 
+static void write_refuse_twin(WriteCall *write, size_t i) {
+        if (write->refusal != 0)
+                return;
+        write->i_refused = write->twins.items[i].i_change;
+        write->refusal = diag_set(
+                &write->refusal_diag, 409,
+                "%s is the same service: destroy that first, or rename one of them",
+                twins_key(&write->twins, write->changes, i).unit);
+}
+
+static void twin_range(ApiCall *call, size_t i, RegistryRange *range) {
+        WriteCall *write = container_of(call, WriteCall, call);
+
+        range->key = twins_key(&write->twins, write->changes, i);
+        range->revision = write->revision;
+}
+
+static int twin_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        if (page->n_records > 0)
+                write_refuse_twin(container_of(call, WriteCall, call), i);
+        return 0;
+}
+
+static void check_twins(ApiCall *call) {
+        WriteCall *write = container_of(call, WriteCall, call);
+        int r = twins_find(&write->twins, write->changes, write->n_changes);
+
+        if (r < 0) {
+                api_call_fail(call, r);
+                return;
+        }
+        for (size_t i = 0; i < write->twins.n_items; i++)
+                if (unit_changes_have(write->changes, write->n_changes,
+                                      twins_key(&write->twins, write->changes, i).unit))
+                        write_refuse_twin(write, i);
+
+        call->fetch.range = twin_range;
+        call->fetch.take = twin_take;
+        api_call_fetch(call, write->reads_twins ? write->twins.n_items : 0, on_checked);
+}
+
 static void model_range(ApiCall *call, size_t i, RegistryRange *range) {
         WriteCall *write = container_of(call, WriteCall, call);
         const UnitChange *change = &write->changes[i];
@@ -418,7 +466,7 @@ static void on_decided(ApiCall *call) {
 
         call->fetch.range = model_range;
         call->fetch.take = model_take;
-        api_call_fetch(call, write->is_admin ? 0 : write->n_changes, on_checked);
+        api_call_fetch(call, write->is_admin ? 0 : write->n_changes, check_twins);
 }
 
 static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -485,6 +533,7 @@ void api_units_write(Api *api, HttpExchange *exchange, UnitChange *changes, size
         }
         write->changes = changes;
         write->n_changes = n_changes;
+        write->reads_twins = n_changes > TWINS_COMPARED_MAX;
         write->is_batch = is_batch;
         write->is_admin = api_role(api, exchange) == ROLE_ADMIN;
         write->is_signed = !api->options.access->is_open;

@@ -192,6 +192,8 @@ static int check_options(const UnitFile *file, QuadletKind kind, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "it needs an option in [%s]; an empty PodmanArgs= will do",
                                 section);
+        if (quadlet_is_resource(kind) && unit_file_get(file, "X-Fleet", "File"))
+                return diag_set(diag, -EINVAL, "only containers and pods can bring a File= along");
         if (unit_file_get(file, section, "ServiceName"))
                 return diag_set(diag, -EINVAL,
                                 "ServiceName= cannot be used: the service is named after the "
