@@ -101,6 +101,7 @@ struct AgentUnit {
         bool is_listed : 1;    /* the current listing contains the row */
         bool is_adopted : 1;   /* done_generation, reached and why come from an earlier run */
         bool must_restart : 1; /* to get its new content: a reload is not enough */
+        bool is_prepared : 1;  /* a Quadlet unit, for the generation of its row */
         bool lacks : 1;        /* the last load failed for lack of a resource; it is retried */
         bool knows_runs : 1;   /* no earlier run of the daemon can have started it unnoticed */
         bool seems_well : 1;   /* it is up although its start failed; decided on again soon */
@@ -112,11 +113,12 @@ struct AgentUnit {
 struct AgentOp {
         AgentUnit *unit; /* back pointer */
         HostRequest request;
-        AgentFile *file;    /* content being fetched, or NULL */
-        ListNode file_node; /* AgentFile.waiters */
-        char *text;         /* owned: the unit file, once it is there */
-        size_t n_bytes;     /* of the text */
-        size_t n_attached;  /* files that the unit brings along and that the host has */
+        AgentFile *file;              /* content being fetched, or NULL */
+        ListNode file_node;           /* AgentFile.waiters */
+        char *text;                   /* owned: the unit file, once it is there */
+        size_t n_bytes;               /* of the text */
+        size_t n_attached;            /* files that the unit brings along and that the host has */
+        struct AgentSources *sources; /* owned: what is being prepared, or NULL */
         AgentStep step;
         uint64_t generation; /* of the row that asked for it; 0 = none */
         uint64_t restart;    /* of that row */
@@ -125,11 +127,11 @@ struct AgentOp {
 
 /* A content being fetched, shared by all units that wait for it. */
 struct AgentFile {
-        HashNode node; /* Agent.files, by hash */
+        HashNode node; /* Agent.files, by key */
         Agent *agent;  /* back pointer */
-        char hash[UNIT_HASH_BYTES];
         RegistryRead read;
         List waiters; /* AgentOp.file_node */
+        char key[];   /* its hash; or the name of a unit, whose record has that */
 };
 
 /* What this machine does with its units. */

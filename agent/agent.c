@@ -161,6 +161,8 @@ static void agent_set_row(AgentUnit *unit, const Record *record) {
         if (record->is_bad)
                 return;
 
+        unit->is_prepared &= !record->is_deleted &&
+                             record->schedule.generation == unit->row.generation;
         unit->row_revision = record->mod_revision;
         unit_take_row(unit, record->is_deleted ? (ScheduleRecord){ 0 } : row);
         unit->backoff_ms = 0;

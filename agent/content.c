@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
+#include "agent/sources.h"
 #include "agent/step.h"
 #include "lib/base/log.h"
 #include "lib/unit/attached.h"
@@ -39,6 +40,10 @@ static void content_next(AgentOp *op) {
         }
         /* systemd judges a unit file that does not parse. */
         option = r < 0 ? NULL : attached_option(file, op->n_attached);
+        if (!option && op->step == AGENT_STEP_PREPARE) {
+                agent_sources_begin(op);
+                return;
+        }
         if (!option) {
                 agent_op_on_content(op, 0, NULL);
                 return;
@@ -89,6 +94,8 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                 agent_op_on_content(op, -ECANCELED, NULL);
         else if (status != 0)
                 agent_op_on_content(op, status < 0 ? status : -EAGAIN, NULL);
+        else if (op->sources)
+                agent_sources_take(op, record);
         else if (!record)
                 agent_op_on_content(op, HOST_E_LOAD,
                                     op->text ? "a file that it brings along is missing in the store"
@@ -134,12 +141,12 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
         if (node)
                 return container_of(node, AgentFile, node);
 
-        file = calloc(1, sizeof(*file));
+        file = calloc(1, sizeof(*file) + strlen(hash) + 1);
         if (!file)
                 return NULL;
 
         file->agent = agent;
-        memcpy(file->hash, hash, strnlen(hash, UNIT_HASH_BYTES - 1));
+        memcpy(file->key, hash, strlen(hash) + 1);
         if (registry_read(agent->registry, &file->read, &range, on_file) < 0) {
                 free(file);
                 return NULL;
@@ -147,7 +154,7 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
 
         /* Out of memory. A read always ends with its callback, so cancel it; the unit's next
          * decision reads again. */
-        if (hash_map_put(&agent->files, &file->node, file->hash) < 0)
+        if (hash_map_put(&agent->files, &file->node, file->key) < 0)
                 registry_read_cancel(&file->read);
         return file;
 }

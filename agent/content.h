@@ -5,6 +5,6 @@
 
 #include "agent/agent-private.h"
 
-/* Fetch the content with this hash for a step, and everything that it names. Then
+/* Fetch the content with this hash (or, for sources.c, the unit of this name) for a step, and everything that it names. Then
  * agent_op_on_content() runs, from the loop. Returns 0 or -ENOMEM. */
 int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash);

@@ -25,6 +25,7 @@
 #include "agent/leave.h"
 #include "agent/wait.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/quadlet.h"
 
 enum { NEEDS_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
 
@@ -98,7 +99,7 @@ static void needs_look(AgentNeeds *needs) {
 
         for (size_t i = 0; i < needs->names.to_start.n_items; i++) {
                 const char *name = needs->names.to_start.items[i];
-                HashNode *node = hash_map_get(units, name);
+                HashNode *node = unit_find_meant(units, name);
                 const AgentUnit *other = node ? container_of(node, AgentUnit, node) : NULL;
 
                 if (other && is_on_its_way(other))
@@ -149,16 +150,19 @@ static void needs_begin_again(AgentNeeds *needs) {
         agent_mark_work(needs->unit);
 }
 
+static bool means(const char *name, const AgentUnit *unit) {
+        return name && quadlet_is_same_service(name, unit->name);
+}
+
 void agent_needs_loaded(const AgentUnit *other) {
         List *needing = &other->agent->needing;
 
         for (ListNode *node = list_first(needing); node; node = list_next(needing, node)) {
                 AgentNeeds *needs = container_of(node, AgentNeeds, node);
 
-                if (streq_optional(needs->awaited, other->name))
+                if (means(needs->awaited, other))
                         agent_mark_work(needs->unit);
-                else if (streq_optional(needs->missing, other->name) && needs->unit->why &&
-                         has_file(other))
+                else if (means(needs->missing, other) && needs->unit->why && has_file(other))
                         needs_begin_again(needs);
         }
 }

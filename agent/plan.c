@@ -15,6 +15,7 @@ const char *agent_step_to_string(AgentStep step) {
                 [AGENT_STEP_RESTART] = "restart", [AGENT_STEP_KEEP] = "keep",
                 [AGENT_STEP_STOP] = "stop",       [AGENT_STEP_UNLOAD] = "unload",
                 [AGENT_STEP_FORGET] = "forget",   [AGENT_STEP_REPLACE] = "replace",
+                [AGENT_STEP_PREPARE] = "prepare",
         };
 
         return names[step];
@@ -22,7 +23,8 @@ const char *agent_step_to_string(AgentStep step) {
 
 bool agent_step_brings(AgentStep step) {
         return step == AGENT_STEP_MEND || step == AGENT_STEP_LOAD || step == AGENT_STEP_REPLACE ||
-               step == AGENT_STEP_WAIT || step == AGENT_STEP_START || step == AGENT_STEP_RESTART;
+               step == AGENT_STEP_WAIT || step == AGENT_STEP_START || step == AGENT_STEP_RESTART ||
+               step == AGENT_STEP_PREPARE;
 }
 
 bool agent_is_running(const char *active) {
@@ -78,7 +80,7 @@ static AgentStep plan_change(const AgentSituation *situation) {
         return AGENT_STEP_STOP;
 }
 
-AgentStep agent_plan(const AgentSituation *situation) {
+static AgentStep plan_prepared(const AgentSituation *situation) {
         const ScheduleRecord *row = situation->row;
         bool is_there = situation->hash && *situation->hash != '\0', is_same, is_done;
 
@@ -104,4 +106,19 @@ AgentStep agent_plan(const AgentSituation *situation) {
         if (row->desired == JOB_STATE_LAUNCHED)
                 return plan_launched(situation);
         return must_stop(situation) ? AGENT_STEP_STOP : AGENT_STEP_DONE;
+}
+
+AgentStep agent_plan(const AgentSituation *situation) {
+        AgentStep step = plan_prepared(situation);
+        bool makes_way = step == AGENT_STEP_STOP && !situation->is_barred && situation->row &&
+                         situation->row->desired == JOB_STATE_LAUNCHED;
+
+        /* Such a start only waits for what runs already. */
+        if (step == AGENT_STEP_START && agent_is_running(situation->active))
+                return step;
+        if (situation->must_prepare)
+                return makes_way || agent_step_brings(step) ? AGENT_STEP_PREPARE : step;
+        if (situation->is_outdated && (step == AGENT_STEP_START || step == AGENT_STEP_RESTART))
+                return step == AGENT_STEP_START ? AGENT_STEP_LOAD : AGENT_STEP_STOP;
+        return step;
 }

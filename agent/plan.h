@@ -13,6 +13,7 @@
 typedef enum AgentStep {
         AGENT_STEP_NONE,    /* the unit is as desired, or nothing may be done */
         AGENT_STEP_DONE,    /* the request is fulfilled: report it */
+        AGENT_STEP_PREPARE, /* generate the service of a Quadlet unit, and pull its image */
         AGENT_STEP_LOAD,    /* install the desired unit file */
         AGENT_STEP_REPLACE, /* install it under the running unit, if that is enough */
         AGENT_STEP_MEND,    /* restore the unit file, without touching the unit */
@@ -44,6 +45,8 @@ typedef struct AgentSituation {
                                 installed */
         bool is_restart_due; /* the row asks for a restart that was not done yet: restart the unit
                                 if it runs, even while it is still starting */
+        bool must_prepare;   /* it is a Quadlet unit, and not prepared for this request */
+        bool is_outdated;    /* its file now makes another service than is loaded */
         bool must_wait;      /* do not load or start it yet */
         bool must_restart;   /* what runs cannot take over the new file without a restart */
         bool is_let_go;      /* without a row: stop it without waiting for another machine */
@@ -64,5 +67,5 @@ unsigned agent_progress(const char *active);
  * is let go. Each request, identified by its generation, is carried out once: if the unit later
  * changes by itself or an operator changes it, that is not undone (rule 7.2 of
  * docs/compatibility.md). Changed content is loaded only after the old copy has stopped, so a stop
- * always completes before its successor starts. */
+ * always completes before its successor starts. A Quadlet unit is prepared before that stop. */
 AgentStep agent_plan(const AgentSituation *situation);

@@ -25,6 +25,7 @@
 #include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         STATE_ROWS_MAX = STORE_TXN_OPS_MAX - 8,
@@ -54,7 +55,11 @@ void agent_mark_state(AgentUnit *unit) {
 
 /* What a unit with `lacks` waits for. The next run of the daemon recognises this text and keeps
  * retrying. */
-static const char lack_text[] = "its machine lacks room, memory or descriptors for it";
+static const char *lack_text(const AgentUnit *unit) {
+        return quadlet_kind(unit->name) == QUADLET_NONE
+                       ? "its machine lacks room, memory or descriptors for it"
+                       : "waits for its machine to prepare it";
+}
 
 /* What is reported of a unit that has fallen since its last request, even if it is up again. */
 static const char fell_text[] = "it did not keep running: systemd had to start it again";
@@ -70,7 +75,7 @@ static const char *unit_waits(const AgentUnit *unit) {
                 return agent_timer_text(unit);
         if (agent_refusal_text(unit))
                 return agent_refusal_text(unit);
-        return unit->lacks ? lack_text : agent_hold_text(unit);
+        return unit->lacks ? lack_text(unit) : agent_hold_text(unit);
 }
 
 /* Is the unit on the machine? Its file may have been removed by hand while it runs. */
@@ -157,7 +162,7 @@ void agent_adopt_state(AgentUnit *unit, const Record *record) {
                 unit->reached = state->state;
                 free(TAKE(unit->why));
                 unit->why = state->why ? strdup(state->why) : NULL;
-                unit->lacks = state->waits && streq(state->waits, lack_text);
+                unit->lacks = state->waits && streq(state->waits, lack_text(unit));
         }
 }
 

@@ -21,6 +21,7 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/sources.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 #include "lib/unit/change.h"
@@ -71,10 +72,11 @@ static void op_end(AgentOp *op) {
 
         assert(!op->file);
 
-        if (op->step == AGENT_STEP_LOAD)
+        if (op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_PREPARE)
                 agent_needs_loaded(unit);
         unit->op = NULL;
         unit->agent->n_ops--;
+        agent_sources_free(op->sources);
         free(op->text);
         free(op);
         agent_mark_work(unit);
@@ -135,7 +137,7 @@ static void op_fail(AgentOp *op, const char *why) {
         op_set_restarted(op);
         if (op_starts(op))
                 (void)agent_job_ended(unit, false);
-        if (op_loads(op) || op_starts(op))
+        if (op_loads(op) || op_starts(op) || op->step == AGENT_STEP_PREPARE)
                 agent_set_done(unit, op->generation, why);
         else if (op->step == AGENT_STEP_STOP)
                 op_fail_to_stop(op, why);
@@ -228,7 +230,9 @@ static void op_succeed(AgentOp *op) {
         };
         AgentUnit *unit = op->unit;
 
-        if (op->step != AGENT_STEP_MEND)
+        if (op->step == AGENT_STEP_PREPARE)
+                unit->is_prepared = op->generation == unit->row.generation;
+        else if (op->step != AGENT_STEP_MEND)
                 unit->reached = reached[op->step];
         if (op->step == AGENT_STEP_STOP)
                 unit_has_stopped(unit);
@@ -249,6 +253,7 @@ static void op_succeed(AgentOp *op) {
 static void op_try_again(AgentOp *op, const char *why) {
         log_unit(LOG_WARNING, op->unit->name, "Cannot %s %s, trying again: %s",
                  agent_step_to_string(op->step), op->unit->name, why);
+        op->unit->is_prepared = false;
         agent_retry_later(op->unit);
         op_end(op);
 }
@@ -277,7 +282,7 @@ static void on_host_done(HostRequest *request, int status, const char *why) {
                 break;
         case HOST_E_LACK:
                 /* A start can lack the reload that an interrupted load left undone. */
-                if (op_loads(op) || op->step == AGENT_STEP_START)
+                if (op_loads(op) || op->step == AGENT_STEP_START || op->step == AGENT_STEP_PREPARE)
                         op_lack(op, why);
                 else
                         op_fail(op, why);
@@ -320,10 +325,29 @@ static void op_load(AgentOp *op) {
         op_end(op);
 }
 
+/* A pull may take long, and nothing else happens to the unit meanwhile. */
+static bool preparation_is_wanted(const AgentOp *op) {
+        return agent_row(op->unit) && op->unit->row.generation == op->generation &&
+               op->unit->bar == AGENT_BAR_NONE;
+}
+
+static void op_prepare(AgentOp *op) {
+        const Buf *sources = &op->sources->bytes;
+
+        if (!preparation_is_wanted(op))
+                op_end(op);
+        else if (host_prepare(op->unit->agent->host, &op->request, sources->data, sources->n_bytes,
+                              on_host_done) < 0)
+                op_try_again(op, "out of memory");
+}
+
 void agent_op_on_content(AgentOp *op, int status, const char *why) {
         switch (status) {
         case 0:
-                op_load(op);
+                if (op->step == AGENT_STEP_PREPARE)
+                        op_prepare(op);
+                else
+                        op_load(op);
                 break;
         case HOST_E_LOAD:
                 op_fail(op, why);
@@ -351,6 +375,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 if (!unit->lacks)
                         unit->done_generation = 0;
                 __attribute__((fallthrough));
+        case AGENT_STEP_PREPARE:
         case AGENT_STEP_MEND:
                 return agent_content_fetch(op, RECORD_FILE, unit->row.file);
         case AGENT_STEP_START:
@@ -366,6 +391,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 agent_needs_stop(unit);
                 return host_unit_stop(host, &op->request, unit->name, on_host_done);
         case AGENT_STEP_UNLOAD:
+                unit->is_prepared = false;
                 return host_unload(host, &op->request, unit->name, on_host_done);
         default:
                 assert(false);
@@ -405,7 +431,7 @@ void agent_begin(AgentUnit *unit, AgentStep step) {
 }
 
 void agent_give_up_start(AgentUnit *unit) {
-        if (unit->op && op_starts(unit->op))
+        if (unit->op && (op_starts(unit->op) || unit->op->step == AGENT_STEP_PREPARE))
                 host_cancel(&unit->op->request);
 }
 
@@ -413,7 +439,10 @@ void agent_reconsider_op(AgentUnit *unit) {
         AgentOp *op = unit->op;
         const HostUnit *host_unit;
 
-        /* Only a start can take forever, and only a change that undoes it may cancel it: the user
+        if (op && op->step == AGENT_STEP_PREPARE && !preparation_is_wanted(op))
+                host_cancel(&op->request);
+
+        /* Otherwise only a start can take forever, and only a change that undoes it may cancel it: the user
          * no longer wants the unit to run, wants other content, or wants a restart. A restart is
          * not cancelled for the next one, because systemd would merge the two. */
         if (!op || !op_starts(op))

@@ -8,6 +8,7 @@
  *                                   and a job for the end of an earlier run (job.c)
  *                            KEEP:  until another machine runs it (handover.c)
  *                            LOAD, REPLACE, MEND: fetch the unit file, pass it to the host
+ *                            PREPARE: the same, with the Quadlet files that it names
  *                            START, RESTART, STOP, UNLOAD: call the host
  *                            DONE:  the request is fulfilled
  *                            FORGET: nothing is left to do for the unit
@@ -27,6 +28,7 @@
 #include "agent/step.h"
 #include "agent/timer.h"
 #include "agent/wait.h"
+#include "lib/unit/quadlet.h"
 
 enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that runs for this long keeps running */ };
 
@@ -99,6 +101,8 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .done_generation = unit->done_generation,
                 .is_failed = unit->why && !unit->lacks,
                 .is_lacking = unit->lacks,
+                .must_prepare = !unit->is_prepared && quadlet_kind(unit->name) != QUADLET_NONE,
+                .is_outdated = host_unit && host_unit->is_outdated,
                 .must_restart = unit->must_restart,
                 .is_restart_due = unit->row.restart > unit->restarted,
                 .must_wait = agent_must_wait(unit) || agent_hold_is_wanted(unit),

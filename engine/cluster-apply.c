@@ -12,6 +12,7 @@
 #include "lib/unit/exclusive.h"
 #include "lib/unit/memory.h"
 #include "lib/unit/once.h"
+#include "lib/unit/quadlet.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         _cleanup_(unit_file_freep) UnitFile *fleet = NULL;
@@ -20,7 +21,8 @@ static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         for (size_t i = 0; r == 0 && i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
 
-                if (streq(option->section, "X-Fleet") || memory_is_hint(option))
+                if (streq(option->section, "X-Fleet") || memory_is_hint(option) ||
+                    quadlet_option_can_name(option))
                         r = unit_file_add(fleet, option->section, option->name, option->value);
         }
         if (r < 0)

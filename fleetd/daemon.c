@@ -250,6 +250,7 @@ static int daemon_make(Daemon *daemon) {
                 .use_user_manager = config->systemd_user,
                 .guard_path = daemon->runtime->guard_path,
                 .files_directory = daemon->runtime->files_directory,
+                .quadlet_directory = daemon->runtime->quadlet_directory,
                 .bus_fd = -1,
         };
         int r;

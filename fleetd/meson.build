@@ -2,7 +2,7 @@
 fleetd_parts = static_library('fleetd-parts', 'address.c', 'journal.c', 'log-flow.c', 'log-target.c', 'nonblock.c', 'output.c', 'cpu-slice.c',
   'store-choice.c', 'setup/config.c', 'setup/config-keys.c', 'setup/config-value.c', 'setup/duration.c', 'setup/facts.c', 'setup/identity.c',
   'setup/runtime.c', 'setup/state.c', 'store-tool/backup.c', 'store-tool/check.c', 'store-tool/command.c', 'store-tool/copy.c',
-  'store-tool/file.c', 'store-tool/place.c',
+  'store-tool/file.c', 'store-tool/place.c', 'quadlet/podman.c',
   include_directories: root)
 
 # Makes the leak check work under systemd; see the file.
@@ -20,6 +20,15 @@ fleetd = executable('fleetd', leak_check, 'main.c', 'daemon.c', 'daemon-access.c
 guard = executable('fleet-guard', 'guard/main.c',
   include_directories: root,
   link_with: [host, unit, base],
+  install: true,
+  install_dir: guard_dir)
+
+# Does for Quadlet units what fleetd's sandbox cannot.
+quadlet_parts = static_library('quadlet-parts', 'quadlet/adapt.c', 'quadlet/generate.c', 'quadlet/pull.c', 'quadlet/task.c', 'quadlet/tidy.c',
+  include_directories: root)
+executable('fleet-quadlet', 'quadlet/main.c',
+  include_directories: root,
+  link_with: [quadlet_parts, fleetd_parts, host, unit, base],
   install: true,
   install_dir: guard_dir)
 

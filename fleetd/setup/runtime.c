@@ -51,6 +51,8 @@ static int name_files(Runtime *runtime, const char *directory) {
                 r = path_join(directory, "jobs", &runtime->job_path);
         if (r == 0)
                 r = path_join(directory, "guard", &runtime->guard_path);
+        if (r == 0)
+                r = path_join(directory, "quadlet", &runtime->quadlet_directory);
         return r < 0 ? r : path_join(directory, "files", &runtime->files_directory);
 }
 
@@ -85,6 +87,7 @@ void runtime_done(Runtime *runtime) {
         free(runtime->lease_path);
         free(runtime->job_path);
         free(runtime->guard_path);
+        free(runtime->quadlet_directory);
         free(runtime->files_directory);
         *runtime = (Runtime){ .lock_fd = -1 };
 }

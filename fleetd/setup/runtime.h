@@ -8,11 +8,12 @@
 
 /* The files in the directory, and its lock. */
 typedef struct Runtime {
-        char *lease_path;      /* owned; the file with the number of our lease */
-        char *job_path;        /* owned; the file with the runs of global jobs */
-        char *guard_path;      /* owned; the file that the guard of Exclusive units reads */
-        char *files_directory; /* owned; of files that units bring along */
-        int lock_fd;           /* owned; -1 = none */
+        char *lease_path;        /* owned; the file with the number of our lease */
+        char *job_path;          /* owned; the file with the runs of global jobs */
+        char *guard_path;        /* owned; the file that the guard of Exclusive units reads */
+        char *files_directory;   /* owned; of files that units bring along */
+        char *quadlet_directory; /* owned; of Quadlet units */
+        int lock_fd;             /* owned; -1 = none */
 } Runtime;
 
 /* Create the directory `path` if it is missing, and lock it, so that two daemons can never share an

@@ -22,6 +22,7 @@ typedef enum HostVerb {
         HOST_VERB_RESTART,
         HOST_VERB_STOP,
         HOST_VERB_UNLOAD,
+        HOST_VERB_PREPARE,
 } HostVerb;
 
 /* A request in progress; the first member of the backend's own structure. */
@@ -32,7 +33,8 @@ struct HostOp {
         HostQueue *queue; /* borrowed; NULL once the operation has ended */
         ListNode node;    /* in the queue of its unit */
         ListNode ready;   /* in Host.ready: begins in the next turn */
-        char *text;       /* owned; the unit file to load, or NULL */
+        char *origin;     /* owned; the Quadlet unit that the request named (origin.h), or NULL */
+        char *text;       /* owned; the unit file to load, the sources to prepare, or NULL */
         size_t n_bytes;   /* of `text` */
         int status;       /* its result */
         char *why;        /* owned; why it failed, or NULL */
@@ -107,6 +109,7 @@ struct Host {
         Loop *loop; /* borrowed */
         HostListener listener;
         HashMap units;                                 /* HostUnit.node */
+        HashMap origins;                               /* HostOrigin.unit.node */
         HashMap queues;                                /* HostQueue.node */
         List ready;                                    /* HostOp.ready */
         List changed;                                  /* HostEntry.changed */
@@ -148,6 +151,9 @@ void host_end_all(Host *host, int status, const char *why);
 
 /* Returns the entry of this name, or NULL. */
 HostEntry *host_entry_find(const Host *host, const char *name);
+
+/* Returns that entry's unit, or NULL. */
+const HostUnit *host_entry_unit(const Host *host, const char *name);
 
 /* Add a unit with no known state to the map, without reporting it. Returns 0, -ENOMEM, or -EEXIST
  * if the map has one of this name. */

@@ -23,6 +23,8 @@
 #include <stdio.h>
 
 #include "lib/host/backend.h"
+#include "lib/host/origin.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/utf8.h"
 
 const char *host_op_name(const HostOp *op) {
@@ -136,12 +138,24 @@ static void host_tell_changes(Host *host) {
 
         while ((node = list_pop(&host->changed))) {
                 HostEntry *entry = container_of(node, HostEntry, changed);
+                HostOrigin *origin = host_origin_of(host, entry->unit.name);
 
                 if (!host->is_closing)
-                        host->listener.on_unit(&entry->unit, host->listener.userdata);
+                        host->listener.on_unit(origin ? host_origin_show(host, origin)
+                                                      : &entry->unit,
+                                               host->listener.userdata);
                 if (entry->is_gone)
                         free(entry);
         }
+}
+
+/* No entry tells of Quadlet units that an earlier daemon only prepared. */
+static void host_tell_origins(Host *host) {
+        for (HashNode *node = hash_map_first(&host->origins); node;
+             node = hash_map_next(&host->origins, node))
+                host->listener.on_unit(
+                        host_origin_show(host, container_of(node, HostOrigin, unit.node)),
+                        host->listener.userdata);
 }
 
 static void host_on_tell(LoopDeferred *deferred) {
@@ -151,6 +165,8 @@ static void host_on_tell(LoopDeferred *deferred) {
         if (host->is_closing || host->is_ready == host->is_ready_told)
                 return;
 
+        if (host->is_ready)
+                host_tell_origins(host);
         host->is_ready_told = host->is_ready;
         host->listener.on_ready(host->is_ready, host->is_ready ? NULL : host->lost_why,
                                 host->listener.userdata);
@@ -169,6 +185,7 @@ void host_set_ready(Host *host, bool is_ready, const char *why) {
 
 static void host_op_free(Host *host, HostOp *op) {
         host->vtable->release(host, op);
+        free(op->origin);
         free(op->text);
         free(op->why);
         free(op);
@@ -313,7 +330,7 @@ static int host_queue_find_or_add(Host *host, const char *name, HostQueue **ret_
         return 0;
 }
 
-/* The content of a request; `text` is set only for a load. */
+/* The content of a request; `text` is set only to load or prepare. */
 typedef struct HostOrder {
         HostVerb verb;
         const char *name;
@@ -321,7 +338,24 @@ typedef struct HostOrder {
         size_t n_bytes;
 } HostOrder;
 
+static int host_op_fill(HostOp *op, const HostOrder *order) {
+        op->verb = order->verb;
+        if (quadlet_kind(order->name) != QUADLET_NONE && !(op->origin = strdup(order->name)))
+                return -ENOMEM;
+        if (!order->text)
+                return 0;
+
+        op->text = malloc(order->n_bytes + 1);
+        if (!op->text)
+                return -ENOMEM;
+        memcpy(op->text, order->text, order->n_bytes);
+        op->text[order->n_bytes] = '\0';
+        op->n_bytes = order->n_bytes;
+        return 0;
+}
+
 static int host_submit(Host *host, HostRequest *request, const HostOrder *order, HostDone done) {
+        QuadletName room;
         HostQueue *queue;
         HostOp *op;
         int r;
@@ -337,19 +371,14 @@ static int host_submit(Host *host, HostRequest *request, const HostOrder *order,
         if (!op)
                 return -ENOMEM;
 
-        op->text = order->text ? malloc(order->n_bytes + 1) : NULL;
-        r = order->text && !op->text ? -ENOMEM : host_queue_find_or_add(host, order->name, &queue);
+        r = host_op_fill(op, order);
+        if (r == 0)
+                r = host_queue_find_or_add(host, quadlet_service(order->name, &room), &queue);
         if (r < 0) {
                 host_op_free(host, op);
                 return r;
         }
 
-        if (order->text) {
-                memcpy(op->text, order->text, order->n_bytes);
-                op->text[order->n_bytes] = '\0';
-                op->n_bytes = order->n_bytes;
-        }
-        op->verb = order->verb;
         op->request = request;
         op->queue = queue;
         *request = (HostRequest){
@@ -362,7 +391,17 @@ static int host_submit(Host *host, HostRequest *request, const HostOrder *order,
 }
 
 int host_attach(Host *host, const char *name, const char *hash, const void *data, size_t n_bytes) {
-        return host->vtable->attach(host, name, hash, data, n_bytes);
+        QuadletName room;
+
+        return host->vtable->attach(host, quadlet_service(name, &room), hash, data, n_bytes);
+}
+
+int host_prepare(Host *host, HostRequest *request, const char *sources, size_t n_bytes,
+                 HostDone done) {
+        HostOrder order = { HOST_VERB_PREPARE, sources, sources, n_bytes };
+
+        assert(quadlet_kind(order.name) != QUADLET_NONE);
+        return host_submit(host, request, &order, done);
 }
 
 int host_load(Host *host, HostRequest *request, const char *name, const char *text, size_t n_bytes,
@@ -454,6 +493,7 @@ void host_init(Host *host, Loop *loop, const HostVtable *vtable) {
         host->vtable = vtable;
         host->loop = loop;
         host->units = hash_map_make(seed);
+        host->origins = hash_map_make(seed);
         host->queues = hash_map_make(seed);
         host->begin.fn = host_on_begin;
         host->tell.fn = host_on_tell;
@@ -494,10 +534,18 @@ uint64_t host_count_falls(const Host *host) {
         return host->n_falls;
 }
 
-const HostUnit *host_find(const Host *host, const char *name) {
+const HostUnit *host_entry_unit(const Host *host, const char *name) {
         HostEntry *entry = host_entry_find(host, name);
 
         return entry ? &entry->unit : NULL;
+}
+
+const HostUnit *host_find(const Host *host, const char *name) {
+        HostOrigin *origin = host_origin_find(host, name);
+
+        if (origin)
+                return host_origin_show(host, origin);
+        return host_origin_of(host, name) ? NULL : host_entry_unit(host, name);
 }
 
 const HashMap *host_units(const Host *host) {
@@ -507,7 +555,7 @@ const HashMap *host_units(const Host *host) {
 int host_read(const Host *host, const char *name, UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;
-        int r = host->vtable->read(host, name, &text, &n_bytes);
+        int r = host_origin_read(host, name, &text, &n_bytes);
 
         return r < 0 ? r : unit_file_parse(text, n_bytes, ret_file, NULL);
 }
@@ -551,6 +599,9 @@ static void host_free_entries(Host *host) {
                 free(entry);
         }
         hash_map_done(&host->units);
+        while ((node = hash_map_first(&host->origins)))
+                host_origin_remove(host, container_of(node, HostOrigin, unit.node));
+        hash_map_done(&host->origins);
 }
 
 Host *host_free(Host *host) {

@@ -65,6 +65,7 @@ struct HostUnit {
         /* Of the file in the units directory; empty if there is none or it cannot be read. */
         char hash[UNIT_HASH_BYTES];
         bool was_active;  /* it was seen active since it last began to start */
+        bool is_outdated; /* host_prepare() has made another service of it than is loaded */
         uint32_t n_falls; /* how often the service manager was seen to start it again by itself */
 };
 
@@ -104,7 +105,7 @@ uint64_t host_count_falls(const Host *host);
 /* Returns the unit of this name, or NULL. Borrowed until the next change is reported. */
 const HostUnit *host_find(const Host *host, const char *name);
 
-/* Returns all of fleet's units on this machine, a map of HostUnit.node. Borrowed. */
+/* Returns all of fleet's units on this machine as systemd knows them, a map of HostUnit.node. Borrowed. */
 const HashMap *host_units(const Host *host);
 
 /* Read the unit's file on this machine. The caller frees it. Returns 0, -ENOENT if there is none,
@@ -114,6 +115,14 @@ int host_read(const Host *host, const char *name, UnitFile **ret_file);
 /* Put the content of a file on the machine that the unit brings along (File=), before the unit file
  * that names it is loaded. Returns 0 or a negative errno. */
 int host_attach(Host *host, const char *name, const char *hash, const void *data, size_t n_bytes);
+
+/* Make a Quadlet unit ready to be loaded, without touching what runs: have podman generate its
+ * service, and pull its images. `sources` is name, NUL, text, NUL for the unit, then for each file
+ * that it names, also by way of others. Ends with HOST_E_LOAD if podman refuses them, and with
+ * HOST_E_LACK if a pull fails. From then on the host has the unit, at first without a hash, until it
+ * is unloaded; a load of other text than was prepared ends with -ESTALE. Returns as host_load(). */
+int host_prepare(Host *host, HostRequest *request, const char *sources, size_t n_bytes,
+                 HostDone done);
 
 /* Load a unit: write its file (canonical text), link it, enable it if it has [Install], and make
  * sure that the service manager will use this content. That takes a reload only if the file of a

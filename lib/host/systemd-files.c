@@ -16,7 +16,6 @@
 #include "lib/base/log.h"
 #include "lib/host/isolation.h"
 #include "lib/host/systemd-private.h"
-#include "lib/unit/unit-name.h"
 
 /* Computes the file's hash; empty if there is no readable file. Returns 0 or -ENOMEM. */
 static int file_hash(HostSystemd *host, const char *name, char ret_hash[UNIT_HASH_BYTES]) {
@@ -85,7 +84,7 @@ static void look_at(HostSystemd *host, const char *name) {
         HostEntry *entry;
         SystemdOp *op;
 
-        if (name[0] == '.' || unit_name_check(name, NULL) < 0)
+        if (!unit_directory_is_unit(name))
                 return;
 
         entry = host_entry_find(&host->base, name);

@@ -30,6 +30,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/host/systemd-helper.h"
 #include "lib/host/systemd-private.h"
 
 const SystemdJobWords *systemd_job_words(const SystemdOp *op) {
@@ -52,6 +53,10 @@ static void job_ended(SystemdOp *op, const char *result) {
                 op->job_key[0] = '\0';
         }
 
+        if (op->on_job) {
+                op->on_job(op, result);
+                return;
+        }
         if (result_is_good(result)) {
                 if (systemd_proof_is_needed(op))
                         systemd_proof_begin(op);
@@ -77,6 +82,8 @@ void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, co
         }
 
         base_op = host_op_find(&host->base, unit);
+        if (!base_op && begins_with(unit, systemd_helper_prefix))
+                base_op = host_op_find(&host->base, unit + strlen(systemd_helper_prefix));
         op = base_op ? container_of(base_op, SystemdOp, base) : NULL;
         if (op && op->is_job_asked)
                 op->early[op->n_early++ % SYSTEMD_EARLY_JOBS] =
@@ -119,6 +126,18 @@ static void op_await_job(SystemdOp *op, uint32_t id) {
                                  : "another unit of fleet is the same unit of systemd");
 }
 
+void systemd_job_await(SystemdOp *op, sd_bus_message *reply) {
+        const char *path = "";
+        uint32_t id;
+
+        (void)sd_bus_message_read_basic(reply, 'o', &path);
+        id = job_id_from_path(path);
+        if (id == 0)
+                host_op_end(&op->base, HOST_E_JOB, "systemd named no job: %s", path);
+        else
+                op_await_job(op, id);
+}
+
 /* Tells errors of StartUnit that concern the unit file from those of the job. */
 static int status_of_start_error(const sd_bus_error *error) {
         static const char *const about_loading[] = {
@@ -138,8 +157,6 @@ static int on_job_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret
         SystemdOp *op = userdata;
         bool is_stop = op->base.verb == HOST_VERB_STOP;
         const sd_bus_error *error = sd_bus_message_get_error(reply);
-        const char *path = "";
-        uint32_t id;
 
         (void)ret_error;
         if (!systemd_op_replied(op))
@@ -160,12 +177,7 @@ static int on_job_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret
                 return 0;
         }
 
-        (void)sd_bus_message_read_basic(reply, 'o', &path);
-        id = job_id_from_path(path);
-        if (id == 0)
-                host_op_end(&op->base, HOST_E_JOB, "systemd named no job: %s", path);
-        else
-                op_await_job(op, id);
+        systemd_job_await(op, reply);
         return 0;
 }
 
@@ -203,7 +215,7 @@ static bool op_forgets_failures(const SystemdOp *op, const HostUnit *unit) {
 
 void systemd_job_ask(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
-        const HostUnit *unit = host_find(&host->base, host_op_name(&op->base));
+        const HostUnit *unit = host_entry_unit(&host->base, host_op_name(&op->base));
 
         if (host->is_bus && host->n_jobs >= SYSTEMD_BUS_JOBS_MAX) {
                 list_append(&host->job_waiters, &op->node);
@@ -251,7 +263,7 @@ void systemd_start_begin(SystemdOp *op) {
 /* Stopping */
 
 void systemd_stop_begin(SystemdOp *op) {
-        if (host_find(op->base.request->host, host_op_name(&op->base)))
+        if (host_entry_unit(op->base.request->host, host_op_name(&op->base)))
                 systemd_job_ask(op);
         else
                 host_op_end(&op->base, 0, NULL);

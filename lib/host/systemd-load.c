@@ -30,6 +30,7 @@
 #include "lib/host/guard.h"
 #include "lib/host/isolation.h"
 #include "lib/host/systemd-private.h"
+#include "lib/host/systemd-quadlet.h"
 #include "lib/unit/unit-name.h"
 
 static SystemdUnit *op_unit(SystemdOp *op) {
@@ -302,7 +303,7 @@ static void unload_finish(SystemdOp *op) {
 
         if (unit)
                 host_entry_remove(&host->base, &unit->base);
-        host_op_end(&op->base, 0, NULL);
+        systemd_unload_end(op);
 }
 
 /* After this error, does systemd still use the content from before the load? A reload that timed
@@ -455,7 +456,7 @@ void systemd_unload_begin(SystemdOp *op) {
         SystemdUnit *unit = op_unit(op);
 
         if (!unit)
-                host_op_end(&op->base, 0, NULL);
+                systemd_unload_end(op);
         else if (streq(unit->base.unit.active, "failed"))
                 systemd_op_call(op, send_reset_failed);
         else

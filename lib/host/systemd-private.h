@@ -18,8 +18,6 @@
  *   systemd-job.c           starting, restarting and stopping
  *   systemd-proof.c         whether the program of a started service runs
  *   systemd-why.c           explaining a failure
- *   unit-directory.c        the unit files
- *   directory-watch.c       watching them for changes
  */
 
 #include "lib/host/systemd-types.h"
@@ -214,6 +212,9 @@ void systemd_start_begin(SystemdOp *op);
 
 /* Request the job of the operation, at once or when another has ended. */
 void systemd_job_ask(SystemdOp *op);
+
+/* Wait for the job that systemd's reply names. */
+void systemd_job_await(SystemdOp *op, sd_bus_message *reply);
 
 /* Carry out a HOST_VERB_STOP. */
 void systemd_stop_begin(SystemdOp *op);

@@ -70,7 +70,7 @@ bool systemd_probe_refuses(SystemdOp *op) {
 
         (void)snprintf(path, sizeof(path), "%s/%s", host->link_directory, name);
         n_target = readlink(path, target, sizeof(target));
-        if (n_target < 0 && errno == EINVAL && !host_find(&host->base, name)) {
+        if (n_target < 0 && errno == EINVAL && !host_entry_unit(&host->base, name)) {
                 host_op_end(&op->base, HOST_E_TAKEN,
                             "this machine has a unit of its own of this name, %s: remove it, or "
                             "rename the unit",
@@ -147,7 +147,7 @@ static bool process_is_fleets(const HostSystemd *host, const char *group) {
                 group += n;
                 if (n < sizeof(".slice") || !streq(name + n - strlen(".slice"), ".slice"))
                         /* systemd puts '_' before names that the kernel uses itself. */
-                        return host_find(&host->base, name[0] == '_' ? name + 1 : name);
+                        return host_entry_unit(&host->base, name[0] == '_' ? name + 1 : name);
         }
         return false;
 }

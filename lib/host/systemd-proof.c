@@ -89,7 +89,7 @@ static int send_get_processes(SystemdOp *op) {
 
 static void on_proof(LoopTimer *timer) {
         SystemdOp *op = container_of(timer, SystemdOp, proof);
-        const HostUnit *unit = host_find(&systemd_of_op(op)->base, host_op_name(&op->base));
+        const HostUnit *unit = host_entry_unit(&systemd_of_op(op)->base, host_op_name(&op->base));
 
         if (unit && (streq(unit->active, "failed") || host_unit_is_restarting(unit)))
                 systemd_explain_fall(op);

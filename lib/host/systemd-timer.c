@@ -268,7 +268,7 @@ void systemd_timer_begin(SystemdOp *op) {
         bool was_kept = drop_in_exists(host, name);
 
         systemd_timer_release(host, name);
-        if (was_kept && streq(host_find(&host->base, name)->active, "active"))
+        if (was_kept && streq(host_entry_unit(&host->base, name)->active, "active"))
                 systemd_op_call(op, send_stop);
         else
                 systemd_renew(op);

@@ -96,6 +96,8 @@ struct SystemdOp {
         char job_key[12];           /* the job's ID in decimal; empty = none known */
         bool has_job_credit;        /* counted in HostSystemd.n_jobs */
         bool is_job_asked;          /* waiting for the reply that names the job */
+        void (*on_job)(SystemdOp *op,
+                       const char *result); /* takes the end of a helper's job; or NULL */
         SystemdEarlyJob early[SYSTEMD_EARLY_JOBS];
         unsigned n_early;        /* how many were stored so far; the oldest is replaced */
         LoopTimer proof;         /* systemd-proof.c: when to look next */
@@ -145,6 +147,7 @@ struct HostSystemd {
         DirectoryWatch files;    /* reports changes to them */
         char *link_directory;    /* owned; where systemd keeps its runtime links, or NULL */
         char *files_directory;   /* owned; see HostSystemdOptions */
+        char *quadlet_directory; /* likewise */
         char *guard_path;        /* owned; or NULL */
         bool use_user_manager;
         int given_fd;  /* owned; -1 once used */

@@ -38,6 +38,7 @@
 #include "lib/host/stamp.h"
 #include "lib/host/systemd-ping.h"
 #include "lib/host/systemd-private.h"
+#include "lib/host/systemd-quadlet.h"
 #include "lib/unit/unit-name.h"
 
 /* The addresses. A way whose environment variable is missing cannot be used. */
@@ -455,6 +456,8 @@ static int host_systemd_start(Host *base) {
 
         if (r == 0)
                 r = systemd_files_adopt(host);
+        if (r == 0)
+                r = systemd_quadlet_adopt(host);
         if (r < 0)
                 return r;
 
@@ -464,9 +467,12 @@ static int host_systemd_start(Host *base) {
 
 static void host_systemd_begin(Host *base, HostOp *base_op) {
         static void (*const begins[])(SystemdOp * op) = {
-                [HOST_VERB_LOAD] = systemd_load_begin,     [HOST_VERB_START] = systemd_start_begin,
-                [HOST_VERB_RESTART] = systemd_start_begin, [HOST_VERB_STOP] = systemd_stop_begin,
+                [HOST_VERB_LOAD] = systemd_load_begin,
+                [HOST_VERB_START] = systemd_start_begin,
+                [HOST_VERB_RESTART] = systemd_start_begin,
+                [HOST_VERB_STOP] = systemd_stop_begin,
                 [HOST_VERB_UNLOAD] = systemd_unload_begin,
+                [HOST_VERB_PREPARE] = systemd_prepare_begin,
         };
         HostSystemd *host = container_of(base, HostSystemd, base);
 
@@ -474,7 +480,8 @@ static void host_systemd_begin(Host *base, HostOp *base_op) {
                 host_op_end(base_op, -ENOTCONN, "systemd is not connected");
                 return;
         }
-        begins[base_op->verb](container_of(base_op, SystemdOp, base));
+        if (systemd_quadlet_admit(container_of(base_op, SystemdOp, base)))
+                begins[base_op->verb](container_of(base_op, SystemdOp, base));
 }
 
 static void host_systemd_abandon(Host *base, HostOp *op) {
@@ -543,6 +550,7 @@ static void host_systemd_free(Host *base) {
         unit_directory_done(&host->directory);
         free(host->link_directory);
         free(host->guard_path);
+        free(host->quadlet_directory);
         free(host->files_directory);
         free(host);
 }
@@ -628,6 +636,8 @@ int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *opti
                 r = copy_text(options->guard_path, &host->guard_path);
         if (r >= 0)
                 r = copy_text(options->files_directory, &host->files_directory);
+        if (r >= 0)
+                r = copy_text(options->quadlet_directory, &host->quadlet_directory);
         if (r < 0) {
                 host_systemd_free(&host->base);
                 return r;

@@ -15,7 +15,9 @@ typedef struct HostSystemdOptions {
         /* Of the files that units bring along (attached-files.h); NULL = units that have some cannot be
          * loaded. */
         const char *files_directory;
-        int bus_fd; /* for tests: a socket to a service manager, which the host then
+        const char
+                *quadlet_directory; /* of Quadlet units (generated.h); NULL = there can be none */
+        int bus_fd;                 /* for tests: a socket to a service manager, which the host then
                                    owns; or -1 */
 } HostSystemdOptions;
 

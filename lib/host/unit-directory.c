@@ -25,7 +25,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/unit/unit-name.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         DIRECTORY_MODE = 0755, /* compatibility.md 7.2 */
@@ -238,6 +238,11 @@ void unit_directory_remove_link(const UnitDirectory *directory, const char *link
                 (void)unlink(link);
 }
 
+bool unit_directory_is_unit(const char *name) {
+        return name[0] != '.' && unit_name_check(name, NULL) == 0 &&
+               quadlet_kind(name) == QUADLET_NONE;
+}
+
 static bool is_temporary(const char *name) {
         size_t n = strlen(name), n_suffix = strlen(temporary_suffix);
 
@@ -254,7 +259,7 @@ static int scan_file(const UnitDirectory *directory, const struct dirent *item,
 
         if (is_temporary(item->d_name))
                 (void)unit_directory_remove(directory, item->d_name);
-        if (item->d_name[0] == '.' || unit_name_check(item->d_name, NULL) < 0)
+        if (!unit_directory_is_unit(item->d_name))
                 return 0;
 
         r = unit_directory_read(directory, item->d_name, &text, &n_bytes);

@@ -24,6 +24,9 @@ void unit_directory_done(UnitDirectory *directory);
 /* Create the folder and any missing parents (mode 0755). Returns 0 or a negative errno. */
 int unit_directory_create(const UnitDirectory *directory);
 
+/* Does systemd take a file of this name for a unit? */
+bool unit_directory_is_unit(const char *name);
+
 /* Call `fn` for each file that has a unit name, with the hash of its content (empty if it cannot be
  * read). Leftovers of an interrupted unit_directory_write() are removed. Returns 0, the first
  * non-zero result of `fn`, which ends the scan, or a negative errno. */

@@ -79,6 +79,16 @@ bool unit_is_among(const StrList *names, const char *name) {
         return false;
 }
 
+HashNode *unit_find_meant(const HashMap *units, const char *name) {
+        HashNode *node = hash_map_get(units, name);
+        const char *twin;
+        QuadletName room;
+
+        for (size_t i = 0; !node && (twin = quadlet_twin(name, i, &room)); i++)
+                node = hash_map_get(units, twin);
+        return node;
+}
+
 bool unit_needs_stop_with(const UnitNeeds *needs, const char *other) {
         return unit_is_among(&needs->to_start, other) || unit_is_among(&needs->part_of, other);
 }

@@ -3,6 +3,7 @@
 
 /* The units that a unit needs (systemd.unit(5)), by its file. */
 
+#include "lib/base/hash-map.h"
 #include "lib/base/strlist.h"
 #include "lib/unit/unit-file.h"
 
@@ -25,6 +26,9 @@ bool unit_needs_nothing(const UnitNeeds *needs);
 
 /* Does one of the names mean this unit? "db.service" also means db.container. */
 bool unit_is_among(const StrList *names, const char *name);
+
+/* The same for a map by unit names: returns the node that the name means, or NULL. */
+HashNode *unit_find_meant(const HashMap *units, const char *name);
 
 /* May systemd stop the unit when it stops `other`? */
 bool unit_needs_stop_with(const UnitNeeds *needs, const char *other);

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* All that fleet changes in what podman's generator reads and writes. */
+
+#include <stdio.h>
+
+#include "fleetd/quadlet/task.h"
+#include "lib/unit/specifier.h"
+
+static bool is_dependency(const UnitOption *option) {
+        static const char *const names[] = {
+                "After",
+                "Before",
+                "BindsTo",
+                "Conflicts",
+                "OnFailure",
+                "OnSuccess",
+                "PartOf",
+                "PropagatesReloadTo",
+                "PropagatesStopTo",
+                "ReloadPropagatedFrom",
+                "Requires",
+                "Requisite",
+                "StopPropagatedFrom",
+                "Upholds",
+                "Wants",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                if (streq(option->section, "Unit") && streq(option->name, names[i]))
+                        return true;
+        return false;
+}
+
+static const char *service_of(const Task *task, const char *name, QuadletName *room) {
+        for (size_t i = 0; i < task->n_sources; i++)
+                if (quadlet_is_same_service(task->sources[i].name, name))
+                        return task->sources[i].service.text;
+        return quadlet_service(name, room);
+}
+
+/* Gives each unit the name that it has on the machine. */
+static int rename_dependencies(const Task *task, UnitOption *option) {
+        _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
+        char *rest = option->value;
+        const char *word;
+        QuadletName room;
+        int r = buf_append_string(&out, "");
+
+        while (r == 0 && (word = strsep(&rest, " \t")))
+                r = buf_printf(&out, "%s%s", service_of(task, word, &room), rest ? " " : "");
+        if (r < 0)
+                return r;
+
+        free(option->value);
+        option->value = buf_take_string(&out);
+        return 0;
+}
+
+/* The generator looks for "data@%i.volume" as it is written. */
+static int expand_named(const Task *task, const Source *source, UnitOption *option) {
+        _cleanup_(freep) char *value = NULL;
+        int r = specifier_expand(option->value, source->name, &value);
+
+        for (size_t i = 1; r == 0 && i < task->n_sources; i++)
+                if (strstr(value, task->sources[i].name)) {
+                        free(option->value);
+                        option->value = TAKE(value);
+                        break;
+                }
+        return r;
+}
+
+/* Versions of podman differ in what they call instances other than containers, and some choose names
+ * that they then refuse. These are named like containers: systemd-data_1 for data@1.volume. */
+static int name_instance(const Source *source, QuadletKind kind, UnitFile *file) {
+        const char *section = quadlet_section(kind);
+        char key[32], value[sizeof(QuadletName)];
+        QuadletName room;
+        const char *service = quadlet_service(source->name, &room);
+        int r;
+
+        (void)snprintf(value, sizeof(value), "%.*s", (int)(strrchr(service, '.') - service),
+                       service);
+        r = unit_file_add(file, section, "ServiceName", value);
+
+        (void)snprintf(key, sizeof(key), "%sName", section);
+        if (r < 0 || kind == QUADLET_IMAGE || unit_file_get_last(file, section, key))
+                return r;
+        (void)snprintf(value, sizeof(value), "systemd-%.*s",
+                       (int)(strrchr(source->name, '.') - source->name), source->name);
+        value[strcspn(value, "@")] = '_';
+        return unit_file_add(file, section, key, value);
+}
+
+static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) {
+        char label[sizeof(task_label) + sizeof(QuadletName)];
+
+        /* Otherwise the pod would end whenever its only container is replaced. */
+        if (kind == QUADLET_POD && !unit_file_get(file, "Pod", "ExitPolicy"))
+                return unit_file_add(file, "Pod", "PodmanArgs", "--exit-policy=continue");
+        if (kind != QUADLET_NETWORK)
+                return 0;
+        (void)snprintf(label, sizeof(label), "%s=%s", task_label, source->name);
+        return unit_file_add(file, "Network", "Label", label);
+}
+
+int adapt_source(const Task *task, const Source *source, UnitFile *file) {
+        QuadletKind kind = quadlet_kind(source->name);
+        int r = add_defaults(source, kind, file);
+
+        if (r == 0 && kind != QUADLET_CONTAINER && unit_name_is_instance(source->name))
+                r = name_instance(source, kind, file);
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                if (is_dependency(&file->options[i]))
+                        r = rename_dependencies(task, &file->options[i]);
+                else if (quadlet_option_can_name(&file->options[i]))
+                        r = expand_named(task, source, &file->options[i]);
+        return r;
+}
+
+int adapt_service(const Task *task, const Source *source, UnitFile *file) {
+        char input[PATH_MAX], files[PATH_MAX];
+        int r = 0;
+
+        /* A relative path means a file that the unit brings along. */
+        (void)task_join(task->quadlet_directory, task->name, "in", input);
+        (void)snprintf(files, sizeof(files), "%s/%%n", task->files_directory);
+
+        /* systemd would ask for a reload whenever the next version is prepared. */
+        unit_file_remove(file, "Unit", "SourcePath");
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                r = is_dependency(&file->options[i])
+                            ? rename_dependencies(task, &file->options[i])
+                            : task_replace(&file->options[i].value, input, files);
+        if (r < 0 || !source->is_brought)
+                return r;
+
+        r = unit_file_add(file, "Unit", "IgnoreOnIsolate", "yes");
+        return r < 0 ? r : unit_file_add(file, "Unit", "CollectMode", "inactive-or-failed");
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Finds and runs podman's programs. All of it blocks: for fleet-quadlet, and for fleetd before it
+ * has a loop. */
+
+#include "lib/base/buf.h"
+
+enum { PODMAN_OUTPUT_MAX_BYTES = 1024 * 1024 /* a limit for `out` */ };
+
+/* The path of podman's generator, static; NULL if the machine has none. */
+const char *podman_generator(void);
+
+/* Run a program from PATH, and append what it writes to `fd`, its standard output or error, to `out`,
+ * which then is a string. Returns 0 if it ends well, 1 if not, or a negative errno. */
+int podman_run(const char *const *argv, int fd, Buf *out);

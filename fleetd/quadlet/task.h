@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* One run of fleet-quadlet, shared by its files. Unless said otherwise, functions return 0 or a
+ * negative errno. */
+
+#include <limits.h>
+
+#include "lib/unit/quadlet.h"
+
+/* Marks a network as made by fleet; its value is the name of the Quadlet file. */
+static const char task_label[] = "fleet.unit";
+
+/* Begins the names of the services of what units name. */
+static const char task_service_prefix[] = "fleet-";
+
+/* Begins a line in a unit's service that keeps a network or such a service on the machine. */
+static const char task_uses[] = "# It uses ";
+
+/* A Quadlet file. */
+typedef struct Source {
+        const char *name; /* borrowed, like the text */
+        const char *text;
+        UnitFile *file;      /* owned */
+        QuadletName service; /* what its service is called on the machine */
+        bool is_brought;     /* that service is installed here, not by fleetd */
+} Source;
+
+/* Strings are borrowed. */
+typedef struct Task {
+        const char *name;    /* of the unit */
+        const char *manager; /* "--system" or "--user" */
+        const char *quadlet_directory, *units_directory, *link_directory, *files_directory;
+        Source sources[1 + QUADLET_NAMED_MAX]; /* the unit's own comes first */
+        size_t n_sources;
+} Task;
+
+/* task.c */
+
+/* Take the sources (host_prepare()), which are borrowed. -EBADMSG = they are malformed. */
+int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag);
+
+/* Free them. */
+void task_done(Task *task);
+
+/* "A/B/C", in `room`; empty, which names no file, if that is too long. */
+const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]);
+
+/* Replace each `from`, which is not empty, in an owned string. */
+int task_replace(char **text, const char *from, const char *to);
+
+/* adapt.c: pure */
+
+/* Change a copy of the source's file into what the generator gets. */
+int adapt_source(const Task *task, const Source *source, UnitFile *file);
+
+/* Change what the generator made of it into what systemd gets. */
+int adapt_service(const Task *task, const Source *source, UnitFile *file);
+
+/* generate.c */
+
+/* Write the unit's service into its folder, and install those of what it names. -EBADMSG = podman
+ * refuses, and `diag` says why. */
+int task_generate(const Task *task, Diag *diag);
+
+/* pull.c */
+
+/* The command that pulls the image of a source, or that asks whether it `exists`. It stays empty if
+ * there is nothing to pull, or if only systemd can tell what. Pure. */
+int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words);
+
+/* Pull the images that are missing. */
+int task_pull(const Task *task, Diag *diag);
+
+/* tidy.c */
+
+/* Remove a folder with all in it, if it is there. */
+int tidy_folder(const char *path);
+
+/* Remove the services that no unit of the machine uses; and such networks, if there was one of the
+ * former or `is_thorough`. */
+int task_tidy(const Task *task, bool is_thorough);
