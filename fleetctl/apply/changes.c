@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "lib/model/job-state.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 
 void cluster_done(Cluster *cluster) {
@@ -150,6 +151,8 @@ static int check_content(const Comparison *comparison, const FolderUnit *wanted)
 
         if (r == 0)
                 r = requirements_check(requirements, wanted->file, &diag);
+        if (r == 0)
+                r = quadlet_check(wanted->file, wanted->name, &diag);
         return r == -EINVAL ? add_fault(comparison->faults, "%s: %s", wanted->path, diag.message)
                             : r;
 }

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "lib/unit/needs.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 void order_done(Order *order) {
@@ -57,6 +58,8 @@ static int add_step(Order *order, const Change *change) {
         step->needs = needs.to_start;
         needs.to_start = (StrList){ 0 };
         unit_needs_done(&needs);
+        if (r == 0 && quadlet_named(change->wanted->file, change->name, &step->needs) == -ENOMEM)
+                return -ENOMEM;
         return r;
 }
 
@@ -89,7 +92,7 @@ static bool has_ended(const Step *step) {
 }
 
 static const Step *find_step(const Order *order, const char *name) {
-        HashNode *node = hash_map_get(&order->by_name, name);
+        HashNode *node = unit_find_meant(&order->by_name, name);
 
         return node ? container_of(node, Step, node) : NULL;
 }

@@ -12,6 +12,7 @@
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 
 enum { OUTPUT_MAX_BYTES = 1024 * 1024 }; /* output of systemd-analyze */
 
@@ -50,6 +51,8 @@ static int ask_systemd(const char *path, const Folder *folder, StrList *ret_find
         for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
                 _cleanup_(freep) char *unit = NULL;
 
+                if (quadlet_kind(folder->units[i].name) != QUADLET_NONE)
+                        continue;
                 r = unit_args_path(folder->units[i].path, folder->units[i].name, &unit);
                 if (r == 0)
                         r = strlist_add(&paths, unit);

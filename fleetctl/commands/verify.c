@@ -15,6 +15,7 @@
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 enum { OUTPUT_MAX_BYTES = 64 * 1024 }; /* output of systemd-analyze */
@@ -96,7 +97,7 @@ static int verify(const char *name, const char *path, Verdict *verdict) {
         }
 
         r = check_file(name, real_path, file, verdict);
-        if (r == 0 && unit_name_check(name, NULL) == 0)
+        if (r == 0 && unit_name_check(name, NULL) == 0 && quadlet_kind(name) == QUADLET_NONE)
                 ask_systemd(real_path, verdict);
         return r;
 }

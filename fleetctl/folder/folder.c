@@ -4,7 +4,7 @@
  * on with the rest, so that all are reported at once:
  *
  *     files -> one file for each name -> units with their drop-ins -> instances of templates
- *           -> what timers, paths and sockets activate
+ *           -> what timers, paths and sockets activate -> what Quadlet files name
  *
  * To systemd, the folder with all folders in it would be its search path. Where in it a file lies
  * makes no difference. */
@@ -21,6 +21,7 @@
 #include "fleetctl/folder/tree.h"
 #include "lib/base/macro.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 /* The folder in the making. */
@@ -213,6 +214,26 @@ static int add_activated(Builder *builder) {
         return r;
 }
 
+/* --- Quadlet files --- */
+
+/* A network, volume or image goes wherever a unit names it, and needs no machine of its own. */
+static void settle_resource(FolderUnit *unit) {
+        if (quadlet_is_resource(quadlet_kind(unit->name)) &&
+            !unit_file_has_section(unit->file, "X-Fleet"))
+                unit->desired = JOB_STATE_INACTIVE;
+}
+
+static int check_twins(Builder *builder, const FolderUnit *unit) {
+        const char *twin;
+        QuadletName room;
+
+        for (size_t i = 0; (twin = quadlet_twin(unit->name, i, &room)); i++)
+                if (strcmp(unit->name, twin) < 0 && find_unit(builder->folder, twin))
+                        return faults_add(builder->faults, unit->path,
+                                          "%s is the same service: rename one of them", twin);
+        return 0;
+}
+
 static int build(Builder *builder) {
         int r;
 
@@ -226,6 +247,10 @@ static int build(Builder *builder) {
                 r = add_units(builder);
         if (r == 0)
                 r = add_activated(builder);
+        for (size_t i = 0; r == 0 && i < builder->folder->n_units; i++) {
+                settle_resource(&builder->folder->units[i]);
+                r = check_twins(builder, &builder->folder->units[i]);
+        }
         return r < 0 ? r : tree_check_drop_ins(&builder->tree, builder->faults);
 }
 

@@ -23,7 +23,7 @@ typedef struct FolderUnit {
                              folder's path as given in front */
         UnitFile *file; /* owned; with drop-ins, without Instances= */
         JobState desired; /* launched; loaded if another unit of the folder activates it; inactive
-                             for a template */
+                             for a template, and for what containers take along */
 } FolderUnit;
 
 /* The folder's content. A zeroed one is empty. */

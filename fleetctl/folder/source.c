@@ -14,6 +14,7 @@
 #include "fleetctl/folder/faults.h"
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 
 static void closep(int *fd) {
@@ -86,11 +87,20 @@ static int read_file(const char *path, UnitFile **ret_file, Diag *diag) {
         return r;
 }
 
+/* For podman, a bare "[Volume]" is a whole file; the cluster stores only options. */
+static int keep_section(UnitFile *file, QuadletKind kind) {
+        if (kind == QUADLET_NONE || unit_file_has_section(file, quadlet_section(kind)))
+                return 0;
+        return unit_file_add(file, quadlet_section(kind), "PodmanArgs", "");
+}
+
 int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r;
 
         r = read_file(path, &file, diag);
+        if (r == 0)
+                r = keep_section(file, quadlet_kind(path));
         if (r != 0)
                 return r;
         if (file->n_options == 0)

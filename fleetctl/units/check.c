@@ -16,6 +16,7 @@
 #include "fleetctl/options/suggest.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
 
@@ -28,8 +29,9 @@ static const char fleet_section[] = "X-Fleet";
 
 /* The sections that systemd or fleet read. */
 static const char *const sections[] = {
-        "Unit",  "Install",   "Service", "Socket", "Timer", "Path",
-        "Mount", "Automount", "Swap",    "Slice",  "Scope", fleet_section,
+        "Unit",      "Install",   "Service", "Socket", "Timer", "Path",
+        "Mount",     "Automount", "Swap",    "Slice",  "Scope", fleet_section,
+        "Container", "Pod",       "Network", "Volume", "Image", "Quadlet",
 };
 
 static bool is_among(const StrList *list, const char *string) {
@@ -237,7 +239,7 @@ int unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
         Diag finding = { 0 };
         int r = 0;
 
-        if (unit_name_check(name, &finding) < 0)
+        if (unit_name_check(name, &finding) < 0 || quadlet_check(file, name, &finding) == -EINVAL)
                 r = add(ret_findings, &finding);
         if (r == 0)
                 r = check_combination(file, ret_findings);

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "lib/model/json-in.h"
+#include "lib/unit/quadlet.h"
 
 const char journal_entry_fields[] = "MESSAGE,SYSLOG_IDENTIFIER,_COMM,_HOSTNAME,_PID,"
                                     "_SYSTEMD_UNIT,_SYSTEMD_USER_UNIT,UNIT,USER_UNIT,"
@@ -75,7 +76,7 @@ static const char *find_unit(const json_t *root, const StrList *units) {
                 const char *name = json_string_value(json_object_get(root, fields[i]));
 
                 for (size_t k = 0; name && k < units->n_items; k++)
-                        if (streq(units->items[k], name))
+                        if (quadlet_is_same_service(units->items[k], name))
                                 return units->items[k];
         }
         return NULL;

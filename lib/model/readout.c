@@ -6,6 +6,7 @@
 
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
+#include "lib/unit/quadlet.h"
 
 /* Adds flag and value as one word, because a value may begin with a dash; nothing for NULL. */
 static int add_flag(StrList *words, const char *flag, const char *value) {
@@ -29,11 +30,12 @@ static int journal_words(const Readout *readout, StrList *words) {
                 { "--merge", readout->any_boot_of ? "" : NULL },
                 { "_MACHINE_ID=", readout->any_boot_of },
         };
+        QuadletName room;
         int r = strlist_add(words, "journalctl");
 
         for (size_t i = 0; r == 0 && i < readout->units->n_items; i++)
                 r = add_flag(words, readout->is_of_user ? "--user-unit=" : "--unit=",
-                             readout->units->items[i]);
+                             quadlet_service(readout->units->items[i], &room));
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(flags); i++)
                 r = add_flag(words, flags[i][0], flags[i][1]);
         return r;
@@ -42,13 +44,14 @@ static int journal_words(const Readout *readout, StrList *words) {
 static int status_words(const Readout *readout, StrList *words) {
         const char *const command[] = { "systemctl", readout->is_of_user ? "--user" : NULL,
                                         "status", "-l", "--" };
+        QuadletName room;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(command); i++)
                 if (command[i])
                         r = strlist_add(words, command[i]);
         for (size_t i = 0; r == 0 && i < readout->units->n_items; i++)
-                r = strlist_add(words, readout->units->items[i]);
+                r = strlist_add(words, quadlet_service(readout->units->items[i], &room));
         return r;
 }
 

@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Quadlet files as units, with the machine's own podman."""
+
+import shutil
+
+from harness import service, wait_for
+from podman import REGISTRY, WEB_SERVER, PodmanTest, podman, write
+
+HEALTH = ["HealthCmd=test -e /healthy", "HealthInterval=1s", "Notify=healthy"]
+
+
+def container(image, *lines):
+    return "\n".join(["[Container]", f"Image={image}", *lines, ""])
+
+
+def containers(machine):
+    """Return name -> (image, ID) of all containers, running or not."""
+    rows = map(str.split, podman(machine, "ps", "--all", "--format={{.Names}} {{.Image}} {{.ID}}").splitlines())
+    return {name: tuple(rest) for name, *rest in rows}
+
+
+def names(machine, kind):
+    return set(podman(machine, kind, "ls", "--format={{.Name}}").split())
+
+
+class QuadletTest(PodmanTest):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.good = cls.registry.push("web:1", {"/healthy": ""}, script=f"echo hello $WHO; {WEB_SERVER}")
+
+    def apply(self, files):
+        """Make the folder these files, and apply it."""
+        shutil.rmtree(self.machines[0].root / "srv/infra", ignore_errors=True)
+        for name, text in files.items():
+            write(self.machines[0], f"/srv/infra/{name}", text)
+        return self.machines[0].fleetctl("apply", "--healthy-for=0", "/srv/infra", timeout_s=120)
+
+    def assert_fails(self, result, pattern):
+        self.assertEqual(result.rc, 1, result)
+        self.assertRegex(result.out + result.err, pattern)
+
+
+class QuadletLife(QuadletTest):
+    without_podman = ("m2",)
+
+    def test_a_container_takes_along_what_it_names_and_leaves_only_its_volume(self):
+        host, fleetctl = self.machines[0], self.machines[0].fleetctl
+        podman(host, "network", "create", "own")
+        self.apply({
+            "web@.container": container("web.image", "Network=app.network", "Volume=data@%i.volume:/data", *HEALTH, "[X-Fleet]", "Instances=2"),
+            "web@1.container.d/who.conf": "[Container]\nEnvironmentFile=who.env\n[X-Fleet]\nFile=../who.env\n",
+            "who.env": "WHO=anna\n",
+            "web.image": f"[Image]\nImage={self.good}\n",
+            "app.network": "[Network]\n",
+            "data@.volume": "[Volume]\n",
+        }).ok()
+        fleetctl("verify", "/srv/infra").ok()
+        fleetctl("plan", "--exit-code", "/srv/infra").ok()
+        self.assertEqual(podman(host, "ps", "--filter=network=systemd-app", "--format={{.Status}}").count("(healthy)"), 2)
+        self.assertIn("active (running)", fleetctl("status", "web@1.container").ok())
+        wait_for(lambda: "hello anna" in fleetctl("journal", "--lines=50", "web@1.container").ok())
+        self.assertRegex(fleetctl("journal", "--lines=50", "web@*").ok(), r"web@1.container .*hello anna")
+
+        # Neither a new daemon nor a change by hand touches what runs.
+        before, file = containers(host), host.root / "run/fleet/units/web@1.service"
+        host.exec("systemctl", "restart", "fleet").ok()
+        self.cluster.wait_for_machines(self.machines)
+        file.write_text(file.read_text() + "# by hand\n")
+        wait_for(lambda: "by hand" not in file.read_text(), 30)
+        self.assertEqual(containers(host), before)
+
+        fleetctl("destroy", "web@1.container").ok()
+        fleetctl("restart", "web@2.container").ok()
+        self.assertNotEqual(containers(host)["systemd-web_2"], before["systemd-web_2"])
+        fleetctl("destroy", "web@2.container").ok()
+        self.assertEqual(containers(host), {})
+        wait_for(lambda: names(host, "network") == {"podman", "own"}, 30)
+        self.assertEqual(names(host, "volume"), {"systemd-data_1", "systemd-data_2"})
+        self.assertEqual([*host.root.glob("run/fleet/quadlet/*"), *host.root.glob("run/systemd/system/fleet-*")], [])
+
+    def test_a_machine_without_podman_gets_no_container_and_runs_nothing_for_them(self):
+        host, bare = self.machines
+        self.assertEqual(host.fleetctl("list-machines", "--fields=facts").ok().count("podman=5."), 1)
+        self.assert_fails(self.cluster.start({"web.container": container(self.good, "[X-Fleet]", f"MachineID={bare.id}")}), "has no podman")
+        self.assertFalse((bare.root / "run/fleet/quadlet").exists())
+        self.assertEqual(bare.exec("pgrep", "--parent", str(bare.daemon_pid())).out, "")
+
+    def test_what_keeps_a_container_from_starting_is_told(self):
+        start = self.cluster.start
+        self.assert_fails(start({"typo.container": container(self.good, "Colour=red")}), "podman refuses it: .*Colour")
+        self.assert_fails(start({"typo.service": service()}), "typo.container is the same service")
+        self.assert_fails(start({"web.container": container(self.good, "Network=late.network")}), "names late.network")
+        start({"late.network": "[Network]\n"}).ok()
+        self.cluster.wait_active("web.container", timeout_s=60)
+
+
+class QuadletChanges(QuadletTest):
+    def all_containers(self):
+        return {name: row for machine in self.machines for name, row in containers(machine).items()}
+
+    def test_bad_images_leave_the_old_version_running_and_so_does_a_power_cut(self):
+        def folder(image, *lines):
+            return {"app.network": "[Network]\n", "web@.container": container(image, "Network=app.network", *HEALTH, *lines, "[X-Fleet]", "Instances=2")}
+
+        self.apply(folder(self.good)).ok()
+        before = self.all_containers()
+        self.assert_fails(self.apply(folder(f"{REGISTRY}/web:none")), "cannot pull .*web:none.*manifest unknown")
+        self.assertEqual(self.all_containers(), before)
+
+        self.assert_fails(self.apply(folder(self.registry.push("web:sick"), "[Service]", "TimeoutStartSec=3")), "former content")
+        after = self.all_containers()
+        self.assertEqual(after["systemd-web_1"][0], self.good)
+        self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])
+
+        self.machines[1].power_off()
+        wait_for(lambda: len(self.machines[0].active_services(["web@1.service", "web@2.service"])) == 2, 60)
+
+    def test_the_old_container_runs_during_the_pull_and_a_destroy_ends_both(self):
+        image = self.registry.push("web:2")
+        self.cluster.start({"web.container": container(self.good)}).ok()
+        host = self.cluster.placed_on("web.container")
+        self.registry.machine.pause()
+        self.addCleanup(self.registry.machine.resume)
+        self.cluster.api("PUT", "/fleet/v1/units/web.container", {"options": [{"section": "Container", "name": "Image", "value": image}]})
+        wait_for(lambda: host.exec("pgrep", "-f", "^podman pull").rc == 0, 30)
+        self.assertTrue(host.is_active("web.service"))
+        self.cluster.fleetctl("destroy", "web.container").ok()
+        wait_for(lambda: host.exec("pgrep", "-f", "^podman pull").rc == 1, 30)
+
+    def test_a_pod_keeps_its_containers_together(self):
+        client = container(self.good, "Pod=shop.pod", "Exec=sh -c 'until wget -O- localhost; do sleep 0.1; done'",
+                           "[Unit]", "Requires=web.container", "After=web.service", "[Service]", "Type=oneshot")
+        self.apply({"shop.pod": "[Pod]\n", "web.container": container(self.good, "Pod=shop.pod"), "client.container": client}).ok()
+        self.cluster.fleetctl("restart", "web.container").ok()
+        self.cluster.fleetctl("destroy", "shop.pod", "web.container", "client.container").ok()
+        self.assertEqual(self.all_containers(), {})
