@@ -125,15 +125,6 @@ struct AgentOp {
         JobState desired;    /* of that row */
 };
 
-/* A content being fetched, shared by all units that wait for it. */
-struct AgentFile {
-        HashNode node; /* Agent.files, by key */
-        Agent *agent;  /* back pointer */
-        RegistryRead read;
-        List waiters; /* AgentOp.file_node */
-        char key[];   /* its hash; or the name of a unit, whose record has that */
-};
-
 /* What this machine does with its units. */
 typedef enum AgentStay {
         AGENT_STAYS,

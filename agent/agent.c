@@ -21,6 +21,7 @@
 #include <syslog.h>
 
 #include "agent/agent-private.h"
+#include "agent/content.h"
 #include "agent/exclusive.h"
 #include "agent/job.h"
 #include "agent/leave.h"

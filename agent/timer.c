@@ -27,7 +27,9 @@
 #include "agent/leave.h"
 #include "lib/base/log.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/once.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 
 enum {
@@ -68,7 +70,9 @@ struct AgentTimer {
 /* The timer and its service on the host */
 
 static const HostUnit *find_running(const AgentTimer *timer, const char *name) {
-        const HostUnit *host_unit = host_find(timer->runs.unit->agent->host, name);
+        const Agent *agent = timer->runs.unit->agent;
+        const HashNode *node = unit_find_meant(&agent->units, name);
+        const HostUnit *host_unit = host_find(agent->host, node ? node->key : name);
 
         return host_unit && agent_is_running(host_unit->active) ? host_unit : NULL;
 }
@@ -91,7 +95,7 @@ static bool is_leaving(const AgentUnit *unit) {
 
 /* Returns the timer's service if that is leaving this machine, else NULL. */
 static AgentUnit *leaving_service(const AgentTimer *timer) {
-        HashNode *node = hash_map_get(&timer->runs.unit->agent->units, timer->service);
+        HashNode *node = unit_find_meant(&timer->runs.unit->agent->units, timer->service);
         AgentUnit *service = node ? container_of(node, AgentUnit, node) : NULL;
 
         return service && is_leaving(service) ? service : NULL;
@@ -109,7 +113,8 @@ static AgentTimer *timer_of(const AgentUnit *service, const AgentTimer *previous
         const List *timers = &service->agent->timers;
         ListNode *node = previous ? list_next(timers, &previous->node) : list_first(timers);
 
-        while (node && !streq(container_of(node, AgentTimer, node)->service, service->name))
+        while (node && !quadlet_is_same_service(container_of(node, AgentTimer, node)->service,
+                                                service->name))
                 node = list_next(timers, node);
         return node ? container_of(node, AgentTimer, node) : NULL;
 }

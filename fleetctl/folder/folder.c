@@ -179,6 +179,16 @@ static bool is_possible(const Tree *tree, const char *name) {
         return tree_find_template(tree, name) && unit_name_check(name, NULL) == 0;
 }
 
+/* The Quadlet file of the folder that makes this service, or else the name itself. */
+static const char *name_in_folder(const Builder *builder, const char *name, QuadletName *room) {
+        const char *twin;
+
+        for (size_t i = 0; (twin = quadlet_twin(name, i, room)); i++)
+                if (find_unit(builder->folder, twin) || is_possible(&builder->tree, twin))
+                        return twin;
+        return name;
+}
+
 /* Marks the units that others activate. Those that systemd would make from a template at that
  * moment are appended to `ret_missing`: a machine of the cluster has no templates. */
 static int mark_activated(Builder *builder, StrList *ret_missing) {
@@ -186,12 +196,15 @@ static int mark_activated(Builder *builder, StrList *ret_missing) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
-                _cleanup_(freep) char *name = NULL;
+                _cleanup_(freep) char *service = NULL;
+                const char *name;
+                QuadletName room;
                 FolderUnit *unit;
 
-                r = unit_activates(folder->units[i].file, folder->units[i].name, &name);
-                if (r < 0 || !name || unit_name_is_template(name))
+                r = unit_activates(folder->units[i].file, folder->units[i].name, &service);
+                if (r < 0 || !service || unit_name_is_template(service))
                         continue;
+                name = name_in_folder(builder, service, &room);
                 unit = find_unit(folder, name);
                 if (unit)
                         unit->desired = JOB_STATE_LOADED;

@@ -29,9 +29,8 @@ static const char fleet_section[] = "X-Fleet";
 
 /* The sections that systemd or fleet read. */
 static const char *const sections[] = {
-        "Unit",      "Install",   "Service", "Socket", "Timer", "Path",
-        "Mount",     "Automount", "Swap",    "Slice",  "Scope", fleet_section,
-        "Container", "Pod",       "Network", "Volume", "Image", "Quadlet",
+        "Unit",  "Install",   "Service", "Socket", "Timer", "Path",
+        "Mount", "Automount", "Swap",    "Slice",  "Scope", fleet_section,
 };
 
 static bool is_among(const StrList *list, const char *string) {
@@ -59,10 +58,15 @@ static void append_meant(Diag *finding, const char *prefix, const Suggestions *n
 
 /* --- spelling --- */
 
-static int check_section(const char *section, StrList *ret_findings) {
+static int check_section(const char *name, const char *section, StrList *ret_findings) {
+        const char *own = quadlet_section(quadlet_kind(name));
         Suggestions near = { .typed = section, .n_typed = strlen(section) };
         Diag finding = { 0 };
 
+        if (streq(own, section))
+                return 0;
+        if (*own)
+                suggestions_offer(&near, own);
         for (size_t i = 0; i < ELEMENTSOF(sections); i++) {
                 if (streq(sections[i], section))
                         return 0;
@@ -153,7 +157,7 @@ int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fin
         for (size_t i = 0; r == 0 && i < keys.n_items; i++)
                 r = check_key(name, keys.items[i], ret_findings);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = check_section(file->options[i].section, ret_findings);
+                r = check_section(name, file->options[i].section, ret_findings);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = check_install(name, &file->options[i], ret_findings);
         return r < 0 ? r : check_ignored_line(file, ret_findings);

@@ -22,6 +22,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "lib/host/origin.h"
 #include "tests/fakes/host-fake-private.h"
 
 enum {
@@ -193,14 +194,34 @@ static void do_unload(FakeOp *op) {
                 if (!host_fake_unit_is_active(unit) && unit->job == FAKE_JOB_NONE)
                         fake_machine_remove(machine, unit);
         }
+        if (op->base.origin)
+                host_origin_remove(host, host_origin_find(host, op->base.origin));
         host_op_end(&op->base, 0, NULL);
+}
+
+static bool sources_have(const FakeOp *op, const char *line) {
+        return memmem(op->base.text, op->base.n_bytes, line, strlen(line));
+}
+
+static void do_prepare(FakeOp *op) {
+        HostOrigin *origin = host_origin_get(op->base.request->host, op->base.origin);
+
+        if (!origin) {
+                host_op_end(&op->base, -ENOMEM, "out of memory");
+                return;
+        }
+        origin->has_service = true;
+        if (sources_have(op, "Image=missing\n"))
+                host_op_end(&op->base, HOST_E_LACK, "cannot pull missing");
+        else if (!sources_have(op, "Image=endless\n"))
+                host_op_end(&op->base, 0, NULL);
 }
 
 static void op_on_timer(LoopTimer *timer) {
         static void (*const actions[])(FakeOp * op) = {
                 [HOST_VERB_LOAD] = do_load,       [HOST_VERB_START] = do_start,
                 [HOST_VERB_RESTART] = do_restart, [HOST_VERB_STOP] = do_stop,
-                [HOST_VERB_UNLOAD] = do_unload,
+                [HOST_VERB_UNLOAD] = do_unload,   [HOST_VERB_PREPARE] = do_prepare,
         };
         FakeOp *op = container_of(timer, FakeOp, timer);
 

@@ -12,6 +12,9 @@
  * [X-Fleet] binds it to the machine's guard. A unit does not start without the files of those that
  * it needs (lib/unit/needs.h), and is stopped and restarted with them. A persistent timer with
  * PeriodMs=N is due whenever the wall clock is a multiple of that.
+ *
+ * A Quadlet file is its own service, and no later host adopts it. The pull of Image=missing fails, and
+ * that of Image=endless never ends.
  */
 
 #include "lib/host/host.h"
