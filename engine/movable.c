@@ -51,14 +51,14 @@ void group_gather(Group *group, Cluster *cluster, const ClusterRow *row) {
         group->why_broken = NULL;
         cluster->n_visits++;
         group_add(group, cluster, row->unit);
-        for (size_t i = 0; i < group->n_units; i++) {
+        for (size_t i = 0; !group->why_broken && i < group->n_units; i++) {
                 const List *follows = &group->units[i]->follows,
                            *companions = &group->units[i]->companions;
 
                 for (ListNode *node = list_first(follows); node; node = list_next(follows, node))
                         group_add(group, cluster,
                                   container_of(node, ClusterFollow, companion_node)->peer);
-                for (ListNode *node = list_first(companions); node;
+                for (ListNode *node = list_first(companions); node && !group->why_broken;
                      node = list_next(companions, node))
                         group_add(group, cluster,
                                   container_of(node, ClusterFollow, peer_node)->companion);

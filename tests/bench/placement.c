@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "engine/balance.h"
 #include "engine/cluster-wishes.h"
 #include "engine/placement.h"
 
@@ -44,13 +45,14 @@ static void add_machines(Cluster *cluster, size_t n_machines) {
         static const char *const disks[] = { "hdd", "ssd", "tape", "none" };
 
         for (size_t i = 0; i < n_machines; i++) {
-                char id[33], metadata[64];
+                char id[33], metadata[96];
                 Record record = { .key = { .kind = RECORD_MACHINE, .machine = id },
                                   .mod_revision = 1 };
 
                 machine_id(i, id);
-                (void)snprintf(metadata, sizeof(metadata), "disk=%s,rack=r%zu,zone=z%zu",
-                               disks[i % ELEMENTSOF(disks)], i / 40, i / 40 % 3);
+                (void)snprintf(metadata, sizeof(metadata), "disk=%s,rack=r%zu,zone=z%zu,memory=%d",
+                               disks[i % ELEMENTSOF(disks)], i / 40, i / 40 % 3,
+                               i % 2 ? 8192 : 65536);
                 must(metadata_parse(metadata, &record.machine.metadata, NULL), "make metadata");
                 must(cluster_apply(cluster, &record), "apply a machine");
                 machine_record_done(&record.machine);
@@ -122,6 +124,27 @@ static double plan(Cluster *cluster) {
         return now_s() - start_s;
 }
 
+/* The lost machine returns, empty. */
+static void rebalance(Cluster *cluster, size_t n_machines) {
+        _cleanup_(balance_done) Balance balance = { 0 };
+        double start_s, longest_s = 0;
+
+        commit(cluster);
+        add_machines(cluster, n_machines);
+        plan(cluster);
+        commit(cluster);
+        start_s = now_s();
+        while (!balance.is_complete && balance.planned.n_items == 0) {
+                double call_s = now_s();
+
+                must(balance_plan(&balance, cluster, &(ProgressList){ 0 }), "rebalance");
+                if (now_s() - call_s > longest_s)
+                        longest_s = now_s() - call_s;
+        }
+        (void)printf("  rebalance %3zu moves %6.3f s, %5.3f s at a stretch\n",
+                     balance.planned.n_items, now_s() - start_s, longest_s);
+}
+
 static void run(const Scenario *scenario, size_t n_machines, size_t n_units) {
         double start_s = now_s(), build_s, plan_s, again_s, lost_s;
         Cluster cluster;
@@ -148,9 +171,10 @@ static void run(const Scenario *scenario, size_t n_machines, size_t n_units) {
         lost_s = plan(&cluster);
 
         (void)printf("%-22s %8zu units %8zu rows  plan %7.3f s = %9.0f units/s  build %6.3f s  "
-                     "again %6.3f s  a machine lost %8.3f ms\n",
+                     "again %6.3f s  a machine lost %8.3f ms",
                      scenario->name, n_units, n_rows, plan_s, (double)n_units / plan_s, build_s,
                      again_s, lost_s * 1e3);
+        rebalance(&cluster, n_machines);
         cluster_done(&cluster);
 }
 
@@ -167,6 +191,8 @@ int main(int argc, char **argv) {
                 { "MachineMetadata", "MachineMetadata=disk=ssd", 0, 0, false },
                 { "MachineMetadata or", "MachineMetadata=disk=ssd\nMachineMetadata=disk=hdd", 0, 0,
                   false },
+                { "Memory", "Memory=1G", 1000, 0, false },
+                { "MemoryLow, too much", "[Service]\nMemoryLow=2G", 1000, 0, false },
                 { "MachineID", "MachineID=", 0, 0, true },
                 { "Conflicts, templates", "Conflicts=%p@*.service", 1000, 0, false },
                 { "Conflicts, all apart", "Conflicts=unit-*.service", 0, 4000, false },

@@ -103,6 +103,10 @@ void fake_machine_unit_spoil(FakeMachine *machine, const char *name) {
         fake_machine_publish(machine, unit);
 }
 
+void fake_machine_fail_starts(FakeMachine *machine, bool fails) {
+        machine->fails_starts = fails;
+}
+
 void fake_machine_set_full(FakeMachine *machine, bool is_full) {
         machine->is_full = is_full;
 }

@@ -66,6 +66,7 @@ struct FakeMachine {
         bool is_connected;
         const char *taken; /* borrowed: name that the machine uses itself, or NULL */
         bool is_full;
+        bool fails_starts;
         unsigned n_attached; /* files that units brought along */
         bool refuses_reloads;
         HostEnd end; /* how the service manager explains the daemon's end */

@@ -148,7 +148,7 @@ static void unit_on_timer(LoopTimer *timer) {
                 unit_end_job(unit, 0, NULL);
         } else if (unit->habits.dies) {
                 unit_live_and_die(unit);
-        } else if (unit->habits.fails) {
+        } else if (unit->habits.fails || unit->machine->fails_starts) {
                 host_fake_unit_set_state(unit, "failed", "failed");
                 unit_end_job(unit, HOST_E_JOB, why_failed);
         } else if (unit->habits.is_oneshot) {

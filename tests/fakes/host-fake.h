@@ -45,6 +45,9 @@ bool fake_machine_take_name(FakeMachine *machine, const char *name);
  * again. */
 void fake_machine_set_full(FakeMachine *machine, bool is_full);
 
+/* Let every start on this machine fail, or no longer. */
+void fake_machine_fail_starts(FakeMachine *machine, bool fails);
+
 /* How many files units have brought along so far. */
 unsigned fake_machine_n_attached(const FakeMachine *machine);
 

@@ -62,6 +62,7 @@ MirrorKey mirror_key(Mirror *mirror, StoreBytes bytes) {
                 { "placement/", MIRROR_PLACEMENT, false, true },
                 { "state/", MIRROR_STATE, true, true },
                 { "engine/leader", MIRROR_LEADER, false, false },
+                { "progress/", MIRROR_PROGRESS, true, false },
         };
         MirrorKey key = { .machine = -1 };
         const char *text = (const char *)bytes.data;
@@ -277,6 +278,7 @@ void mirror_apply(Mirror *mirror, const MirrorKey *key, StoreBytes value, bool i
                 apply_leader(mirror, value, is_deletion);
                 break;
         case MIRROR_FILE:
+        case MIRROR_PROGRESS:
         case MIRROR_OTHER:
                 break;
         }

@@ -107,6 +107,7 @@ typedef enum MirrorKind {
         MIRROR_PLACEMENT,
         MIRROR_STATE,
         MIRROR_LEADER,
+        MIRROR_PROGRESS,
 } MirrorKind;
 
 /* A parsed key. */

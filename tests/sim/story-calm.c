@@ -172,7 +172,9 @@ static const char *daemon_keeps(const Story *story, size_t machine) {
                 return "knows units that are not its own";
         if (store.n_pending > 0)
                 return "has requests to the store under way";
-        if (store.n_watches != (leads ? REST_WATCHES_LEADER : REST_WATCHES) + n_kept * KEPT_WATCHES)
+        if (store.n_watches !=
+            (leads ? REST_WATCHES_LEADER + 2 * story_orders_count_moves(story) : REST_WATCHES) +
+                    n_kept * KEPT_WATCHES)
                 return "watches more, or less, than it needs";
         return NULL;
 }

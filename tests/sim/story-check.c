@@ -36,7 +36,7 @@ static bool is_news(const Story *story, uint64_t at_us, int machine) {
 
 static bool is_plain(const StoryUnit *unit) {
         return unit->kind == STORY_PLAIN || unit->kind == STORY_SLOW_STOP ||
-               unit->kind == STORY_SLOW_START;
+               unit->kind == STORY_SLOW_START || unit->kind == STORY_HEAVY;
 }
 
 /* Does the engine have a reason to take the unit from the machine? */
@@ -55,6 +55,9 @@ static bool may_be_taken(const Story *story, const MirrorUnit *unit, const Story
             is_news(story, story->machines[machine].left_us, leader))
                 return true;
         if (story_is_own(story, role, machine, now_us(story) - CAUSE_US))
+                return true;
+        if (story->orders.is_on &&
+            is_news(story, story_orders_cause_us(story, role, machine), leader))
                 return true;
         /* If it no longer fits there, it stays while its machine is missing, and moves
          * afterwards. */

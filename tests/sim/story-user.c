@@ -14,6 +14,7 @@
 static char *unit_text(const StoryUnit *unit) {
         static const char *const extra[] = {
                 [STORY_PLAIN] = "",
+                [STORY_HEAVY] = "",
                 [STORY_SLOW_STOP] = "[X-Fake]\nStopDelayMs=4000\n",
                 [STORY_SLOW_START] = "[X-Fake]\nStartDelayMs=3000\n",
                 [STORY_FAILS] = "[X-Fake]\nFail=yes\n",
@@ -32,6 +33,9 @@ static char *unit_text(const StoryUnit *unit) {
         };
         char *text = NULL, needs[64] = "";
 
+        if (unit->kind == STORY_HEAVY)
+                (void)snprintf(needs, sizeof(needs), "[X-Fleet]\nMemory=%uG\n",
+                               1 + unit->version % 3);
         if (unit->needs)
                 (void)snprintf(needs, sizeof(needs), "[Unit]\nRequires=%s\n", unit->needs->name);
         ck_assert_int_gt(

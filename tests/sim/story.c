@@ -120,7 +120,8 @@ bool story_is_in_zone_a(const Story *story, size_t machine) {
 }
 
 bool story_fits(const Story *story, const StoryUnit *unit, size_t machine) {
-        if (story_is_own(story, unit, machine, UINT64_MAX))
+        if (story_is_own(story, unit, machine, UINT64_MAX) ||
+            !story_orders_allow(story, unit, machine))
                 return false;
         if (unit->kind == STORY_FOLLOWER || unit->kind == STORY_NEEDY)
                 return story->mirror.units[0].rows[machine].exists;
@@ -145,6 +146,8 @@ static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *
                 story_check_former(story, &key, kv);
         if (story_has_timers(story) && !is_deletion)
                 story_timers_check_commit(story, kv);
+        if (story->orders.is_on)
+                story_orders_check_commit(story, &key, kv, is_deletion);
         mirror_apply(&story->mirror, &key, kv->value, is_deletion, story->sim.rig.env.now_us);
         if (key.kind == MIRROR_STATE && key.unit && key.machine >= 0)
                 story_note_state(story, &key);
@@ -177,6 +180,8 @@ void story_observe(Story *story, size_t i) {
 static void begin_class(Story *story) {
         if (story_has_timers(story))
                 story_timers_begin(story);
+        else if (story->options.seed >= STORY_ORDERS_FROM)
+                story_orders_begin(story);
         else if (story->options.seed >= STORY_SPREAD_FROM)
                 story_spread_begin(story);
         else if (story->options.seed >= STORY_LIFELIKE_FROM)
@@ -249,6 +254,8 @@ static void play_trouble(Story *story, uint64_t n_steps) {
                         story_strain_comes(story);
                 if (story->life.is_on)
                         story_life_comes(story);
+                if (story->orders.is_on)
+                        story_orders_come(story);
                 story_look(story);
         }
 }
@@ -374,6 +381,8 @@ static void play_calm(Story *story) {
         run_for_us(story, CONTACT_US);
         if (story->is_harsh)
                 act_in_calm(story);
+        if (story->orders.is_on)
+                story_orders_settle(story);
         for (; !story->is_violated && what && waited_us < CALM_US; waited_us += LOOK_US) {
                 run_for_us(story, LOOK_US);
                 story_look(story);
@@ -436,6 +445,8 @@ bool story_play(Story *story, const StoryOptions *options) {
                 play_changes(story);
         if (story_has_timers(story))
                 story_timers_in_calm(story);
+        else if (story->orders.is_on)
+                story_orders_in_calm(story);
         else if (options->seed >= STORY_SPREAD_FROM)
                 story_spread_in_calm(story);
         story_end(story);

@@ -11,6 +11,7 @@
 #include "tests/sim/mirror.h"
 #include "tests/sim/story-changes.h"
 #include "tests/sim/story-life.h"
+#include "tests/sim/story-orders.h"
 #include "tests/sim/story-requests.h"
 #include "tests/sim/story-spread.h"
 #include "tests/sim/story-strain.h"
@@ -35,6 +36,7 @@ typedef enum StoryKind {
         STORY_DIES,           /* its program fails as soon as it runs */
         STORY_RETURNS,        /* the same, and it is started again a few times */
         STORY_NEEDY, /* requires another unit (StoryUnit.needs), and runs where the first unit runs */
+        STORY_HEAVY, /* has Memory=, which changes with its version */
 } StoryKind;
 
 /* What is wrong with a machine; one fault at a time. */
@@ -129,6 +131,7 @@ struct Story {
         StoryChanges changes;        /* around the machines */
         StoryStrain strain;          /* on the store and the daemons */
         StoryLife life;              /* what machines have besides fleet */
+        StoryOrders orders;          /* of operators */
         bool is_by_hand;             /* the current write does not come from a daemon */
         bool is_calm;                /* all trouble is over, and users only request restarts */
         bool is_violated;

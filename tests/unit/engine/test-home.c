@@ -5,14 +5,6 @@
 
 #define LOCAL "Data=local\n"
 
-/* A macro, so that a failure names the line of the step. */
-#define EXPECT(cluster, plan)                                    \
-        do {                                                     \
-                view_plan(cluster);                              \
-                ck_assert_str_eq(view_plan_text(cluster), plan); \
-                view_commit(cluster);                            \
-        } while (0)
-
 static const JobState L = JOB_STATE_LAUNCHED;
 
 /* db is on m2, and would prefer m1 if it were placed again. */

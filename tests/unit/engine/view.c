@@ -65,6 +65,11 @@ void view_machine_bad(Cluster *cluster, const char *id, int64_t lease) {
                                   .is_bad = true });
 }
 
+void view_drain(Cluster *cluster, const char *id, bool is_drained) {
+        apply(cluster,
+              &(Record){ .key = { RECORD_ORDER, id, "drain" }, .is_deleted = !is_drained });
+}
+
 void view_metadata(Cluster *cluster, const char *id, const char *metadata) {
         Record record = { .key = { .kind = RECORD_METADATA, .machine = id }, .mod_revision = 1 };
 

@@ -75,3 +75,14 @@ const char *view_why(const Cluster *cluster, const char *unit);
 
 /* The machine in the unit's wanted placement, or "". */
 const char *view_placement_machine(const Cluster *cluster, const char *unit);
+
+/* The machine is drained, or no longer. */
+void view_drain(Cluster *cluster, const char *id, bool is_drained);
+
+/* Plan, compare with view_plan_text(), and commit. A macro, so that a failure names its line. */
+#define EXPECT(cluster, plan)                                    \
+        do {                                                     \
+                view_plan(cluster);                              \
+                ck_assert_str_eq(view_plan_text(cluster), plan); \
+                view_commit(cluster);                            \
+        } while (0)

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* What drains and rebalancing decide. tests/sim/test-drain.c has the moves themselves. */
+
+#include <stdio.h>
+
+#include "engine/cluster-wishes.h"
+#include "engine/order.h"
+#include "tests/unit/engine/table.h"
+#include "tests/unit/fault.h"
+
+enum { NOW_S = 1000000 };
+
+static const JobState L = JOB_STATE_LAUNCHED;
+
+static void put(Cluster *cluster, const TableUnit *unit) {
+        view_unit(cluster, unit->name, unit->options, unit->is_loaded ? JOB_STATE_LOADED : L, 1);
+        view_row(cluster, unit->on, unit->name, unit->options, 1);
+}
+
+static void settle(Cluster *cluster) {
+        while (!list_is_empty(&cluster->moving))
+                cluster_end_move(cluster, container_of(list_first(&cluster->moving), ClusterUnit,
+                                                       moving_node));
+        view_plan(cluster);
+        view_commit(cluster);
+}
+
+static void build(Cluster *cluster, const TableRow *row) {
+        cluster_init(cluster, 1);
+        cluster->wall_s = NOW_S;
+        for (const TableMachine *machine = row->machines; machine->id; machine++)
+                view_machine(cluster, machine->id, machine->metadata);
+        for (const TableUnit *unit = row->units; unit->name; unit++)
+                put(cluster, unit);
+        settle(cluster);
+}
+
+static int advance(Cluster *cluster, Order *order) {
+        _cleanup_(candidates_done) Candidates candidates;
+
+        candidates_init(&candidates, cluster);
+        return order_advance(order, &candidates, &(Moves){ 0 });
+}
+
+/* Every move succeeds at once. Returns how many units have moved. */
+static size_t carry_out(Cluster *cluster, Order *order) {
+        size_t n_moves = 0;
+
+        for (unsigned i = 0; !order->progress.is_done; i++) {
+                ck_assert_uint_lt(i, 1000);
+                ck_assert_int_ge(advance(cluster, order), 0);
+                for (size_t k = 0; k < order->progress.units.n_items; k++)
+                        n_moves += order->progress.units.items[k].state == PROGRESS_MOVING;
+                settle(cluster);
+        }
+        return n_moves;
+}
+
+static Order order_of(OrderVerb verb) {
+        return (Order){ .verb = verb,
+                        .machine = verb == ORDER_DRAIN ? "m1" : ORDER_CLUSTER,
+                        .n_parallel = 2 };
+}
+
+/* "a planned m2, b pinned WHY". Static. */
+static const char *told(const Order *order) {
+        static char text[1024];
+        size_t n = 0;
+
+        text[0] = '\0';
+        for (size_t i = 0; i < order->progress.units.n_items; i++) {
+                const ProgressUnit *unit = &order->progress.units.items[i];
+
+                n += (size_t)snprintf(text + n, sizeof(text) - n, "%s%.*s %s %s", i > 0 ? ", " : "",
+                                      (int)strcspn(unit->unit, "."), unit->unit,
+                                      progress_state_to_string(unit->state),
+                                      unit->to ? unit->to : unit->why);
+        }
+        return text;
+}
+
+static void check_rows(const TableRow *rows, size_t n_rows, OrderVerb verb) {
+        for (const TableRow *row = rows; row < rows + n_rows; row++) {
+                _cleanup_(cluster_done) Cluster cluster;
+                _cleanup_(order_forget) Order order = order_of(verb);
+
+                build(&cluster, row);
+                view_drain(&cluster, "m1", verb == ORDER_DRAIN);
+                settle(&cluster);
+                carry_out(&cluster, &order);
+                ck_assert_msg(streq(view_plan_text(&cluster), row->plan), "%s: %s", row->claim,
+                              view_plan_text(&cluster));
+                ck_assert_str_eq(told(&order), row->why ? row->why : "");
+        }
+}
+
+#define TWO                                     \
+        { "m1", "memory=8192,hostname=one" }, { \
+                "m2", "memory=8192"             \
+        }
+#define RACKS                                     \
+        { "m1", "rack=a" }, { "m2", "rack=a" }, { \
+                "m3", "rack=b"                    \
+        }
+
+static const TableRow drains[] = {
+        { "all but global units go",
+          { TWO },
+          { { "a", "", "m1" },
+            { "b", "Exclusive=true", "m1" },
+            { "c", "", "m1", .is_loaded = true },
+            { "g", "Global=true", "m1" } },
+          "a=m2 b=m2 c=m2 g=m1,m2" },
+        { "an instance does not crowd itself",
+          { RACKS },
+          { { "a", "", "m2" },
+            { "b", "", "m2" },
+            { "w@1", "Spread=rack", "m1" },
+            { "w@2", "Spread=rack", "m2" },
+            { "w@3", "Spread=rack", "m3" },
+            { "w@4", "Spread=rack", "m3" } },
+          "a=m2 b=m2 w@1=m2 w@2=m2 w@3=m3 w@4=m3" },
+        { "a group goes where all fit",
+          { RACKS },
+          { { "a", "", "m1" },
+            { "b", "MachineOf=a.service\nConflicts=c*", "m1" },
+            { "c", "", "m2" },
+            { "d", "", "m3" } },
+          "a=m3 b=m3 c=m2 d=m3" },
+        { "or stays",
+          { TWO },
+          { { "a", "Memory=4G", "m1" },
+            { "b", "MachineOf=a.service\nMemory=4G", "m1" },
+            { "c", "Memory=1G", "m2" } },
+          "a=m1 b=m1 c=m2",
+          .why = "a misfit m2: Memory=8G wanted, has 7G left of 8G, b misfit m2: Memory=8G wanted, "
+                 "has 7G left of 8G" },
+        { "the largest goes first",
+          { TWO, { "m3", "memory=1024" } },
+          { { "a", "Memory=1G", "m1" }, { "b", "Memory=8G", "m1" } },
+          "a=m3 b=m2" },
+        { "pinned units are named",
+          { TWO },
+          { { "a", "MachineID=m1", "m1" },
+            { "b", "MachineOf=a.service", "m1" },
+            { "c", "MachineMetadata=hostname=one", "m1" },
+            { "d", "Data=local", "m1" } },
+          "a=m1 b=m1 c=m1 d=m1",
+          .why = "a pinned MachineID= names this machine, b pinned it goes with a.service, c "
+                 "pinned MachineMetadata= names this host, d pinned its data is on this machine "
+                 "(Data= in fleet.unit(5))" },
+        { "no other unit is pushed off",
+          { TWO },
+          { { "a", "Replaces=b.service", "m1" }, { "b", "", "m2" } },
+          "a=m1 b=m2",
+          .why = "a misfit m2: would replace b.service" },
+        { "a global peer must be there",
+          { TWO },
+          { { "a", "MachineOf=g.service", "m1" },
+            { "g", "Global=true\nMachineMetadata=hostname=one", "m1" } },
+          "a=m1 g=m1",
+          .why = "a misfit m2: MachineOf=g.service is not there" },
+        { "the last machine keeps all",
+          { { "m1", "" } },
+          { { "a", "", "m1" } },
+          "a=m1",
+          .why = "a misfit there is no other machine" },
+};
+
+START_TEST(test_what_a_drain_moves) {
+        check_rows(drains, ELEMENTSOF(drains), ORDER_DRAIN);
+}
+END_TEST
+
+static const TableRow balances[] = {
+        { "by number",
+          { TWO },
+          { { "a", "", "m1" }, { "b", "", "m1" }, { "c", "", "m1" } },
+          "a=m1 b=m1 c=m2" },
+        { "by spread before number",
+          { TWO },
+          { { "a", "MachineID=m2", "m2" },
+            { "b", "MachineID=m2", "m2" },
+            { "w@1", "", "m1" },
+            { "w@2", "", "m1" } },
+          "a=m2 b=m2 w@1=m1 w@2=m2" },
+        { "over racks",
+          { RACKS },
+          { { "w@1", "Spread=rack", "m1" }, { "w@2", "Spread=rack", "m2" } },
+          "w@1=m3 w@2=m2" },
+        { "by memory",
+          { TWO },
+          { { "a", "Memory=3G", "m1" },
+            { "b", "Memory=3G", "m1" },
+            { "c", "", "m2" },
+            { "d", "", "m2" } },
+          "a=m1 b=m2 c=m2 d=m1" },
+        { "not for a little",
+          { TWO },
+          { { "a", "Memory=1G", "m1" },
+            { "b", "Memory=1G", "m1" },
+            { "c", "", "m2" },
+            { "d", "", "m2" } },
+          "a=m1 b=m1 c=m2 d=m2" },
+        { "not to a machine that is too small, or may be",
+          { { "m1", "memory=8192" }, { "m2", "memory=1024" }, { "m3", "" } },
+          { { "w@1", "[Service]\nMemoryLow=4G", "m1" },
+            { "w@2", "[Service]\nMemoryLow=4G", "m1" } },
+          "w@1=m1 w@2=m1" },
+        { "some never move",
+          { TWO },
+          { { "a", "Exclusive=true", "m1" },
+            { "b", "MachineOf=a.service", "m1" },
+            { "c", "Data=local", "m1" },
+            { "d", "", "m1", .is_loaded = true },
+            { "e", "[Service]\nType=oneshot", "m1" } },
+          "a=m1 b=m1 c=m1 d=m1 e=m1" },
+        { "a group counts as its units",
+          { TWO },
+          { { "a", "", "m1" }, { "b", "MachineOf=a.service", "m1" } },
+          "a=m1 b=m1" },
+};
+
+START_TEST(test_what_rebalancing_moves) {
+        check_rows(balances, ELEMENTSOF(balances), ORDER_REBALANCE);
+}
+END_TEST
+
+START_TEST(test_a_drained_machine_gets_only_global_units) {
+        _cleanup_(cluster_done) Cluster cluster;
+
+        build(&cluster,
+              &(TableRow){ .machines = { TWO },
+                           .units = { { "a", "", "m2" }, { "p", "MachineID=m1", "m1" } } });
+        view_drain(&cluster, "m1", true);
+        view_unit(&cluster, "b", "Conflicts=a*", L, 1);
+        view_unit(&cluster, "g", "Global=true", L, 1);
+        view_unit(&cluster, "q", "MachineID=m1", L, 1);
+        EXPECT(&cluster, "a=m2 b=- g=m1,m2 p=m1 q=-");
+        ck_assert_str_eq(view_why(&cluster, "b"), "m1: is drained; m2: conflicts with a.service");
+        view_machine_gone(&cluster, "m1");
+        settle(&cluster);
+        view_machine(&cluster, "m1", "");
+        EXPECT(&cluster, "a=m2 b=- g=m1,m2 p=m1 q=-");
+        view_drain(&cluster, "m1", false);
+        EXPECT(&cluster, "a=m2 b=m1 g=m1,m2 p=m1 q=m1");
+}
+END_TEST
+
+static void expect_preview(Cluster *cluster, const char *text) {
+        _cleanup_(order_forget) Order order = order_of(ORDER_PREVIEW);
+
+        ck_assert_int_eq(advance(cluster, &order), 0);
+        ck_assert_str_eq(told(&order), text);
+        view_plan_all(cluster);
+        ck_assert_uint_eq(view_commit(cluster), 0);
+}
+
+START_TEST(test_units_rest_for_an_hour_after_any_move) {
+        _cleanup_(cluster_done) Cluster cluster;
+
+        build(&cluster, &(TableRow){ .machines = { TWO },
+                                     .units = { { "a", "", "m1" }, { "b", "", "m1" } } });
+        expect_preview(&cluster, "b planned m2");
+        view_machine_gone(&cluster, "m1");
+        EXPECT(&cluster, "a=m2 b=m2");
+        view_machine(&cluster, "m1", "");
+        cluster.wall_s = NOW_S + GROUP_REST_S - 1;
+        expect_preview(&cluster, "b resting m1, a resting m1");
+        cluster.wall_s++;
+        expect_preview(&cluster, "b planned m1");
+}
+END_TEST
+
+/* Units of this form on the first `n_full` machines, in turn. */
+static void build_many(Cluster *cluster, unsigned n_machines, unsigned n_full, unsigned n_units,
+                       const TableUnit *form) {
+        char id[16], name[32];
+
+        build(cluster, &(TableRow){ 0 });
+        for (unsigned i = 1; i <= n_machines; i++) {
+                (void)snprintf(id, sizeof(id), "m%u", i);
+                view_machine(cluster, id, "");
+        }
+        for (unsigned i = 0; i < n_units; i++) {
+                (void)snprintf(id, sizeof(id), "m%u", 1 + i % n_full);
+                (void)snprintf(name, sizeof(name), "%s%u", form->name, i);
+                put(cluster, &(TableUnit){ name, form->options, id });
+        }
+        settle(cluster);
+}
+
+START_TEST(test_rebalancing_moves_no_more_than_it_must) {
+        for (unsigned i = 0; i < 2; i++) {
+                _cleanup_(cluster_done) Cluster cluster;
+                _cleanup_(order_forget) Order preview = order_of(ORDER_PREVIEW),
+                                              order = order_of(ORDER_REBALANCE);
+
+                build_many(&cluster, 5, 3, 600, &(TableUnit){ i ? "w@" : "u", "" });
+                carry_out(&cluster, &preview);
+                ck_assert(preview.progress.is_partial);
+                ck_assert_uint_eq(preview.progress.units.n_items, BALANCE_UNITS_MAX);
+                ck_assert_uint_eq(carry_out(&cluster, &order), 240);
+                for (size_t m = 0; m < cluster.n_present; m++)
+                        ck_assert_uint_eq(cluster.by_id[m]->n_wanted, 120);
+        }
+}
+END_TEST
+
+START_TEST(test_a_long_search_goes_on_where_it_stopped) {
+        _cleanup_(cluster_done) Cluster cluster;
+        _cleanup_(order_forget) Order order = order_of(ORDER_PREVIEW);
+
+        /* Each of them tries every machine in vain. */
+        build_many(&cluster, 1000, 1, 700, &(TableUnit){ "u", "Memory=1M" });
+        put(&cluster, &(TableUnit){ "a", "", "m1" });
+        settle(&cluster);
+        ck_assert_int_eq(advance(&cluster, &order), 1);
+        carry_out(&cluster, &order);
+        ck_assert_str_eq(told(&order), "a planned m10");
+}
+END_TEST
+
+START_TEST(test_a_group_that_is_too_large_stays) {
+        _cleanup_(cluster_done) Cluster cluster;
+        _cleanup_(order_forget) Order order = order_of(ORDER_DRAIN);
+
+        build_many(&cluster, 2, 1, GROUP_UNITS_MAX + 1,
+                   &(TableUnit){ "u", "MachineOf=u0.service" });
+        ck_assert_uint_eq(carry_out(&cluster, &order), 0);
+        ck_assert_uint_eq(order.progress.units.n_items, PROGRESS_UNITS_MAX);
+        ck_assert_uint_eq(order.progress.units.n_more, 1);
+}
+END_TEST
+
+int main(void) {
+        const TTest *tests[] = {
+                test_what_a_drain_moves,
+                test_what_rebalancing_moves,
+                test_a_drained_machine_gets_only_global_units,
+                test_units_rest_for_an_hour_after_any_move,
+                test_rebalancing_moves_no_more_than_it_must,
+                test_a_long_search_goes_on_where_it_stopped,
+                test_a_group_that_is_too_large_stays,
+        };
+
+        return tests_run("engine order", tests, ELEMENTSOF(tests));
+}
