@@ -222,7 +222,9 @@ static const char *unfinished_drain(const Story *story, size_t machine) {
                 const StoryUnit *unit = &story->units[u];
                 const ProgressUnit *entry = progress_list_find(&progress.units, unit->name);
 
-                if (unit->kind == STORY_GLOBAL || !story->mirror.units[u].has_state[machine])
+                /* The leader does not know of copies that a partition has left; fleetctl looks for those. */
+                if (unit->kind == STORY_GLOBAL || (!story->mirror.units[u].rows[machine].exists &&
+                                                   story->orders.from[u] != '0' + (int)machine))
                         continue;
                 if (!entry || entry->state == PROGRESS_MOVED)
                         return "a drain is done, and does not name a unit that stays";

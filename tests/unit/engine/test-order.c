@@ -334,6 +334,20 @@ START_TEST(test_a_group_that_is_too_large_stays) {
 }
 END_TEST
 
+START_TEST(test_all_orders_share_the_turns) {
+        _cleanup_(cluster_done) Cluster cluster;
+        _cleanup_(candidates_done) Candidates candidates;
+        _cleanup_(order_forget) Order order = order_of(ORDER_DRAIN);
+
+        build_many(&cluster, 2, 1, 3, &(TableUnit){ "u", "" });
+        candidates_init(&candidates, &cluster);
+        ck_assert_int_eq(order_advance(&order, &candidates, &(Moves){ .n_moves = MOVES_MAX - 1 }),
+                         0);
+        ck_assert_str_eq(told(&order), "u0 moving m2");
+        ck_assert_uint_eq(order.progress.n_left, 3);
+}
+END_TEST
+
 int main(void) {
         const TTest *tests[] = {
                 test_what_a_drain_moves,
@@ -343,6 +357,7 @@ int main(void) {
                 test_rebalancing_moves_no_more_than_it_must,
                 test_a_long_search_goes_on_where_it_stopped,
                 test_a_group_that_is_too_large_stays,
+                test_all_orders_share_the_turns,
         };
 
         return tests_run("engine order", tests, ELEMENTSOF(tests));
