@@ -5,7 +5,7 @@
  * step.c (doing it), after.c and handover.c (waiting for other machines before a unit starts here,
  * or stops here), wait.c (what both share), needs.c (waiting for the files of other units), job.c
  * (jobs, which run once per request), exclusive.c (units that never run twice), leave.c (leaving the
- * cluster), timer.c (persistent timers), state.c (reports). */
+ * cluster), timer.c (persistent timers), tries.c (units that systemd gave up), state.c (reports). */
 
 #include "agent/agent.h"
 #include "agent/pace.h"
@@ -22,6 +22,7 @@ typedef struct AgentHold AgentHold;
 typedef struct AgentNeeds AgentNeeds;
 typedef struct AgentJob AgentJob;
 typedef struct AgentTimer AgentTimer;
+typedef struct AgentTries AgentTries;
 
 /* What the schedule says of a unit on this machine. */
 typedef enum AgentRowState {
@@ -70,6 +71,7 @@ struct AgentUnit {
         AgentNeeds *needs;        /* owned: the units that it needs, or NULL */
         AgentJob *job;            /* owned: the run of a job, while it is not done; or NULL */
         AgentTimer *timer;        /* owned: the runs of a persistent timer, or NULL */
+        AgentTries *tries;        /* owned: while it has failed and may go elsewhere; or NULL */
         char *why;                /* owned: why the last request failed, or NULL */
         LoopTimer retry;          /* while set, the next step waits */
         ListNode work_node;       /* Agent.to_work */
@@ -160,7 +162,7 @@ struct Agent {
         uint64_t member_since_us;           /* since when we are a member on this lease */
         int64_t earlier_lease;              /* of an earlier run since boot; 0 = none */
         int64_t sent_lease;                 /* that the states being written are on */
-        Refusals refused;                   /* units whose names the machine uses itself */
+        Refusals refused;                   /* units that this machine cannot run */
         void (*on_refused)(void *userdata); /* or NULL */
         void *userdata;                     /* of on_refused() */
         size_t n_ops;
@@ -170,7 +172,7 @@ struct Agent {
         uint64_t alone_us;         /* until then, another machine may have used our ID */
         LoopTimer expiry;          /* at the deadline, while there are holds */
         size_t n_holds;            /* units with a hold object */
-        size_t n_writes;           /* of holds and jobs, in flight */
+        size_t n_writes;           /* of holds, jobs and tries (reads, too), in flight */
         size_t n_ending;           /* units with AGENT_BAR_STOP */
         AgentStats stats;
         AgentStay stay;

@@ -27,6 +27,7 @@
 #include "agent/leave.h"
 #include "agent/needs.h"
 #include "agent/timer.h"
+#include "agent/tries.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 
@@ -67,6 +68,7 @@ void agent_unit_free(AgentUnit *unit) {
         agent_needs_free(unit);
         agent_job_free(unit);
         agent_timer_free(unit);
+        agent_tries_free(unit);
         timer_clear(&unit->retry);
         list_remove(&unit->work_node);
         list_remove(&unit->state_node);
@@ -388,6 +390,7 @@ void agent_close_rest(Agent *agent) {
                 agent_hold_close(unit);
                 agent_job_close(unit);
                 agent_timer_close(unit);
+                agent_tries_close(unit);
                 agent_wait_end(unit);
         }
         for (HashNode *node = hash_map_first(&agent->files); node;

@@ -202,7 +202,7 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
 static void unit_collect(AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
 
-        if (!unit->op && !unit->hold && !unit->job && !unit->timer &&
+        if (!unit->op && !unit->hold && !unit->job && !unit->timer && !unit->tries &&
             unit->report == AGENT_REPORT_IDLE && unit->state_revision == 0 &&
             !unit_has_state(unit, host_unit) && !list_node_is_linked(&unit->work_node))
                 agent_unit_free(unit);

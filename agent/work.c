@@ -27,6 +27,7 @@
 #include "agent/needs.h"
 #include "agent/step.h"
 #include "agent/timer.h"
+#include "agent/tries.h"
 #include "agent/wait.h"
 #include "lib/unit/quadlet.h"
 
@@ -160,7 +161,7 @@ static void unit_decide(AgentUnit *unit) {
         unit_check_adopted(unit);
         unit_recover(unit, host_unit);
         agent_job_look(unit);
-        if (!agent_timer_look(unit)) {
+        if (!agent_timer_look(unit) || !agent_tries_look(unit)) {
                 agent_retry_later(unit);
                 return;
         }

@@ -16,7 +16,7 @@ typedef enum MisfitKind {
         MISFIT_HOME, /* its data is elsewhere (engine/home.h) */
         MISFIT_METADATA,
         MISFIT_DRAINED,
-        MISFIT_REFUSED,  /* the machine has a unit of its own of that name: `why` */
+        MISFIT_REFUSED,  /* the machine cannot run it: `why` */
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */
         MISFIT_CONFLICT, /* with `other`, from either side */
         MISFIT_REPLACED, /* by `other` */

@@ -41,7 +41,7 @@ typedef struct MachineRecord {
         const char *boot_id;  /* /proc/sys/kernel/random/boot_id (random(4)), or NULL */
         Metadata metadata;    /* configured metadata */
         Metadata facts;       /* what it has found out about itself: arch, cores, memory */
-        Refusals refused;     /* units that it refuses because it has its own of that name */
+        Refusals refused;     /* units that it cannot run */
         bool is_leaving;      /* it is leaving the cluster and handing over its units */
 } MachineRecord;
 

@@ -89,6 +89,14 @@ static void free_job(Record *record) {
         job_record_done(&record->job);
 }
 
+static int decode_tries(const StoreKv *kv, Record *record, Diag *diag) {
+        return tries_record_decode(kv->value.data, kv->value.n_bytes, &record->tries, diag);
+}
+
+static void free_tries(Record *record) {
+        tries_record_done(&record->tries);
+}
+
 static int decode_leader(const StoreKv *kv, Record *record, Diag *diag) {
         return leader_record_decode(kv->value.data, kv->value.n_bytes, &record->leader, diag);
 }
@@ -198,6 +206,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_REPORT] = { "report/", true, true, decode_report, free_report },
         [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule, free_schedule },
         [RECORD_STATE] = { "state/", true, true, decode_state, free_state },
+        [RECORD_TRIES] = { "tries/", false, true, decode_tries, free_tries },
         [RECORD_UNIT] = { "unit/", false, true, decode_unit, free_unit },
         [RECORD_VERSIONS] = { "versions/", false, true, decode_versions, free_versions },
 };

@@ -15,6 +15,7 @@
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
+#include "lib/model/record-tries.h"
 #include "lib/model/record-versions.h"
 #include "lib/model/record.h"
 #include "lib/store/store.h"
@@ -70,6 +71,7 @@ typedef enum RecordKind {
         RECORD_REPORT,    /* report/<machine>/<lease> */
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
         RECORD_STATE,     /* state/<machine>/<unit> */
+        RECORD_TRIES,     /* tries/<unit> */
         RECORD_UNIT,      /* unit/<name> */
         RECORD_VERSIONS,  /* versions/<unit> */
         _RECORD_KIND_MAX,
@@ -112,6 +114,7 @@ typedef struct Record {
                 ReportRecord report;
                 HoldRecord hold; /* HELD, HOLD */
                 JobRecord job;
+                TriesRecord tries;
                 BrakeRecord brake;
                 EvictRecord evict;
                 OrderRecord order;

@@ -295,6 +295,13 @@ void registry_write_delete_hold(RegistryWrite *write, const char *unit, const ch
                               (RecordKey){ .kind = RECORD_HELD, .machine = machine, .unit = unit });
 }
 
+void registry_write_put_tries(RegistryWrite *write, const char *unit, const TriesRecord *record) {
+        char *json = NULL;
+        int r = tries_record_encode(record, &json);
+
+        write_put_json(write, (RecordKey){ .kind = RECORD_TRIES, .unit = unit }, r, json, 0);
+}
+
 void registry_write_put_job(RegistryWrite *write, const char *unit, const JobRecord *record) {
         char *json = NULL;
         int r = job_record_encode(record, &json);
@@ -353,6 +360,7 @@ void registry_write_delete_unit(RegistryWrite *write, const char *unit) {
         removed_slot(unit, slot);
         registry_write_delete(write, (RecordKey){ .kind = RECORD_UNIT, .unit = unit });
         registry_write_delete(write, (RecordKey){ .kind = RECORD_JOB, .unit = unit });
+        registry_write_delete(write, (RecordKey){ .kind = RECORD_TRIES, .unit = unit });
         registry_write_delete(write, (RecordKey){ .kind = RECORD_VERSIONS, .unit = unit });
         write_put(write, (RecordKey){ .kind = RECORD_REMOVED, .unit = slot }, "{}", 2, 0);
 }

@@ -47,6 +47,7 @@ typedef enum Kind {
         KIND_CONFLICTS,
         KIND_GLOBAL,
         KIND_EXCLUSIVE,
+        KIND_TRY_ELSEWHERE,
         KIND_REPLACES,
         KIND_SPREAD,
         KIND_DATA, /* lib/unit/data.h */
@@ -73,6 +74,7 @@ static const Key keys[] = {
         { "X-Conflicts", KIND_CONFLICTS, 0 },
         { "Global", KIND_GLOBAL, 0 },
         { "Exclusive", KIND_EXCLUSIVE, 0 },
+        { "TryElsewhere", KIND_TRY_ELSEWHERE, 0 },
         { "Replaces", KIND_REPLACES, 0 },
         { "Spread", KIND_SPREAD, 0 },
         { "Memory", KIND_MEMORY, 0 },
@@ -194,6 +196,9 @@ static int read_part(Reader *reader, const Key *key, const char *part) {
                 return 0;
         case KIND_EXCLUSIVE:
                 reader->requirements->exclusive = read_boolean(reader, part);
+                return 0;
+        case KIND_TRY_ELSEWHERE:
+                reader->requirements->try_elsewhere = read_boolean(reader, part);
                 return 0;
         case KIND_REPLACES:
                 return strlist_add(&reader->requirements->replaces, part);
@@ -507,9 +512,9 @@ int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys) {
 bool requirements_key_is_single(const char *name) {
         const Key *key = key_find(name);
 
-        return key &&
-               (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
-                key->kind == KIND_EXCLUSIVE || key->kind == KIND_MEMORY || key->kind == KIND_DATA);
+        return key && (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
+                       key->kind == KIND_EXCLUSIVE || key->kind == KIND_TRY_ELSEWHERE ||
+                       key->kind == KIND_MEMORY || key->kind == KIND_DATA);
 }
 
 const char *requirements_key(size_t number) {

@@ -32,6 +32,7 @@ struct Requirements {
         uint32_t memory_hint_mib; /* what it is expected to need: Memory, else memory_hint_mib() */
         bool global;              /* runs on every machine that fits */
         bool exclusive;           /* never runs twice, whatever fails */
+        bool try_elsewhere;       /* moves when systemd gives it up */
         unsigned unclear; /* number of the first option that should be a boolean and is not, from 1
                               in the file; 0 if there is none */
 };

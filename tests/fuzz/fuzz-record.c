@@ -8,6 +8,7 @@
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
+#include "lib/model/record-tries.h"
 #include "lib/model/record.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -193,6 +194,18 @@ static char *recode_hold(const char *json, size_t n_bytes) {
         return text;
 }
 
+static char *recode_tries(const char *json, size_t n_bytes) {
+        _cleanup_(tries_record_done) TriesRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = tries_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(tries_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
 static char *recode_job(const char *json, size_t n_bytes) {
         _cleanup_(job_record_done) JobRecord record = { 0 };
         char *text = NULL;
@@ -210,7 +223,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
                                           recode_metadata, recode_placement, recode_order,
                                           recode_progress, recode_state,     recode_leader,
                                           recode_checkup,  recode_report,    recode_hold,
-                                          recode_closed,   recode_origin,    recode_job };
+                                          recode_closed,   recode_origin,    recode_tries,
+                                          recode_job };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(freep) char *text = recodes[i]((const char *)data, n_bytes);

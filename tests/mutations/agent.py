@@ -340,4 +340,10 @@ MUTATIONS = [
     ("timer-counts-a-run-that-was-stopped", "agent/timer.c",
      "if (timer->run == RUN_UNDER_WAY && is_under_way(timer))", "if (false)",
      "tests/sim/simulate", "a run that outlasts leave_timeout counts as done"),
+    ("tries-never-end", "agent/tries.c",
+     "machines->n_items > TRIES_ELSEWHERE || !agent->on_refused", "!agent->on_refused",
+     "tests/unit/agent/test-tries", "a broken unit wanders through the whole cluster"),
+    ("tries-of-any-request-count", "agent/tries.c",
+     "record && record->tries.generation == unit->row.generation", "record",
+     "tests/unit/agent/test-tries", "a unit that once used up its tries never gets another"),
 ]

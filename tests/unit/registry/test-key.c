@@ -87,6 +87,7 @@ static const struct {
           "{\"load\":\"loaded\",\"active\":\"active\",\"sub\":\"running\",\"state\":"
           "\"launched\"}" },
         { { RECORD_STATE, "m1", NULL }, "/f/state/m1/", NULL },
+        { { RECORD_TRIES, NULL, "a.service" }, "/f/tries/a.service", "{\"machines\":[\"m1\"]}" },
         { { RECORD_UNIT, NULL, "a.service" },
           "/f/unit/a.service",
           "{\"desired\":\"launched\",\"file\":"
