@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/client/order.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
@@ -17,6 +18,15 @@
 void cluster_done(Cluster *cluster) {
         page_done(&cluster->units);
         page_done(&cluster->states);
+}
+
+const Unit *cluster_unit_named(const Cluster *cluster, const char *name) {
+        const Unit key = { .name = name };
+
+        if (cluster->units.n_units == 0)
+                return NULL;
+        return bsearch(&key, cluster->units.units, cluster->units.n_units, sizeof(key),
+                       order_units);
 }
 
 void changes_done(Changes *changes) {

@@ -25,6 +25,9 @@ typedef struct Cluster {
 /* Free both lists. */
 void cluster_done(Cluster *cluster);
 
+/* The unit of this name, or NULL. */
+const Unit *cluster_unit_named(const Cluster *cluster, const char *name);
+
 /* What happens to a unit. */
 typedef enum ChangeKind {
         CHANGE_NONE,    /* it is as it should be */

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "fleetctl/apply/kept.h"
+#include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
@@ -184,6 +185,8 @@ int intent_read(Cli *cli, bool may_be_kept, Intent *ret_intent) {
         r = intent_read_cluster(client, NULL, &ret_intent->cluster, &diag);
         if (r == 0)
                 r = check_sets(client, ret_intent, &diag);
+        if (r == 0 && !is_kept)
+                r = scaled_adopt(&ret_intent->folder, &ret_intent->cluster, ret_intent->set);
         if (r < 0) {
                 (void)cli_fail_because("Error reading the cluster", r, &diag);
                 return r;
@@ -199,6 +202,8 @@ int intent_print(const Cli *cli, const Intent *intent) {
                                       .with_values = cli->options.show_values };
         int r = show_changes(&intent->changes, &options, &text);
 
+        if (r == 0)
+                r = scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
         if (r < 0)
                 return r;
         (void)fwrite(text.data, 1, text.n_bytes, stdout);

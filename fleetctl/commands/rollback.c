@@ -42,10 +42,6 @@ static int want_former(const Cli *cli, const Unit *unit, Folder *folder, Diag *d
         return wanted->name && wanted->path ? 0 : -ENOMEM;
 }
 
-static int compare_units(const void *a, const void *b) {
-        return strcmp(((const FolderUnit *)a)->name, ((const FolderUnit *)b)->name);
-}
-
 static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 }, names = { 0 };
         Folder *folder = &intent->folder;
@@ -63,7 +59,7 @@ static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag
         if (r < 0)
                 return r;
 
-        qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
+        folder_sort(folder);
         r = changes_find(folder, &intent->cluster, &(ChangesOptions){ 0 }, &intent->changes,
                          &faults);
         return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;

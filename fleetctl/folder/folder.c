@@ -42,6 +42,7 @@ void folder_done(Folder *folder) {
         free(folder->units);
         free(folder->set);
         strlist_done(&folder->drop_in_places);
+        strlist_done(&folder->counted);
         *folder = (Folder){ 0 };
 }
 
@@ -49,7 +50,7 @@ static int compare_units(const void *a, const void *b) {
         return strcmp(((const FolderUnit *)a)->name, ((const FolderUnit *)b)->name);
 }
 
-static void sort_units(Folder *folder) {
+void folder_sort(Folder *folder) {
         if (folder->n_units > 0)
                 qsort(folder->units, folder->n_units, sizeof(*folder->units), compare_units);
 }
@@ -70,10 +71,9 @@ const FolderUnit *folder_find(const Folder *folder, const char *name) {
 
 /* --- units with their drop-ins --- */
 
-static int append_unit(Builder *builder, const char *name, const char *path, UnitFile **file,
+static int append_unit(Folder *folder, const char *name, const char *path, UnitFile **file,
                        JobState desired) {
         FolderUnit unit = { .name = strdup(name), .path = strdup(path), .desired = desired };
-        Folder *folder = builder->folder;
         FolderUnit *units;
 
         units = reallocarray(folder->units, folder->n_units + 1, sizeof(*units));
@@ -88,6 +88,14 @@ static int append_unit(Builder *builder, const char *name, const char *path, Uni
         unit.file = TAKE(*file);
         units[folder->n_units++] = unit;
         return 0;
+}
+
+int folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
+               JobState desired) {
+        _cleanup_(unit_file_freep) UnitFile *copy = NULL;
+        int r = unit_file_copy(file, &copy);
+
+        return r < 0 ? r : append_unit(folder, name, path, &copy, desired);
 }
 
 static int check_limits(Builder *builder, const UnitFile *file) {
@@ -140,7 +148,7 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
         if (fault)
                 return faults_add(builder->faults, source->path, "%s", fault);
         r = check_limits(builder, file);
-        return r < 0 ? r : append_unit(builder, name, source->path, &file, desired);
+        return r < 0 ? r : append_unit(builder->folder, name, source->path, &file, desired);
 }
 
 /* Adds the instances that the template's Instances= names, unless they have files of their own. */
@@ -152,6 +160,8 @@ static int add_instances(Builder *builder, TreeFile *template, const UnitFile *f
         r = instances_read(file, template->name, &names, &diag);
         if (r == -EINVAL)
                 return faults_add(builder->faults, template->path, "%s", diag.message);
+        if (r == 0 && unit_file_get(file, "X-Fleet", instances_option))
+                r = strlist_add(&builder->folder->counted, template->name);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 if (!tree_find(&builder->tree, names.items[i]))
                         r = add_unit(builder, names.items[i], template, JOB_STATE_LAUNCHED);
@@ -168,7 +178,7 @@ static int add_units(Builder *builder) {
                              unit_name_is_template(file->name) ? JOB_STATE_INACTIVE
                                                                : JOB_STATE_LAUNCHED);
         }
-        sort_units(builder->folder);
+        folder_sort(builder->folder);
         return r;
 }
 
@@ -223,7 +233,7 @@ static int add_activated(Builder *builder) {
                 r = add_unit(builder, missing.items[i],
                              tree_find_template(&builder->tree, missing.items[i]),
                              JOB_STATE_LOADED);
-        sort_units(builder->folder);
+        folder_sort(builder->folder);
         return r;
 }
 

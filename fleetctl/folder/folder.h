@@ -32,6 +32,7 @@ typedef struct Folder {
         FolderUnit *units;      /* owned array, in byte order of the names */
         size_t n_units;         /* may be 0 */
         StrList drop_in_places; /* the folders that contain folders with drop-ins */
+        StrList counted;        /* the templates that have Instances= */
 } Folder;
 
 /* Read the folder at `path`. Returns 0, -ENOMEM, or FOLDER_E_FAULTS with everything that is wrong
@@ -45,3 +46,11 @@ void folder_done(Folder *folder);
 
 /* The unit of this name, or NULL. */
 const FolderUnit *folder_find(const Folder *folder, const char *name);
+
+/* Append a unit with a copy of this content; pointers to units become invalid. Call folder_sort()
+ * after the last one. Returns 0 or -ENOMEM. */
+int folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
+               JobState desired);
+
+/* Bring the units into the order of their names. */
+void folder_sort(Folder *folder);

@@ -34,10 +34,31 @@ static int add_instance(const char *template, const char *instance, StrList *ret
         return strlist_has(ret_names, name) ? 0 : strlist_add(ret_names, name);
 }
 
-static int add_count(const char *template, const char *count, StrList *ret_names, Diag *diag) {
-        unsigned long n = strtoul(count, NULL, 10);
+int instances_up_to(const char *template, size_t n, StrList *ret_names, Diag *diag) {
         char number[24];
         int r = 0;
+
+        for (unsigned long i = 1; r == 0 && i <= n; i++) {
+                (void)snprintf(number, sizeof(number), "%lu", i);
+                r = add_instance(template, number, ret_names, diag);
+        }
+        return r;
+}
+
+size_t instances_number(const char *template, const char *name) {
+        const char *suffix = strrchr(template, '.');
+        const size_t n_bytes = (size_t)(suffix - template);
+        unsigned long number;
+        char *end;
+
+        if (strncmp(name, template, n_bytes) != 0 || name[n_bytes] < '1' || name[n_bytes] > '9')
+                return 0;
+        number = strtoul(name + n_bytes, &end, 10);
+        return streq(end, suffix) && number <= INSTANCES_MAX ? number : 0;
+}
+
+static int add_count(const char *template, const char *count, StrList *ret_names, Diag *diag) {
+        unsigned long n = strtoul(count, NULL, 10);
 
         if (n > INSTANCES_MAX)
                 return diag_set(diag, -EINVAL,
@@ -45,11 +66,7 @@ static int add_count(const char *template, const char *count, StrList *ret_names
                                 "a link to the template",
                                 instances_option, count, INSTANCES_MAX);
 
-        for (unsigned long i = 1; r == 0 && i <= n; i++) {
-                (void)snprintf(number, sizeof(number), "%lu", i);
-                r = add_instance(template, number, ret_names, diag);
-        }
-        return r;
+        return instances_up_to(template, n, ret_names, diag);
 }
 
 static int read_words(const char *value, StrList *ret_words) {

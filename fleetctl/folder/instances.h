@@ -20,6 +20,12 @@ extern const char instances_option[];
  * Returns 0, -ENOMEM, or -EINVAL with a message. */
 int instances_read(const UnitFile *file, const char *template, StrList *ret_names, Diag *diag);
 
+/* Append the names of the instances 1 to `n`. Returns as instances_read(). */
+int instances_up_to(const char *template, size_t n, StrList *ret_names, Diag *diag);
+
+/* Which of the template's instances 1 to INSTANCES_MAX is this unit? 0 if it is none of them. */
+size_t instances_number(const char *template, const char *name);
+
 /* Remove Instances= from the file of a template or an instance. Returns false if it is that of
  * another unit, and has this option: it stays. */
 bool instances_strip(UnitFile *file, const char *name);

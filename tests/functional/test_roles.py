@@ -68,6 +68,8 @@ COMMANDS = [
     ("operate", "load web", ""),
     ("operate", "start web echo@7", ""),
     ("operate", "load shop@1", ""),
+    ("operate", "scale --healthy-for=0 echo@=7", "scaled to 7"),
+    ("admin", "scale echo@=6", "Destroyed"),
     ("admin", "rollback --healthy-for=0 web", "web.service"),
     ("admin", "submit other.service", "inactive"),
     ("admin", "apply --healthy-for=0 --set=site site", "new.service"),

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/apply/scaled.h"
+
+#include "fleetctl/folder/instances.h"
+#include "lib/unit/unit-name.h"
+
+static size_t count_wanted(const Folder *folder, const char *template) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < folder->n_units; i++)
+                n += instances_number(template, folder->units[i].name) > 0;
+        return n;
+}
+
+/* An operator can give an instance no set. One without is the folder's business only if it is a copy
+ * of the template, and that changes. */
+static bool is_adopted(const Unit *instance, const Unit *template, const UnitFile *wanted,
+                       const char *set) {
+        if (instance->set && instance->set[0])
+                return streq(instance->set, set);
+        return template && template->options && instance->options &&
+               unit_file_equals(instance->options, template->options) &&
+               !unit_file_equals(instance->options, wanted);
+}
+
+/* `wanted` is passed by value, because the folder's array grows. */
+static int adopt_instances(Folder *folder, FolderUnit wanted, const Cluster *cluster,
+                           const char *set) {
+        const Unit *template = cluster_unit_named(cluster, wanted.name);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+                const Unit *unit = &cluster->units.units[i];
+                JobState desired;
+
+                if (instances_number(wanted.name, unit->name) == 0 ||
+                    !is_adopted(unit, template, wanted.file, set))
+                        continue;
+                desired = job_state_from_string(unit->desired_state ? unit->desired_state : "");
+                r = folder_add(folder, unit->name, wanted.path, wanted.file,
+                               desired < 0 ? JOB_STATE_INACTIVE : desired);
+        }
+        return r;
+}
+
+int scaled_adopt(Folder *folder, const Cluster *cluster, const char *set) {
+        int r = 0;
+
+        for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++) {
+                const char *name = folder->units[i].name;
+
+                if (unit_name_is_template(name) && !strlist_has(&folder->counted, name) &&
+                    count_wanted(folder, name) == 0)
+                        r = adopt_instances(folder, folder->units[i], cluster, set);
+        }
+        folder_sort(folder);
+        return r;
+}
+
+int scaled_print(const Folder *folder, const Cluster *cluster, const char *source, Buf *out) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < folder->counted.n_items; i++) {
+                const char *template = folder->counted.items[i];
+                size_t n_wanted = count_wanted(folder, template), n = 0;
+
+                for (size_t k = 0; k < cluster->units.n_units; k++)
+                        n += instances_number(template, cluster->units.units[k].name) > 0;
+                if (n != n_wanted && cluster_unit_named(cluster, template))
+                        r = buf_printf(out, "%s is scaled to %zu, and %s says %zu.\n", template, n,
+                                       source, n_wanted);
+        }
+        return r;
+}
