@@ -76,6 +76,10 @@ static void crash_and_forget(void) {
         sim_start(&sim, 0);
 }
 
+static void drain(void) {
+        rig_set(&sim.rig, "order/00000000000000000000000000000000/drain", "{\"parallel\":1}");
+}
+
 static void leave(void) {
         sim_leave(&sim, 0);
 }
@@ -117,6 +121,9 @@ START_TEST(test_timer_fires_once) {
                 { crash_and_lose, 98000, "01." },
                 { crash_and_lose, 108000, "0." },
                 { crash_and_forget, 101000, "0." },
+                { drain, 95000, "1." },
+                { drain, 105000, "0." },
+                { drain, 111000, "0." },
                 { leave, 95000, "1." },
                 { leave, 105000, "0." },
                 { leave, 111000, "0." },
@@ -140,14 +147,19 @@ START_TEST(test_timer_fires_once) {
 END_TEST
 
 /* It falls due at every moment of a handover. */
-START_TEST(test_timer_due_while_handed_over) {
+static void due_during(void (*hand_over)(void)) {
         for (uint64_t at_ms = 99300; at_ms < 100010; at_ms += at_ms < 99900 ? 20 : 1) {
                 begin_until_ms(at_ms);
-                leave();
+                hand_over();
                 until_ms(115000);
-                ck_assert(sim.machines[0].has_left);
+                ck_assert_uint_eq(agent_stats(sim.machines[0].agent).n_units, 0);
                 end_with(runs[0] == '0' ? "0." : "1.");
         }
+}
+
+START_TEST(test_timer_due_while_handed_over) {
+        due_during(leave);
+        due_during(drain);
 }
 END_TEST
 
