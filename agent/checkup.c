@@ -27,8 +27,9 @@ struct Checkup {
         RegistryFollow follow; /* checkup/ask */
         StoreRequest status;
         RegistryWrite write;
-        int64_t asked;    /* revision of the newest checkup known */
-        int64_t answered; /* revision of the newest one answered, or being answered */
+        int64_t asked;        /* revision of the newest checkup known */
+        int64_t answered;     /* revision of the newest one answered, or being answered */
+        int64_t memory_asked; /* of the newest one that wants memory, until it is answered; else 0 */
         bool was_synced;
         bool is_stopped;
 };
@@ -53,12 +54,18 @@ static void checkup_write(Checkup *checkup, const char *store_version) {
         if (lease == 0)
                 return;
 
+        if (checkup->memory_asked > 0 &&
+            checkup->source.measure(&report.memory, checkup->source.userdata) < 0)
+                usages_done(&report.memory);
+        if (checkup->memory_asked <= checkup->answered)
+                checkup->memory_asked = 0;
         report.asked = (uint64_t)checkup->answered;
         report.wall_ms = env_wall_us(loop_env(registry_loop(checkup->registry))) / US_PER_MS;
         report.store_version = store_version;
         (void)snprintf(instance, sizeof(instance), "%" PRIx64, (uint64_t)lease);
         registry_write_begin(&checkup->write, checkup->registry);
         registry_write_put_report(&checkup->write, checkup->machine, instance, &report, lease);
+        usages_done(&report.memory);
         if (registry_write_commit(&checkup->write, on_written) < 0)
                 log_line(LOG_NOTICE, "Cannot answer a checkup: %s", strerror(ENOMEM));
 }
@@ -90,6 +97,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 return;
 
         checkup->asked = record->mod_revision;
+        if (record->checkup.wants_memory && checkup->was_synced)
+                checkup->memory_asked = checkup->asked;
         if (checkup->was_synced)
                 checkup_answer(checkup);
         else

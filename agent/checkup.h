@@ -15,10 +15,12 @@ typedef struct Checkup Checkup;
 
 /* How a checkup gets the daemon's answer. */
 typedef struct CheckupSource {
-        /* Fill in every field except `asked`, `wall_ms` and `store_version`. Strings are borrowed
+        /* Fill in every field except `asked`, `memory`, `wall_ms` and `store_version`. Strings are borrowed
          * until the next turn of the loop. Returns the lease to answer on; 0 = none, so no answer
          * is sent. */
         int64_t (*fill)(ReportRecord *ret_report, void *userdata);
+        /* Fill the empty list, for a checkup that wants memory. Returns 0 or -ENOMEM. */
+        int (*measure)(Usages *ret_usages, void *userdata);
         void *userdata;
 } CheckupSource;
 

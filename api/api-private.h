@@ -165,6 +165,10 @@ void api_reply_failure(Api *api, HttpExchange *exchange, int status);
 /* Allocate an object of `size`, whose first member is an ApiCall, and tie it to the exchange. If
  * memory is out, answers so and returns NULL. */
 void *api_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable);
+/* The same for a call that asks all daemons; answers 503 during another. Its `free` must clear
+ * Api.has_checkup. */
+void *api_checkup_call_new(size_t size, Api *api, HttpExchange *exchange,
+                           const ApiCallVtable *vtable);
 /* End the call without answering. Frees it. */
 void api_call_end(ApiCall *call);
 /* Answer and end the call. `body` may be NULL. */
@@ -223,6 +227,7 @@ void api_events(Api *api, HttpExchange *exchange, const char *name);
 void api_evictions_list(Api *api, HttpExchange *exchange, const char *name);
 void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
 void api_discovery(Api *api, HttpExchange *exchange, const char *name);
+void api_memory(Api *api, HttpExchange *exchange, const char *name);
 void api_metrics(Api *api, HttpExchange *exchange, const char *name);
 void api_file_put(Api *api, HttpExchange *exchange, const char *name);
 void api_journal(Api *api, HttpExchange *exchange, const char *name);

@@ -259,6 +259,21 @@ static void on_status(ApiCall *call, int status, const StoreStatus *reply) {
                 checkup_ask(checkup_of(call));
 }
 
+void *api_checkup_call_new(size_t size, Api *api, HttpExchange *exchange,
+                           const ApiCallVtable *vtable) {
+        void *call;
+
+        if (api->has_checkup) {
+                (void)http_exchange_add_header(exchange, "Retry-After", "1");
+                api_reply_error(api, exchange, 503, "another checkup is under way here: try again");
+                return NULL;
+        }
+
+        call = api_call_new(size, api, exchange, vtable);
+        api->has_checkup = call;
+        return call;
+}
+
 void api_checkup(Api *api, HttpExchange *exchange, const char *name) {
         ReportRecord report = { 0 };
         CheckupCall *checkup;
@@ -271,16 +286,10 @@ void api_checkup(Api *api, HttpExchange *exchange, const char *name) {
                 reply_alone(api, exchange, &report);
                 return;
         }
-        if (api->has_checkup) {
-                (void)http_exchange_add_header(exchange, "Retry-After", "1");
-                api_reply_error(api, exchange, 503, "another checkup is under way here: try again");
-                return;
-        }
 
-        checkup = api_call_new(sizeof(*checkup), api, exchange, &checkup_vtable);
+        checkup = api_checkup_call_new(sizeof(*checkup), api, exchange, &checkup_vtable);
         if (!checkup)
                 return;
-        api->has_checkup = true;
         env_random_bytes(loop_env(registry_loop(api->registry)), &seed, sizeof(seed));
         checkup_view_init(&checkup->view, api->options.machine, seed);
         checkup->view.client_expires_s = http_exchange_peer(exchange)->expires_s;

@@ -20,6 +20,7 @@ api = static_library('api', [
     'gate.c',
     'list.c',
     'machines.c',
+    'memory.c',
     'metrics.c',
     'page-token.c',
     'readout.c',

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "agent/usage.h"
 #include "fleetd/daemon-private.h"
 
 /* Why this machine is not a working member of the cluster; NULL if it is one. Borrowed. */
@@ -50,8 +51,16 @@ static int64_t on_checkup(ReportRecord *ret_report, void *userdata) {
         return daemon->presence ? presence_held_lease(daemon->presence) : 0;
 }
 
+static int on_measure(Usages *ret_usages, void *userdata) {
+        const Daemon *daemon = userdata;
+
+        return agent_usages(daemon->agent, "/", daemon->config->systemd_user, ret_usages);
+}
+
 int daemon_start_checkup(Daemon *daemon) {
-        const CheckupSource source = { .fill = on_checkup, .userdata = daemon };
+        const CheckupSource source = { .fill = on_checkup,
+                                       .measure = on_measure,
+                                       .userdata = daemon };
 
         return checkup_new(&daemon->checkup, daemon->registry, daemon->identity->machine, &source);
 }

@@ -369,6 +369,26 @@ static int api_evict(Client *client, const char *machine, Diag *diag) {
         return r;
 }
 
+static int api_memory(Client *client, Usages *ret_usages, Diag *diag) {
+        HttpRequest request = { .method = "GET", .path = "/fleet/v1/memory", .is_slow = true };
+        int r = http_run(api_client(client)->http, &request, 1, diag);
+
+        if (r == 0 && request.status == HTTP_STATUS_NOT_FOUND)
+                r = diag_set(diag, -EOPNOTSUPP,
+                             "fleetd there is of an earlier version, which measures no memory: "
+                             "leave out the fields reserved and used");
+        if (r == 0)
+                r = api_reply_check(&request, diag);
+        if (r == 0) {
+                r = usages_decode(reply_text(&request), request.reply.n_bytes, ret_usages, diag);
+                if (r < 0)
+                        r = api_not_understood(&request, r, diag);
+        }
+        usages_sort(ret_usages);
+        buf_done(&request.reply);
+        return r;
+}
+
 static int api_checkup(Client *client, CheckupOutcome *ret_outcome, Diag *diag) {
         HttpRequest request = { .method = "GET", .path = "/fleet/v1/doctor", .is_slow = true };
         int r = http_run(api_client(client)->http, &request, 1, diag);
@@ -414,6 +434,7 @@ static const ClientVtable api_vtable = {
         .list = api_list,
         .get_states = api_get_states,
         .read_events = api_events,
+        .memory = api_memory,
         .retained = api_retained,
         .evict = api_evict,
         .checkup = api_checkup,

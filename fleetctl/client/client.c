@@ -79,6 +79,12 @@ int client_read_events(Client *client, const EventsQuery *query, ClientListener 
         return client->vtable->read_events(client, query, listener, diag);
 }
 
+int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
+        assert(client);
+
+        return client->vtable->memory(client, ret_usages, diag);
+}
+
 int client_retained(Client *client, BrakeRecord *ret_retained, Diag *diag) {
         return client->vtable->retained(client, ret_retained, diag);
 }

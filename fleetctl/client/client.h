@@ -74,6 +74,7 @@ typedef struct ClientVtable {
         int (*get_states)(Client *client, const char *unit, Page *ret_page, Diag *diag);
         int (*read_events)(Client *client, const EventsQuery *query, ClientListener *listener,
                            Diag *diag);
+        int (*memory)(Client *client, Usages *ret_usages, Diag *diag);
         int (*retained)(Client *client, BrakeRecord *ret_retained, Diag *diag);
         int (*evict)(Client *client, const char *machine, Diag *diag);
         int (*checkup)(Client *client, CheckupOutcome *ret_outcome, Diag *diag);
@@ -129,6 +130,10 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
 /* Read the states that machines report for one unit. The caller calls page_done(), even after an
  * error. */
 int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag);
+
+/* Have the machines measure their memory (GET /fleet/v1/memory). The list is sorted; the caller calls
+ * usages_done(), even after an error. Also returns -EOPNOTSUPP if the server is of an earlier version. */
+int client_memory(Client *client, Usages *ret_usages, Diag *diag);
 
 /* Read which missing machines keep their units because too many vanished at once (GET
  * /fleet/v1/evictions). Older servers do not support this and yield none. The caller calls

@@ -87,6 +87,16 @@ static int append_facts(Buf *cell, const void *row, const void *context) {
         return append_pairs(cell, &((const Machine *)row)->facts);
 }
 
+static int append_memory(Buf *cell, const void *row, const void *context) {
+        const Machine *machine = row;
+        const char *mib = metadata_get(&machine->metadata, "memory");
+
+        (void)context;
+        if (!mib)
+                mib = metadata_get(&machine->facts, "memory");
+        return mib ? buf_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M") : 0;
+}
+
 static int append_metadata(Buf *cell, const void *row, const void *context) {
         (void)context;
         return append_pairs(cell, &((const Machine *)row)->metadata);
@@ -110,9 +120,12 @@ static const char *tell(const void *row, const char **ret_name) {
 }
 
 static const Column columns[] = {
-        { "api", append_api },     { "facts", append_facts },     { "hostname", append_hostname },
-        { "ip", append_ip },       { "machine", append_machine }, { "metadata", append_metadata },
-        { "state", append_state }, { "units", append_units },     { "version", append_version },
+        { "api", append_api },           { "facts", append_facts },
+        { "hostname", append_hostname }, { "ip", append_ip },
+        { "machine", append_machine },   { "memory", append_memory },
+        { "metadata", append_metadata }, { "reserved", listing_append_reserved },
+        { "state", append_state },       { "units", append_units },
+        { "used", listing_append_used }, { "version", append_version },
 };
 
 /* Users and old scripts take every machine in the table to be present, so missing ones are reported
@@ -186,7 +199,8 @@ static const Flag rows[] = {
         { .name = "fields",
           .metavar = "LIST",
           .fallback = "machine,ip,metadata",
-          .help = "Columns, of: api, facts, hostname, ip, machine, metadata, state, units, version",
+          .help = "Columns, of: api, facts, hostname, ip, machine, memory, metadata, reserved, "
+                  "state, units, used, version",
           .offset = offsetof(Options, fields),
           .kind = FLAG_STRING },
         { .name = "full",

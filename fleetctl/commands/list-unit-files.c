@@ -108,10 +108,13 @@ static int append_why(Buf *cell, const void *row, const void *context) {
 }
 
 static const Column columns[] = {
-        { "active", append_active }, { "desc", append_desc },     { "dstate", append_dstate },
-        { "global", append_global }, { "hash", append_hash },     { "set", append_set },
-        { "state", append_state },   { "target", append_target }, { "tmachine", append_target },
-        { "unit", append_unit },     { "why", append_why },
+        { "active", append_active }, { "desc", append_desc },
+        { "dstate", append_dstate }, { "global", append_global },
+        { "hash", append_hash },     { "reserved", listing_append_reserved },
+        { "set", append_set },       { "state", append_state },
+        { "target", append_target }, { "tmachine", append_target },
+        { "unit", append_unit },     { "used", listing_append_used },
+        { "why", append_why },
 };
 
 /* A substring search is enough: no other field's name contains "tmachine". */
@@ -172,7 +175,8 @@ static const Flag rows[] = {
         { .name = "fields",
           .metavar = "LIST",
           .fallback = "unit,hash,dstate,state,target",
-          .help = "Columns, of: active, desc, dstate, global, hash, set, state, target, unit, why",
+          .help = "Columns, of: active, desc, dstate, global, hash, reserved, set, state, target, "
+                  "unit, used, why",
           .offset = offsetof(Options, fields),
           .kind = FLAG_STRING },
         { .name = "full",

@@ -40,8 +40,14 @@ static int append_why(Buf *cell, const void *row, const void *context) {
 }
 
 static const Column columns[] = {
-        { "active", append_active },   { "hash", append_hash }, { "load", append_load },
-        { "machine", append_machine }, { "sub", append_sub },   { "unit", append_unit },
+        { "active", append_active },
+        { "hash", append_hash },
+        { "load", append_load },
+        { "machine", append_machine },
+        { "reserved", listing_append_reserved },
+        { "sub", append_sub },
+        { "unit", append_unit },
+        { "used", listing_append_used },
         { "why", append_why },
 };
 
@@ -74,7 +80,7 @@ static const Flag rows[] = {
         { .name = "fields",
           .metavar = "LIST",
           .fallback = "unit,machine,active,sub",
-          .help = "Columns, of: active, hash, load, machine, sub, unit, why",
+          .help = "Columns, of: active, hash, load, machine, reserved, sub, unit, used, why",
           .offset = offsetof(Options, fields),
           .kind = FLAG_STRING },
         { .name = "full",
@@ -109,7 +115,8 @@ const Command cmd_list_units = {
         .description = "Shows a row for each unit on each machine, with the state that\n"
                        "systemd reports there. Units that are on no machine are shown by\n"
                        "list-unit-files. UNIT restricts the list to units of that name, or\n"
-                       "that match a pattern like 'web@*'.\n",
+                       "that match a pattern like 'web@*'. The columns reserved and used\n"
+                       "show memory, for which all machines are asked.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .max_args = COMMAND_ARGS_ANY,

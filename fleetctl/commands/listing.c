@@ -6,6 +6,7 @@
 
 #include "fleetctl/commands/listing.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -49,6 +50,35 @@ int listing_append_hash(Buf *cell, const char *hash, const ListContext *context)
 
 int listing_append_text(Buf *cell, const char *text) {
         return text ? buf_append_string(cell, text) : 0;
+}
+
+static Usages usages_of(const void *row, const ListContext *context) {
+        const UnitState *state = row;
+
+        if (context->kind == LIST_MACHINES)
+                return usages_find(context->usages, NULL, ((const Machine *)row)->id);
+        if (context->kind == LIST_UNITS)
+                return usages_find(context->usages, ((const Unit *)row)->name, NULL);
+        return usages_find(context->usages, state->name, state->machine_id);
+}
+
+/* Always in MiB, so that columns can be compared and sorted. */
+int listing_append_reserved(Buf *cell, const void *row, const void *context) {
+        const Usages usages = usages_of(row, context);
+        uint64_t mib = 0;
+
+        for (size_t i = 0; i < usages.n_items; i++)
+                mib += usages.items[i].reserved_mib;
+        return usages.n_items > 0 ? buf_printf(cell, "%" PRIu64 "M", mib) : 0;
+}
+
+int listing_append_used(Buf *cell, const void *row, const void *context) {
+        const Usages usages = usages_of(row, context);
+        uint64_t mib = 0;
+
+        for (size_t i = 0; i < usages.n_items; i++)
+                mib += usages.items[i].used_mib;
+        return mib > 0 ? buf_printf(cell, "%" PRIu64 "M", mib) : 0;
 }
 
 int listing_complain_units(int error, const Diag *diag) {
@@ -144,7 +174,7 @@ static ListKind kind_to_fetch(const Run *run, const Table *table) {
         if (kind == LIST_MACHINES &&
             (run->filter.metadata.n_entries > 0 || table_has_column(table, "facts") ||
              table_has_column(table, "api") || table_has_column(table, "hostname") ||
-             table_has_column(table, "version")))
+             table_has_column(table, "memory") || table_has_column(table, "version")))
                 return LIST_MACHINES_AND_FACTS;
         return kind;
 }
@@ -251,8 +281,11 @@ static int fetch_context(const Run *run, const Table *table, const Page *page, P
 static int print_table(const Run *run, Table *table, Diag *diag) {
         static Page page; /* left to exit(): freeing 150,000 rows takes as long as sorting them */
         _cleanup_(page_done) Page machines = { 0 }, states = { 0 };
+        _cleanup_(usages_done) Usages usages = { 0 };
         const ListContext context = { .machines = &machines,
                                       .states = &states,
+                                      .kind = run->listing->kind,
+                                      .usages = &usages,
                                       .full = run->cli->options.full };
         const bool legend = !run->cli->options.no_legend;
         int r;
@@ -260,6 +293,8 @@ static int print_table(const Run *run, Table *table, Diag *diag) {
         r = fetch(run, &page, diag);
         if (r == 0)
                 r = fetch_context(run, table, &page, &machines, &states, diag);
+        if (r == 0 && (table_has_column(table, "reserved") || table_has_column(table, "used")))
+                r = client_memory(run->client, &usages, diag);
         if (r == 0)
                 r = fill(&context, run, &page, table);
         if (r < 0)
@@ -299,5 +334,7 @@ int listing_run(Cli *cli, const Listing *listing) {
                 return cli_fail_usage(cli, r, &diag);
         if (r == 0)
                 r = run.is_json ? print_json(&run, &diag) : print_table(&run, &table, &diag);
+        if (r == -EOPNOTSUPP)
+                return cli_fail("%s", diag.message);
         return r < 0 ? listing->complain(r, &diag) : EXIT_OK;
 }

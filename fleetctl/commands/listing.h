@@ -12,6 +12,8 @@
 typedef struct ListContext {
         const Page *machines; /* sorted by ID; empty if no column needs addresses */
         const Page *states;   /* sorted like the rows; empty if no column needs them */
+        ListKind kind;        /* of the rows */
+        const Usages *usages; /* sorted; empty if no column needs them */
         bool full;            /* do not shorten IDs and hashes */
 } ListContext;
 
@@ -46,6 +48,10 @@ int listing_append_machine(Buf *cell, const char *machine_id, const ListContext 
 
 /* Append a hash, shortened unless --full is given. NULL appends nothing. Errors as buf_append(). */
 int listing_append_hash(Buf *cell, const char *hash, const ListContext *context);
+
+/* The columns "reserved" and "used" of any list. Empty if the row's machine has not answered. */
+int listing_append_reserved(Buf *cell, const void *row, const void *context);
+int listing_append_used(Buf *cell, const void *row, const void *context);
 
 /* Append text. NULL appends nothing. Errors as buf_append(). */
 int listing_append_text(Buf *cell, const char *text);

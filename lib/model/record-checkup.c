@@ -8,6 +8,7 @@
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
 #include "lib/model/record.h"
+#include "lib/model/usage-json.h"
 
 void checkup_record_done(CheckupRecord *record) {
         free_text(record->machine);
@@ -20,6 +21,7 @@ int checkup_record_encode(const CheckupRecord *record, char **ret_json) {
 
         json_out_open(&out, '{');
         json_out_string(&out, "machine", record->machine);
+        json_out_true(&out, "memory", record->wants_memory);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
@@ -30,6 +32,8 @@ int checkup_record_decode(const char *json, size_t n_bytes, CheckupRecord *ret_r
         int r;
 
         r = json_in_parse(json, n_bytes, JSON_OBJECT, &root, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "memory", &record.wants_memory, diag);
         if (r == 0)
                 r = json_in_get_string(root, "machine", &record.machine, diag);
         if (r == 0)
@@ -47,6 +51,7 @@ void report_record_done(ReportRecord *record) {
         free_text(record->access);
         free_text(record->access_fault);
         free_text(record->certificate);
+        usages_done(&record->memory);
         *record = (ReportRecord){ 0 };
 }
 
@@ -65,6 +70,7 @@ int report_record_encode(const ReportRecord *record, char **ret_json) {
         json_out_true(&out, "hostLost", record->is_host_lost);
         json_out_string(&out, "hostname", record->hostname);
         json_out_number(&out, "late", record->n_late);
+        usages_write(&record->memory, &out);
         json_out_string(&out, "store", record->store);
         json_out_string(&out, "storeVersion", record->store_version);
         json_out_number(&out, "units", record->n_units);
@@ -108,6 +114,8 @@ static int report_read(const json_t *root, ReportRecord *record, Diag *diag) {
                 r = json_in_get_bool(root, "hostLost", &record->is_host_lost, diag);
         if (r == 0)
                 r = json_in_get_number(root, "late", &record->n_late, diag);
+        if (r == 0)
+                r = usages_read(root, &record->memory, diag);
         if (r == 0)
                 r = json_in_get_number(root, "units", &record->n_units, diag);
         if (r == 0)

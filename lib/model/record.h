@@ -24,6 +24,7 @@
 #include "lib/model/metadata.h"
 #include "lib/model/record-unit.h"
 #include "lib/model/refusals.h"
+#include "lib/model/usage.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -178,6 +179,7 @@ int leader_record_decode(const char *json, size_t n_bytes, LeaderRecord *ret_rec
  * revision identifies the checkup. */
 typedef struct CheckupRecord {
         const char *machine; /* ID of the machine that asks */
+        bool wants_memory;   /* reports shall have it */
 } CheckupRecord;
 
 /* Free the members and zero them; to JSON; from JSON. As described above. */
@@ -204,6 +206,7 @@ typedef struct ReportRecord {
         const char *access_fault; /* what is wrong with that file, api_listen or a certificate */
         const char *certificate;  /* path of the one that expires first... */
         uint64_t expires_s;       /* ...and when, since 1970 */
+        Usages memory;            /* of the machine and its units, if the checkup wants it */
 } ReportRecord;
 
 /* Free the members and zero them; to JSON; from JSON. As described above. */

@@ -27,6 +27,7 @@ ROUTES = [
     ("view", "GET", "/journal?units=fleet.service", None, 404),
     ("view", "GET", "/status?units=web.service", None, 200),
     ("view", "GET", "/machines", None, 200),
+    ("view", "GET", "/memory", None, 200),
     ("view", "GET", "/units", None, 200),
     ("view", "GET", "/units/shop@.service", None, 200),
     ("view", "GET", "/state", None, 200),

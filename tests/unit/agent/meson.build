@@ -10,3 +10,7 @@ endforeach
 test('agent cluster-memory',
   executable('test-cluster-memory', 'test-cluster-memory.c', dependencies: unit_test, link_with: sim_cluster),
   suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
+
+test('agent usage',
+  executable('test-agent-usage', 'test-usage.c', '../fleetctl/scratch-tree.c', dependencies: unit_test, link_with: [agent_fixture, sim_cluster]),
+  suite: 'unit', env: ['CK_FORK=no'])

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A unit's amount is memory.current of its control group, which `systemctl status` shows. Without
+ * the memory controller it is the resident memory of its processes. Groups and processes come and go
+ * meanwhile, so whatever cannot be read counts as nothing. */
+
+#include "lib/host/memory-use.h"
+
+#include <dirent.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/base/macro.h"
+
+enum {
+        BYTES_PER_KIB = 1024,
+        BYTES_PER_MIB = 1024 * 1024,
+        TEXT_MAX_BYTES = 256 * 1024,
+        WALK_DEPTH_MAX = 16,
+        WALK_STEPS_MAX = 20000, /* groups and processes: the loop waits meanwhile */
+};
+
+typedef struct Walk {
+        const char *root;
+        uint64_t *(*place)(const char *name, void *userdata);
+        void *userdata;
+        char path[PATH_MAX]; /* of the current group */
+        uint64_t n_bytes;    /* of the current unit so far */
+        unsigned depth;
+        unsigned n_steps;
+} Walk;
+
+static uint64_t to_mib(uint64_t n_bytes) {
+        return (n_bytes + BYTES_PER_MIB - 1) / BYTES_PER_MIB;
+}
+
+/* Returns the file's text, which the caller frees, or NULL. */
+static char *read_text(const char *folder, const char *name) {
+        char path[PATH_MAX], *text = NULL;
+
+        if (snprintf(path, sizeof(path), "%s/%s", folder, name) < PATH_MAX)
+                (void)file_read(path, TEXT_MAX_BYTES, &text, NULL);
+        return text;
+}
+
+static uint64_t number_after(const char *text, const char *label) {
+        const char *at = text ? strstr(text, label) : NULL;
+
+        return at ? strtoull(at + strlen(label), NULL, 10) : 0;
+}
+
+uint64_t memory_use_machine_mib(const char *root) {
+        _cleanup_(freep) char *text = read_text(root, "proc/meminfo");
+        const uint64_t all_kib = number_after(text, "MemTotal:");
+        const uint64_t left_kib = number_after(text, "MemAvailable:");
+
+        return all_kib > left_kib ? to_mib((all_kib - left_kib) * BYTES_PER_KIB) : 0;
+}
+
+/* Makes each group right below the current one current, and visits it. */
+static void walk_below(Walk *walk, void (*visit)(Walk *walk)) {
+        DIR *folder = walk->depth < WALK_DEPTH_MAX ? opendir(walk->path) : NULL;
+        const size_t end = strlen(walk->path), room = sizeof(walk->path) - end;
+        const struct dirent *entry;
+
+        if (!folder)
+                return;
+        walk->depth++;
+        while (walk->n_steps < WALK_STEPS_MAX && (entry = readdir(folder))) {
+                if (entry->d_type != DT_DIR || entry->d_name[0] == '.')
+                        continue;
+                walk->n_steps++;
+                if ((size_t)snprintf(walk->path + end, room, "/%s", entry->d_name) < room)
+                        visit(walk);
+        }
+        walk->path[end] = '\0';
+        walk->depth--;
+        (void)closedir(folder);
+}
+
+static void add_processes(Walk *walk) {
+        _cleanup_(freep) char *pids = read_text(walk->path, "cgroup.procs");
+        char *rest = pids, name[32];
+        const char *pid;
+
+        while ((pid = strsep(&rest, "\n")) && *pid && walk->n_steps++ < WALK_STEPS_MAX) {
+                _cleanup_(freep) char *pages = NULL;
+
+                (void)snprintf(name, sizeof(name), "proc/%.10s/statm", pid);
+                pages = read_text(walk->root, name);
+                walk->n_bytes += number_after(pages, " ") * (uint64_t)sysconf(_SC_PAGESIZE);
+        }
+        walk_below(walk, add_processes);
+}
+
+static uint64_t unit_mib(Walk *walk) {
+        _cleanup_(freep) char *current = read_text(walk->path, "memory.current");
+
+        walk->n_bytes = number_after(current, "");
+        if (!current)
+                add_processes(walk);
+        return walk->n_steps < WALK_STEPS_MAX ? to_mib(walk->n_bytes) : 0;
+}
+
+static void visit_unit(Walk *walk) {
+        const char *name = strrchr(walk->path, '/') + 1;
+        /* systemd puts '_' before a name that the kernel might use, such as memory.service. */
+        uint64_t *mib = walk->place(name + (name[0] == '_'), walk->userdata);
+
+        if (mib)
+                *mib = unit_mib(walk);
+        if (streq_optional(strrchr(name, '.'), ".slice"))
+                walk_below(walk, visit_unit);
+}
+
+void memory_use_units_mib(const char *root, uint64_t *(*place)(const char *name, void *userdata),
+                          void *userdata) {
+        Walk walk = { .root = root, .place = place, .userdata = userdata };
+
+        (void)snprintf(walk.path, sizeof(walk.path), "%s/sys/fs/cgroup", root);
+        walk_below(&walk, visit_unit);
+}

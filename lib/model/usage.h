@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The memory of machines and units: in reports (docs/records.md) and in GET memory (docs/api.md). */
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/diag.h"
+
+/* Of a whole machine, or of a unit on it. A list owns the strings of its entries. */
+typedef struct Usage {
+        const char *machine;   /* its ID */
+        const char *unit;      /* NULL = the whole machine */
+        uint64_t reserved_mib; /* set aside by Memory= */
+        uint64_t used_mib;     /* rounded up; 0 = none, or unknown */
+} Usage;
+
+/* A zeroed one is empty. */
+typedef struct Usages {
+        Usage *items; /* owned array */
+        size_t n_items;
+} Usages;
+
+/* Free everything; the list is empty afterwards. */
+void usages_done(Usages *usages);
+
+/* Append a copy. Returns 0 or -ENOMEM. */
+int usages_add(Usages *usages, Usage usage);
+
+/* Sort by unit, whole machines first, then by machine. */
+void usages_sort(Usages *usages);
+
+/* In a sorted list, find the entries of a unit (NULL: of whole machines) on a machine (NULL: on
+ * all). Returns that part of the list, borrowed. */
+Usages usages_find(const Usages *usages, const char *unit, const char *machine);
+
+/* Append the reply of the API, with errors as buf_append(). Read it into an empty list, which the
+ * caller frees even after an error: returns 0, -ENOMEM, or -EBADMSG with a message. */
+int usages_encode(const Usages *usages, Buf *out);
+int usages_decode(const char *json, size_t n_bytes, Usages *ret_usages, Diag *diag);
