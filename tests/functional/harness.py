@@ -402,6 +402,15 @@ class Machine(Station):
     def is_on(self):
         return self.lab.pid("machine", self.name) is not None
 
+    def share_boot_id(self):
+        """From its next start, fleetd sees this machine's boot ID, as on hardware. Otherwise its sandbox may show it the host's, as in a container."""
+        folder = self.root / "etc/systemd/system/fleet.service.d"
+        folder.mkdir(exist_ok=True)
+        (folder / "boot-id.conf").write_text("[Service]\nBindReadOnlyPaths=/run/boot-id:/proc/sys/kernel/random/boot_id\n")
+
+    def count_boots(self):
+        return len((self.root / ".boots").read_text().split())
+
     def power_off(self):
         self.lab.call("kill", self.name).ok()
 
@@ -606,7 +615,7 @@ class Cluster:
 
     def _nothing_is_left(self):
         # The engine removes contents later; the times at which names were last destroyed stay.
-        left = [key for key in self.records() if not key.startswith(("machine/", "metadata/", "engine/", "file/", "kept/", "removed/", "checkup/", "report/"))]
+        left = [key for key in self.records() if not key.startswith(("machine/", "metadata/", "engine/", "file/", "kept/", "removed/", "checkup/", "report/", "progress/cluster/"))]
         assert not left, " ".join(left)
         return True
 
