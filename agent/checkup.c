@@ -96,6 +96,12 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->is_deleted || record->mod_revision <= checkup->asked)
                 return;
 
+        if (record->checkup.rings) {
+                if (streq(record->checkup.rings, checkup->machine))
+                        checkup->source.on_ring(checkup->source.userdata);
+                return;
+        }
+
         checkup->asked = record->mod_revision;
         if (record->checkup.wants_memory && checkup->was_synced)
                 checkup->memory_asked = checkup->asked;

@@ -21,6 +21,8 @@ typedef struct CheckupSource {
         int64_t (*fill)(ReportRecord *ret_report, void *userdata);
         /* Fill the empty list, for a checkup that wants memory. Returns 0 or -ENOMEM. */
         int (*measure)(Usages *ret_usages, void *userdata);
+        /* The record asks for no report, but rings this machine (agent/reboot.h). */
+        void (*on_ring)(void *userdata);
         void *userdata;
 } CheckupSource;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* This daemon's report in a checkup: to the cluster when it asks (agent/checkup.h), and over its
- * own API, even without a store. */
+ * own API, even without a store. The same record rings for a reboot. */
 
 #include <stdio.h>
 
@@ -57,10 +57,26 @@ static int on_measure(Usages *ret_usages, void *userdata) {
         return agent_usages(daemon->agent, "/", daemon->config->systemd_user, ret_usages);
 }
 
+static void on_ring(void *userdata) {
+        Daemon *daemon = userdata;
+        const RebootOptions options = {
+                .registry = daemon->registry,
+                .host = daemon->host,
+                .machine = daemon->identity->machine,
+                .boot_id = daemon->identity->boot_id,
+                .needed_path = "/run/reboot-required",
+                .ready_path = daemon->runtime->reboot_path,
+                .has_store = daemon->sqlite,
+        };
+
+        if (daemon->reboot || reboot_new(&daemon->reboot, &options) == 0)
+                reboot_look(daemon->reboot);
+}
+
 int daemon_start_checkup(Daemon *daemon) {
-        const CheckupSource source = { .fill = on_checkup,
-                                       .measure = on_measure,
-                                       .userdata = daemon };
+        const CheckupSource source = {
+                .fill = on_checkup, .measure = on_measure, .on_ring = on_ring, .userdata = daemon
+        };
 
         return checkup_new(&daemon->checkup, daemon->registry, daemon->identity->machine, &source);
 }

@@ -10,6 +10,7 @@
 #include "agent/agent.h"
 #include "agent/checkup.h"
 #include "agent/presence.h"
+#include "agent/reboot.h"
 #include "api/api.h"
 #include "engine/engine.h"
 #include "fleetd/address.h"
@@ -83,6 +84,7 @@ struct Daemon {
         Engine *engine;
         Presence *presence;
         Checkup *checkup;
+        Reboot *reboot; /* NULL until this machine is first rung */
         StoreListener connection;
         void *signals[4];
         Notify notify;

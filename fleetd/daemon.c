@@ -75,6 +75,8 @@ static void on_part_closed(Daemon *daemon) {
 
         if (daemon->checkup)
                 checkup_stop(daemon->checkup);
+        if (daemon->reboot)
+                reboot_stop(daemon->reboot);
         if (daemon->presence && daemon->leave == LEAVE_DONE) {
                 presence_leave(daemon->presence, on_presence_left, daemon);
                 return;
@@ -342,6 +344,7 @@ static void daemon_done(Daemon *daemon) {
                 loop_signal_free(daemon->signals[i]);
         presence_free(daemon->presence);
         checkup_free(daemon->checkup);
+        reboot_free(daemon->reboot);
         agent_free(daemon->agent);
         engine_free(daemon->engine);
         host_free(daemon->host);

@@ -10,6 +10,7 @@
 typedef struct Runtime {
         char *lease_path;        /* owned; the file with the number of our lease */
         char *job_path;          /* owned; the file with the runs of global jobs */
+        char *reboot_path;       /* owned; the file that exists once this boot was asked to end */
         char *guard_path;        /* owned; the file that the guard of Exclusive units reads */
         char *files_directory;   /* owned; of files that units bring along */
         char *quadlet_directory; /* owned; of Quadlet units */

@@ -96,6 +96,10 @@ typedef struct HostVtable {
         /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
         void (*ping)(Host *host);
 
+        /* Ask for a reboot, and call Host.reboot_refused later if it is refused. Returns as
+         * host_reboot(). Only called with Host.owns_machine. */
+        int (*reboot)(Host *host);
+
         /* Disconnect from the service manager. Every operation was abandoned before. */
         void (*close)(Host *host);
 
@@ -120,9 +124,12 @@ struct Host {
         HostEnd end;                                   /* the answer for end_told */
         void (*end_told)(HostEnd end, void *userdata); /* NULL = no question pending */
         void *end_userdata;
+        void (*reboot_refused)(const char *why, void *userdata);
+        void *reboot_userdata;
         uint64_t pinged_us;   /* when the unanswered ping was sent; 0 = there is none */
         uint64_t n_falls;     /* of all units so far */
         size_t n_pending;     /* requests whose callback has not run */
+        bool owns_machine;    /* the manager is that of the system, not of a user */
         bool is_started;      /* host_start() was called */
         bool is_closing;      /* host_close() was called */
         bool is_ready;        /* as the backend reported last */

@@ -526,6 +526,21 @@ void host_ping(Host *host) {
                 host->vtable->ping(host);
 }
 
+const char *host_why_no_reboot(const Host *host) {
+        return host->owns_machine ? NULL : "its fleetd uses the systemd of a user (systemd_user)";
+}
+
+int host_reboot(Host *host, void (*refused)(const char *why, void *userdata), void *userdata) {
+        if (!host->owns_machine)
+                return -EOPNOTSUPP;
+        if (!host_is_ready(host))
+                return -ENOTCONN;
+
+        host->reboot_refused = refused;
+        host->reboot_userdata = userdata;
+        return host->vtable->reboot(host);
+}
+
 uint64_t host_silence_us(const Host *host) {
         return host->pinged_us > 0 ? loop_now_us(host->loop) - host->pinged_us : 0;
 }

@@ -188,6 +188,14 @@ typedef enum HostEnd {
  * closed before. */
 void host_ask_end(Host *host, void (*told)(HostEnd end, void *userdata), void *userdata);
 
+/* Why this service manager cannot reboot the machine, as a static text; NULL if it can. */
+const char *host_why_no_reboot(const Host *host);
+
+/* Have the service manager shut the machine down in order and boot it again. Asking twice does no
+ * harm. If it refuses, `refused` runs from the loop, with a borrowed text; not after a later call, or
+ * once the connection is lost or closed. Returns 0, -EOPNOTSUPP (see above), -ENOTCONN or -ENOMEM. */
+int host_reboot(Host *host, void (*refused)(const char *why, void *userdata), void *userdata);
+
 /* Start closing: pending requests end with -ECANCELED, and the listener is not called any more; no
  * unit is touched. Then `closed` runs once, from the loop, and the host may be freed. */
 void host_close(Host *host, void (*closed)(Host *host, void *userdata), void *userdata);

@@ -172,7 +172,8 @@ struct HostSystemd {
         unsigned end_step;     /* which of the calls that is */
         bool is_end_asked;     /* a host_ask_end() waits for the answer */
 
-        sd_bus_slot *ping_slot; /* owned; the call in flight of systemd-ping.c, or NULL */
+        sd_bus_slot *ping_slot;   /* owned; the call in flight of systemd-ping.c, or NULL */
+        sd_bus_slot *reboot_slot; /* the same of systemd-reboot.c */
 
         sd_bus_slot *timer_slot; /* owned; the call in flight of systemd-timer.c, or NULL */
         char *timer_name;        /* owned; the timer that it asks about, or NULL */

@@ -39,6 +39,7 @@
 #include "lib/host/systemd-ping.h"
 #include "lib/host/systemd-private.h"
 #include "lib/host/systemd-quadlet.h"
+#include "lib/host/systemd-reboot.h"
 #include "lib/unit/unit-name.h"
 
 /* The addresses. A way whose environment variable is missing cannot be used. */
@@ -275,6 +276,7 @@ static void link_drop(HostSystemd *host) {
                 host_end_is(&host->base, HOST_END_UNKNOWN);
         systemd_end_drop(host);
         systemd_ping_drop(host);
+        systemd_reboot_drop(host);
         loop_defer_cancel(&host->flush);
         loop_defer_cancel(&host->relink);
         bus_glue_detach(&host->glue);
@@ -588,6 +590,7 @@ static const HostVtable host_systemd_vtable = {
         .set_stamp = host_systemd_set_stamp,
         .ask_end = systemd_end_begin,
         .ping = systemd_ping,
+        .reboot = systemd_reboot,
         .close = host_systemd_close,
         .free = host_systemd_free,
 };
@@ -627,6 +630,7 @@ int host_systemd_new(Host **ret_host, Loop *loop, const HostSystemdOptions *opti
         host->relink.fn = on_relink;
         host->flush.fn = on_flush;
         host->ask_end.fn = systemd_on_ask_end;
+        host->base.owns_machine = !options->use_user_manager;
         systemd_stages_init(host);
 
         r = unit_directory_init(&host->directory, options->units_directory);

@@ -40,6 +40,9 @@ static const struct {
         [EVENT_LEAVING] = { "leaving", { "machineID" } },
         [EVENT_GONE] = { "gone", { "machineID" } },
         [EVENT_EVICTED] = { "evicted", { "machineID" } },
+        [EVENT_DRAINED] = { "drained", { "machineID" } },
+        [EVENT_UNDRAINED] = { "undrained", { "machineID" } },
+        [EVENT_REBOOTING] = { "rebooting", { "machineID" } },
         [EVENT_LEADER] = { "leader" },
         [EVENT_RETAINED] = { "retained" },
 };
@@ -63,6 +66,7 @@ static const Member members[] = {
         { "machineID", MEMBER_STRING, offsetof(Event, machine) },
         { "machines", MEMBER_NUMBER, offsetof(Event, n_machines) },
         { "name", MEMBER_STRING, offsetof(Event, unit) },
+        { "ordered", MEMBER_BOOL, offsetof(Event, is_ordered) },
         { "primaryIP", MEMBER_STRING, offsetof(Event, address) },
         { "restart", MEMBER_BOOL, offsetof(Event, is_restart) },
         { "revision", MEMBER_NUMBER, offsetof(Event, revision) },

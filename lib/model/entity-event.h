@@ -39,8 +39,11 @@ typedef enum EventKind {
         EVENT_LEAVING,
         EVENT_GONE,
         EVENT_EVICTED,
-        EVENT_LEADER,   /* the machine leads; without one, nobody does */
-        EVENT_RETAINED, /* `n_machines` missing machines keep their units */
+        EVENT_DRAINED, /* there is an order to drain the machine */
+        EVENT_UNDRAINED,
+        EVENT_REBOOTING, /* the machine was told to reboot now */
+        EVENT_LEADER,    /* the machine leads; without one, nobody does */
+        EVENT_RETAINED,  /* `n_machines` missing machines keep their units */
         _EVENT_KIND_MAX,
 } EventKind;
 
@@ -53,6 +56,7 @@ typedef struct Event {
         uint64_t n_machines;
         bool is_listed; /* no change: this is how things stood at the start */
         bool is_restart;
+        bool is_ordered; /* the unit is placed for a drain or a rebalance */
         const char *unit;
         const char *machine;
         const char *hostname;

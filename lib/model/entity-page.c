@@ -32,6 +32,7 @@ const char *machine_hostname(const Machine *machine) {
 static void machine_write(const Machine *machine, JsonOut *out) {
         json_out_open(out, '{');
         json_out_string(out, "api", machine->api);
+        json_out_true(out, "drained", machine->is_drained);
         json_out_some_metadata(out, "facts", &machine->facts);
         json_out_string(out, "id", machine->id);
         json_out_true(out, "leaving", machine->is_leaving);
@@ -54,6 +55,8 @@ static int machine_read(const json_t *object, Machine *machine, Diag *diag) {
                 r = json_in_get_metadata(object, "facts", &machine->facts, diag);
         if (r == 0)
                 r = json_in_get_bool(object, "leaving", &machine->is_leaving, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "drained", &machine->is_drained, diag);
         if (r == 0)
                 r = json_in_get_metadata(object, "metadata", &machine->metadata, diag);
         if (r == 0)

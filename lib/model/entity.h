@@ -68,6 +68,7 @@ typedef struct Machine {
         const char *version;    /* our addition ("version"): of its fleetd, or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): metadata that nobody had to set */
+        bool is_drained; /* our addition ("drained"): its units move away, and no new ones come */
         bool is_leaving; /* our addition ("leaving"): it is leaving the cluster and handing over
                               its units */
 } Machine;

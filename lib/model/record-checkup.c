@@ -12,6 +12,7 @@
 
 void checkup_record_done(CheckupRecord *record) {
         free_text(record->machine);
+        free_text(record->rings);
         *record = (CheckupRecord){ 0 };
 }
 
@@ -22,6 +23,7 @@ int checkup_record_encode(const CheckupRecord *record, char **ret_json) {
         json_out_open(&out, '{');
         json_out_string(&out, "machine", record->machine);
         json_out_true(&out, "memory", record->wants_memory);
+        json_out_string(&out, "rings", record->rings);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
@@ -37,7 +39,11 @@ int checkup_record_decode(const char *json, size_t n_bytes, CheckupRecord *ret_r
         if (r == 0)
                 r = json_in_get_string(root, "machine", &record.machine, diag);
         if (r == 0)
+                r = json_in_get_string(root, "rings", &record.rings, diag);
+        if (r == 0)
                 *ret_record = record;
+        else
+                checkup_record_done(&record);
         return r;
 }
 

@@ -37,6 +37,7 @@ OrderVerb order_verb_from_string(const char *string) {
 
 void order_record_done(OrderRecord *record) {
         free_text(record->by);
+        free_text(record->hostname);
         *record = (OrderRecord){ 0 };
 }
 
@@ -47,14 +48,16 @@ int order_record_encode(const OrderRecord *record, char **ret_json) {
         json_out_open(&out, '{');
         json_out_number(&out, "asked", record->asked_s);
         json_out_string(&out, "by", record->by);
+        json_out_string(&out, "hostname", record->hostname);
         json_out_number(&out, "parallel", record->n_parallel);
+        json_out_true(&out, "reboot", record->is_for_reboot);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
 
 int order_record_decode(const char *json, size_t n_bytes, OrderRecord *ret_record, Diag *diag) {
         json_auto_t *root = NULL;
-        OrderRecord record = { 0 };
+        _cleanup_(order_record_done) OrderRecord record = { 0 };
         int r;
 
         r = json_in_parse(json, n_bytes, JSON_OBJECT, &root, diag);
@@ -64,10 +67,15 @@ int order_record_decode(const char *json, size_t n_bytes, OrderRecord *ret_recor
                 r = json_in_get_number(root, "parallel", &record.n_parallel, diag);
         if (r == 0)
                 r = json_in_get_string(root, "by", &record.by, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "hostname", &record.hostname, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "reboot", &record.is_for_reboot, diag);
         if (r < 0)
                 return r;
 
         *ret_record = record;
+        record = (OrderRecord){ 0 };
         return 0;
 }
 

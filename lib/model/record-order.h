@@ -36,9 +36,11 @@ OrderVerb order_verb_from_string(const char *string);
 
 /* order/<machine>/<verb>. Written by the API; each write is a new request. */
 typedef struct OrderRecord {
-        uint64_t asked_s;    /* when, since 1970; for people */
-        const char *by;      /* who asked, or NULL */
-        uint64_t n_parallel; /* units that move at a time, up to ORDER_PARALLEL_MAX; 0 = default */
+        uint64_t asked_s;     /* when, since 1970; for people */
+        const char *by;       /* who asked, or NULL */
+        uint64_t n_parallel;  /* units that move at a time, up to ORDER_PARALLEL_MAX; 0 = default */
+        const char *hostname; /* by which people name a drained machine while it is away, or NULL */
+        bool is_for_reboot;   /* the drain ends when the machine is back */
 } OrderRecord;
 
 /* Free the members and zero them; to JSON; from JSON. */

@@ -180,6 +180,7 @@ int leader_record_decode(const char *json, size_t n_bytes, LeaderRecord *ret_rec
 typedef struct CheckupRecord {
         const char *machine; /* ID of the machine that asks */
         bool wants_memory;   /* reports shall have it */
+        const char *rings;   /* or NULL. No checkup: that machine is to read its reboot/ */
 } CheckupRecord;
 
 /* Free the members and zero them; to JSON; from JSON. As described above. */

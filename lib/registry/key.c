@@ -149,6 +149,14 @@ static void free_order(Record *record) {
         order_record_done(&record->order);
 }
 
+static int decode_reboot(const StoreKv *kv, Record *record, Diag *diag) {
+        return reboot_record_decode(kv->value.data, kv->value.n_bytes, &record->reboot, diag);
+}
+
+static void free_reboot(Record *record) {
+        reboot_record_done(&record->reboot);
+}
+
 static int decode_progress(const StoreKv *kv, Record *record, Diag *diag) {
         return progress_record_decode(kv->value.data, kv->value.n_bytes, &record->progress, diag);
 }
@@ -202,6 +210,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_ORIGIN] = { "origin", false, false, decode_origin, NULL },
         [RECORD_PLACEMENT] = { "placement/", false, true, decode_placement, free_placement },
         [RECORD_PROGRESS] = { "progress/", true, true, decode_progress, free_progress },
+        [RECORD_REBOOT] = { "reboot/", true, false, decode_reboot, free_reboot },
         [RECORD_REMOVED] = { "removed/", false, true, decode_removed, NULL },
         [RECORD_REPORT] = { "report/", true, true, decode_report, free_report },
         [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule, free_schedule },

@@ -15,6 +15,7 @@
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
+#include "lib/model/record-reboot.h"
 #include "lib/model/record-tries.h"
 #include "lib/model/record-versions.h"
 #include "lib/model/record.h"
@@ -67,6 +68,7 @@ typedef enum RecordKind {
         RECORD_ORIGIN,    /* origin */
         RECORD_PLACEMENT, /* placement/<unit> */
         RECORD_PROGRESS,  /* progress/<machine>/<verb> */
+        RECORD_REBOOT,    /* reboot/<machine> */
         RECORD_REMOVED,   /* removed/<slot>: four hexadecimal digits, shared by several names */
         RECORD_REPORT,    /* report/<machine>/<lease> */
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
@@ -82,7 +84,7 @@ typedef enum RecordKind {
  * Strings are borrowed. */
 typedef struct RecordKey {
         RecordKind kind;
-        /* For EVICT, HELD, MACHINE, METADATA, ORDER, PROGRESS, REPORT, SCHEDULE, STATE; or NULL. */
+        /* For EVICT, HELD, MACHINE, METADATA, ORDER, PROGRESS, REBOOT, REPORT, SCHEDULE, STATE; or NULL. */
         const char *machine;
         /* Unit name; FILE, KEPT: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
          * ORDER, PROGRESS: the verb; or NULL. */
@@ -119,6 +121,7 @@ typedef struct Record {
                 EvictRecord evict;
                 OrderRecord order;
                 ProgressRecord progress;
+                RebootRecord reboot;
                 ClosedRecord closed;
                 OriginRecord origin;
                 VersionsRecord versions;

@@ -334,6 +334,14 @@ void registry_write_put_progress(RegistryWrite *write, const char *machine, Orde
                        r, json, 0);
 }
 
+void registry_write_put_reboot(RegistryWrite *write, const char *machine,
+                               const RebootRecord *record) {
+        char *json = NULL;
+        int r = reboot_record_encode(record, &json);
+
+        write_put_json(write, (RecordKey){ .kind = RECORD_REBOOT, .machine = machine }, r, json, 0);
+}
+
 void registry_write_put_evict(RegistryWrite *write, const char *machine,
                               const EvictRecord *record) {
         char *json = NULL;

@@ -88,6 +88,8 @@ void registry_write_delete_hold(RegistryWrite *write, const char *unit, const ch
 void registry_write_put_job(RegistryWrite *write, const char *unit, const JobRecord *record);
 void registry_write_put_tries(RegistryWrite *write, const char *unit, const TriesRecord *record);
 void registry_write_put_brake(RegistryWrite *write, const BrakeRecord *record);
+void registry_write_put_reboot(RegistryWrite *write, const char *machine,
+                               const RebootRecord *record);
 void registry_write_put_evict(RegistryWrite *write, const char *machine, const EvictRecord *record);
 void registry_write_put_order(RegistryWrite *write, const char *machine, OrderVerb verb,
                               const OrderRecord *record);

@@ -8,6 +8,7 @@
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
+#include "lib/model/record-reboot.h"
 #include "lib/model/record-tries.h"
 #include "lib/model/record.h"
 #include "tests/fuzz/fuzz.h"
@@ -82,6 +83,18 @@ static char *recode_placement(const char *json, size_t n_bytes) {
         if (r < 0)
                 return refuse(r, &diag);
         fuzz_require(placement_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
+static char *recode_reboot(const char *json, size_t n_bytes) {
+        _cleanup_(reboot_record_done) RebootRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = reboot_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(reboot_record_encode(&record, &text) == 0, "a record can be encoded");
         return text;
 }
 
@@ -224,7 +237,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
                                           recode_progress, recode_state,     recode_leader,
                                           recode_checkup,  recode_report,    recode_hold,
                                           recode_closed,   recode_origin,    recode_tries,
-                                          recode_job };
+                                          recode_job,      recode_reboot };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(freep) char *text = recodes[i]((const char *)data, n_bytes);
