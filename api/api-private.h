@@ -44,6 +44,7 @@ typedef enum ApiClass {
         API_CLASS_FILES,
         API_CLASS_MACHINES,
         API_CLASS_METRICS,
+        API_CLASS_ORDERS,
         API_CLASS_READOUT,
         API_CLASS_STATE,
         API_CLASS_STATES,

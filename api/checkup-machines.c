@@ -54,6 +54,24 @@ static void judge_machine(Judge *judge, const CheckupView *view, const CheckupMa
                            machine->n_rows);
 }
 
+static void judge_orders(Judge *judge, const CheckupMachine *machine) {
+        char label[256];
+
+        (void)judge_label(machine->record.hostname, machine->record.address, label);
+        if (machine->is_drained && machine->n_singles > 0)
+                judge_find(judge, machine->id, NULL,
+                           "%s is drained, but still has %zu units; fleetctl drain --wait says why",
+                           label, machine->n_singles);
+        else if (machine->is_drained)
+                judge_find(judge, machine->id, NULL,
+                           "%s is drained; it gets units again after fleetctl undrain", label);
+        if (machine->has_reboot)
+                judge_find(judge, machine->id, NULL,
+                           "%s is part of a fleetctl reboot that has not finished; if that has "
+                           "stopped, run it again, or with --cancel",
+                           label);
+}
+
 static void judge_answer(Judge *judge, const CheckupAnswer *answer) {
         const ReportRecord *report = &answer->report;
         const char *id = answer->machine->id;
@@ -116,6 +134,7 @@ void judge_machines(Judge *judge, const CheckupView *view, HashNode *const *mach
 
                 n_present += machine->is_present;
                 judge_machine(judge, view, machine);
+                judge_orders(judge, machine);
         }
         for (size_t i = 0; i < view->answers.n_nodes; i++)
                 judge_answer(judge, container_of(answers[i], CheckupAnswer, node));

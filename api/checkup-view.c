@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/checkup.h"
+#include "api/order-call.h"
 
 void checkup_view_init(CheckupView *view, const char *machine, uint64_t seed) {
         *view = (CheckupView){ .machine = machine,
@@ -235,6 +236,28 @@ static int apply_brake(CheckupView *view, const Record *record) {
         return 0;
 }
 
+static int apply_order(CheckupView *view, const Record *record) {
+        bool is_reboot = record->key.kind == RECORD_REBOOT;
+        CheckupMachine *machine;
+
+        if (record->is_bad)
+                return view_bad(view, is_reboot ? "reboot" : "order", record);
+        if (!is_reboot && !order_key_is_drain(&record->key))
+                return 0;
+
+        machine = view_machine(view, record->key.machine);
+        if (!machine)
+                return -ENOMEM;
+        if (is_reboot)
+                machine->has_reboot = true;
+        else
+                machine->is_drained = true;
+        if (machine->record.hostname)
+                return 0;
+        return copy_text(&machine->record.hostname,
+                         is_reboot ? record->reboot.hostname : record->order.hostname);
+}
+
 static int apply_unit(CheckupView *view, const Record *record) {
         CheckupUnit *unit = view_unit(view, record->key.unit);
 
@@ -423,18 +446,13 @@ static int apply_job(CheckupView *view, const Record *record) {
 
 int checkup_view_apply(CheckupView *view, const Record *record) {
         static int (*const apply[_RECORD_KIND_MAX])(CheckupView * view, const Record *record) = {
-                [RECORD_BRAKE] = apply_brake,
-                [RECORD_FILE] = apply_file,
-                [RECORD_HELD] = apply_held,
-                [RECORD_HOLD] = apply_hold,
-                [RECORD_JOB] = apply_job,
-                [RECORD_LEADER] = apply_leader,
-                [RECORD_MACHINE] = apply_machine,
-                [RECORD_METADATA] = apply_metadata,
-                [RECORD_PLACEMENT] = apply_placement,
-                [RECORD_SCHEDULE] = apply_row,
-                [RECORD_STATE] = apply_state,
-                [RECORD_UNIT] = apply_unit,
+                [RECORD_BRAKE] = apply_brake,     [RECORD_FILE] = apply_file,
+                [RECORD_HELD] = apply_held,       [RECORD_HOLD] = apply_hold,
+                [RECORD_JOB] = apply_job,         [RECORD_LEADER] = apply_leader,
+                [RECORD_MACHINE] = apply_machine, [RECORD_METADATA] = apply_metadata,
+                [RECORD_ORDER] = apply_order,     [RECORD_PLACEMENT] = apply_placement,
+                [RECORD_REBOOT] = apply_order,    [RECORD_SCHEDULE] = apply_row,
+                [RECORD_STATE] = apply_state,     [RECORD_UNIT] = apply_unit,
         };
 
         return apply[record->key.kind] ? apply[record->key.kind](view, record) : 0;

@@ -30,8 +30,9 @@ typedef struct CheckupCall {
 
 /* In the order that checkup_view_apply() requires. */
 static const RecordKind kinds[] = {
-        RECORD_LEADER,    RECORD_MACHINE,  RECORD_BRAKE, RECORD_METADATA, RECORD_UNIT, RECORD_FILE,
-        RECORD_PLACEMENT, RECORD_SCHEDULE, RECORD_STATE, RECORD_HOLD,     RECORD_HELD, RECORD_JOB,
+        RECORD_LEADER, RECORD_MACHINE,   RECORD_BRAKE,    RECORD_METADATA, RECORD_UNIT,
+        RECORD_FILE,   RECORD_PLACEMENT, RECORD_SCHEDULE, RECORD_STATE,    RECORD_HOLD,
+        RECORD_HELD,   RECORD_JOB,       RECORD_ORDER,    RECORD_REBOOT,
 };
 
 static CheckupCall *checkup_of(ApiCall *call) {

@@ -41,6 +41,8 @@ struct CheckupMachine {
         size_t n_answers; /* answers of daemons that are members */
         bool is_present;  /* it has a record */
         bool is_bad;      /* ...which does not parse */
+        bool is_drained;
+        bool has_reboot;  /* fleetctl reboot has not finished with it */
         bool is_retained; /* missing, and keeps its units: evictions are held (RECORD_BRAKE) */
 };
 

@@ -5,6 +5,8 @@
 
 #include "api/events.h"
 
+#include "api/order-call.h"
+
 static Event of_unit(const UnitRecord *unit) {
         return (Event){ .kind = EVENT_REQUESTED,
                         .desired = job_state_to_string(unit->desired),
@@ -32,6 +34,7 @@ static Event of_value(const Record *record) {
         case RECORD_PLACEMENT:
                 return (Event){ .kind = record->placement.machine ? EVENT_PLACED : EVENT_UNPLACED,
                                 .machine = record->placement.machine,
+                                .is_ordered = record->placement.from,
                                 .why = record->placement.why };
         case RECORD_STATE:
                 return of_state(&record->state);
@@ -43,6 +46,10 @@ static Event of_value(const Record *record) {
                 return (Event){ .kind = record->machine.is_leaving ? EVENT_LEAVING : EVENT_MEMBER,
                                 .hostname = record->machine.hostname,
                                 .address = record->machine.address };
+        case RECORD_REBOOT:
+                return (Event){ .kind = record->reboot.stage == REBOOT_DUE ? EVENT_REBOOTING
+                                                                           : EVENT_UNKNOWN,
+                                .by = record->reboot.by };
         case RECORD_EVICT:
                 return (Event){ .kind = EVENT_EVICTED };
         case RECORD_LEADER:
@@ -55,6 +62,13 @@ static Event of_value(const Record *record) {
         }
 }
 
+static Event of_drain(const Record *record) {
+        return (Event){ .kind = record->is_deleted ? EVENT_UNDRAINED : EVENT_DRAINED,
+                        .revision = (uint64_t)record->mod_revision,
+                        .machine = record->key.machine,
+                        .by = record->order.by };
+}
+
 Event event_of_record(const Record *record) {
         static const EventKind deletions[_RECORD_KIND_MAX] = {
                 [RECORD_UNIT] = EVENT_DESTROYED, [RECORD_PLACEMENT] = EVENT_UNPLACED,
@@ -63,6 +77,8 @@ Event event_of_record(const Record *record) {
         };
         Event event = { .kind = EVENT_UNKNOWN };
 
+        if (order_key_is_drain(&record->key))
+                return of_drain(record);
         if (record->is_deleted)
                 event.kind = deletions[record->key.kind];
         else if (!record->is_bad)

@@ -30,9 +30,9 @@ enum {
         EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* that, and more than a commit makes */
 };
 
-static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER,    RECORD_BRAKE,
-                                           RECORD_UNIT,    RECORD_PLACEMENT, RECORD_JOB,
-                                           RECORD_STATE };
+static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER, RECORD_BRAKE,
+                                           RECORD_ORDER,   RECORD_UNIT,   RECORD_PLACEMENT,
+                                           RECORD_JOB,     RECORD_STATE };
 
 typedef struct EventsCall {
         ApiCall call;

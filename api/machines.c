@@ -2,7 +2,7 @@
 
 /* GET machines and PATCH machines (sections 4.3, 4.4, 4.8 of docs/compatibility.md).
  *
- * A page merges a stretch of machine/ with the same stretch of metadata/ at the same revision. A
+ * A page merges a stretch of machine/ with the same stretch of metadata/ and order/ at the same revision. A
  * patch is applied machine by machine, in the order in which the machines first appear in it: each
  * gets all its changes in one transaction that compares the revision of its metadata. Applying a
  * patch twice has the same effect as once, so if an answer never arrives, the write is simply
@@ -14,6 +14,7 @@
 
 #include "api/gate.h"
 #include "api/list.h"
+#include "api/order-call.h"
 #include "lib/model/entity.h"
 
 /* GET machines */
@@ -63,17 +64,36 @@ static int machines_merge(MachinesCall *machines, const RegistryPage *page) {
         return 0;
 }
 
+static int compare_to_id(const void *id, const void *machine) {
+        return strcmp(id, ((const Machine *)machine)->id);
+}
+
+static void on_orders(ApiCall *call, const RegistryPage *page) {
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
+
+        for (size_t i = 0; i < page->n_records; i++) {
+                const RecordKey *key = &page->records[i].key;
+                Machine *machine = bsearch(key->machine, machines->machines, machines->n_machines,
+                                           sizeof(Machine), compare_to_id);
+
+                if (machine && order_key_is_drain(key))
+                        machine->is_drained = true;
+        }
+        list_reply(&machines->list,
+                   (Page){ .machines = machines->machines, .n_machines = machines->n_machines },
+                   machines->more ? machines->last : NULL);
+}
+
 static void on_metadata(ApiCall *call, const RegistryPage *page) {
         MachinesCall *machines = container_of(call, MachinesCall, list.call);
+        RegistryRange range = list_stretch(&machines->list, RECORD_ORDER, NULL);
         int r = machines_merge(machines, page);
 
+        range.keys_only = true;
         if (r < 0)
                 api_call_fail(call, r);
         else
-                list_reply(&machines->list,
-                           (Page){ .machines = machines->machines,
-                                   .n_machines = machines->n_machines },
-                           machines->more ? machines->last : NULL);
+                api_call_read(call, &range, on_orders);
 }
 
 static int add_facts(Machine *machine, const MachineRecord *record) {

@@ -20,7 +20,7 @@ static int append_requests(Buf *out, const Api *api) {
                 [API_CLASS_STATES] = "states",   [API_CLASS_UNIT] = "unit",
                 [API_CLASS_UNITS] = "units",     [API_CLASS_VERSIONS] = "versions",
                 [API_CLASS_WAIT] = "wait",       [API_CLASS_EVENTS] = "events",
-                [API_CLASS_READOUT] = "readout",
+                [API_CLASS_READOUT] = "readout", [API_CLASS_ORDERS] = "orders",
         };
         MetricsSample sample = { .family = "fleet_http_requests_total",
                                  .kind = "counter",

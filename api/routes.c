@@ -16,6 +16,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
+#include "api/order-call.h"
 #include "api/role.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
@@ -48,6 +49,18 @@ static const ApiRoute routes[] = {
           405,
           "only GET supported against this resource",
           .is_local = true },
+        { "/drains",
+          API_CLASS_ORDERS,
+          { [HTTP_GET] = { api_drains_list, ROLE_VIEW } },
+          405,
+          "only GET supported against this resource" },
+        { "/drains/",
+          API_CLASS_ORDERS,
+          { [HTTP_GET] = { api_drain, ROLE_VIEW },
+            [HTTP_PUT] = { api_drain, ROLE_OPERATE },
+            [HTTP_DELETE] = { api_drain, ROLE_OPERATE } },
+          405,
+          "only GET, PUT and DELETE supported against this resource" },
         { "/events",
           API_CLASS_EVENTS,
           { [HTTP_GET] = { api_events, ROLE_VIEW } },
@@ -84,6 +97,25 @@ static const ApiRoute routes[] = {
           { [HTTP_GET] = { api_memory, ROLE_VIEW } },
           405,
           "only GET supported against this resource" },
+        { "/rebalance/",
+          API_CLASS_ORDERS,
+          { [HTTP_GET] = { api_rebalance, ROLE_VIEW },
+            [HTTP_PUT] = { api_rebalance, ROLE_OPERATE },
+            [HTTP_DELETE] = { api_rebalance, ROLE_OPERATE } },
+          405,
+          "only GET, PUT and DELETE supported against this resource" },
+        { "/reboots",
+          API_CLASS_ORDERS,
+          { [HTTP_GET] = { api_reboots_list, ROLE_VIEW } },
+          405,
+          "only GET supported against this resource" },
+        { "/reboots/",
+          API_CLASS_ORDERS,
+          { [HTTP_GET] = { api_reboot, ROLE_VIEW },
+            [HTTP_PUT] = { api_reboot, ROLE_OPERATE },
+            [HTTP_DELETE] = { api_reboot, ROLE_OPERATE } },
+          405,
+          "only GET, PUT and DELETE supported against this resource" },
         { "/units",
           API_CLASS_UNITS,
           { [HTTP_GET] = { api_units_list, ROLE_VIEW },

@@ -23,6 +23,8 @@ static const struct {
         { "PATCH", "/fleet/v1/machines", "[" CHANGE "]", true },
         { "PUT", "/fleet/v1/evictions/m9", "", true },
         { "PUT", "/fleet/v1/files/da39a3ee5e6b4b0d3255bfef95601890afd80709", "", true },
+        { "PUT", "/fleet/v1/rebalance/run", "", true },
+        { "DELETE", "/fleet/v1/reboots/m1", "", true },
         { "GET", UNIT, "", false },
         { "GET", "/fleet/v1/versions/a.service", "", false },
         { "GET", "/fleet/v1/doctor", "", false },
