@@ -7,12 +7,13 @@
 #include "lib/base/macro.h"
 
 const Command *const commands[] = {
-        &cmd_submit,        &cmd_load,       &cmd_start,   &cmd_stop,       &cmd_unload,
-        &cmd_restart,       &cmd_scale,      &cmd_destroy, &cmd_cat,        &cmd_plan,
-        &cmd_apply,         &cmd_history,    &cmd_diff,    &cmd_rollback,   &cmd_verify,
-        &cmd_status,        &cmd_journal,    &cmd_ssh,     &cmd_list_units, &cmd_list_unit_files,
-        &cmd_list_machines, &cmd_events,     &cmd_top,     &cmd_ui,         &cmd_doctor,
-        &cmd_evict,         &cmd_fd_forward, &cmd_version, &cmd_help,
+        &cmd_submit,        &cmd_load,    &cmd_start,     &cmd_stop,       &cmd_unload,
+        &cmd_restart,       &cmd_scale,   &cmd_destroy,   &cmd_cat,        &cmd_plan,
+        &cmd_apply,         &cmd_history, &cmd_diff,      &cmd_rollback,   &cmd_verify,
+        &cmd_status,        &cmd_journal, &cmd_ssh,       &cmd_list_units, &cmd_list_unit_files,
+        &cmd_list_machines, &cmd_events,  &cmd_top,       &cmd_ui,         &cmd_doctor,
+        &cmd_drain,         &cmd_undrain, &cmd_rebalance, &cmd_reboot,     &cmd_evict,
+        &cmd_fd_forward,    &cmd_version, &cmd_help,
 };
 const size_t n_commands = ELEMENTSOF(commands);
 

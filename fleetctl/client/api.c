@@ -405,6 +405,10 @@ static int api_checkup(Client *client, CheckupOutcome *ret_outcome, Diag *diag) 
         return r;
 }
 
+static int api_send(Client *client, HttpRequest *request, Diag *diag) {
+        return http_run(api_client(client)->http, request, 1, diag);
+}
+
 static void api_free(Client *client) {
         ApiClient *api = api_client(client);
 
@@ -438,6 +442,7 @@ static const ClientVtable api_vtable = {
         .retained = api_retained,
         .evict = api_evict,
         .checkup = api_checkup,
+        .send = api_send,
         .free = api_free,
 };
 

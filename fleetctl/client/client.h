@@ -78,6 +78,7 @@ typedef struct ClientVtable {
         int (*retained)(Client *client, BrakeRecord *ret_retained, Diag *diag);
         int (*evict)(Client *client, const char *machine, Diag *diag);
         int (*checkup)(Client *client, CheckupOutcome *ret_outcome, Diag *diag);
+        int (*send)(Client *client, HttpRequest *request, Diag *diag); /* for orders.h */
         void (*free)(Client *client);
 } ClientVtable;
 

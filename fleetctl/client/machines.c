@@ -62,26 +62,31 @@ bool machines_include(const StrList *prefixes, const char *id) {
         return prefixes->n_items == 0;
 }
 
-int machines_add_missing(Client *client, Page *machines, Diag *diag) {
-        _cleanup_(brake_record_done) BrakeRecord retained = { 0 };
+int machines_take(Page *machines, Machine *more, size_t n_more) {
+        size_t n_sorted = machines->n_machines;
         Machine *all;
-        int r;
 
-        r = client_retained(client, &retained, diag);
-        if (r < 0 || retained.n_machines == 0)
-                return r;
-
-        all = reallocarray(machines->machines, machines->n_machines + retained.n_machines,
-                           sizeof(*all));
+        if (n_more == 0)
+                return 0;
+        all = reallocarray(machines->machines, n_sorted + n_more, sizeof(*all));
         if (!all)
                 return -ENOMEM;
         machines->machines = all;
-        for (size_t i = 0; i < retained.n_machines; i++) {
-                all[machines->n_machines++] = retained.machines[i];
-                retained.machines[i] = (Machine){ 0 };
+        for (size_t i = 0; i < n_more; i++) {
+                if (bsearch(&more[i], all, n_sorted, sizeof(*all), order_machines))
+                        continue;
+                all[machines->n_machines++] = more[i];
+                more[i] = (Machine){ 0 };
         }
         order_page(machines);
         return 0;
+}
+
+int machines_add_missing(Client *client, Page *machines, Diag *diag) {
+        _cleanup_(brake_record_done) BrakeRecord retained = { 0 };
+        int r = client_retained(client, &retained, diag);
+
+        return r < 0 ? r : machines_take(machines, retained.machines, retained.n_machines);
 }
 
 static int read_all(Client *client, Page *machines, Diag *diag) {

@@ -17,6 +17,9 @@ int machines_resolve(const Page *machines, const char *word, StrList *prefixes, 
 /* Does the ID, which may be NULL, begin with one of the prefixes? An empty list stands for all. */
 bool machines_include(const StrList *prefixes, const char *id);
 
+/* Move those of `more` into a sorted list that it lacks; they are zeroed. Returns 0 or -ENOMEM. */
+int machines_take(Page *machines, Machine *more, size_t n_more);
+
 /* Add the missing machines that keep their units to a list of machines. Errors as client_list(). */
 int machines_add_missing(Client *client, Page *machines, Diag *diag);
 

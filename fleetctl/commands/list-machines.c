@@ -102,21 +102,26 @@ static int append_metadata(Buf *cell, const void *row, const void *context) {
         return append_pairs(cell, &((const Machine *)row)->metadata);
 }
 
-/* "leaving", or since when the machine is missing; empty for any other machine. */
+/* "leaving", "drained", or since when the machine is missing; empty for any other machine. */
 static int append_state(Buf *cell, const void *row, const void *context) {
         const Machine *machine = row;
 
         (void)context;
         if (machine->missing_since_s > 0)
                 return append_since(cell, machine->missing_since_s);
-        return listing_append_text(cell, machine->is_leaving ? "leaving" : NULL);
+        if (machine->is_leaving)
+                return listing_append_text(cell, "leaving");
+        return listing_append_text(cell, machine->is_drained ? "drained" : NULL);
 }
 
 static const char *tell(const void *row, const char **ret_name) {
         const Machine *machine = row;
 
         *ret_name = machine->id;
-        return machine->is_leaving ? "leaves the cluster; its units move to other machines" : NULL;
+        if (machine->is_leaving)
+                return "leaves the cluster; its units move to other machines";
+        return machine->is_drained ? "is drained; it gets units again after fleetctl undrain"
+                                   : NULL;
 }
 
 static const Column columns[] = {
@@ -232,7 +237,7 @@ const Command cmd_list_machines = {
                        "that keep their units (see evict) are not in the table but\n"
                        "reported on stderr. They are in the list with -o json, marked by\n"
                        "missingSince, and with the column state, which also shows\n"
-                       "\"leaving\" for a machine that is leaving the cluster.\n",
+                       "\"leaving\" and \"drained\".\n",
         .flags = &flags,
         .args = COMMAND_ARGS_MACHINES,
         .max_args = COMMAND_ARGS_ANY,

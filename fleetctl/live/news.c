@@ -51,11 +51,15 @@ static int tell_requested(const Picture *picture, const Event *event, News *news
                    event->by ? " by " : "", event->by ? event->by : "");
 }
 
-static const char *why_moved_from(const Picture *picture, const char *machine) {
+static const char *why_moved_from(const Picture *picture, const char *machine, bool is_ordered) {
         const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
 
         if (!picture_has_machine(picture, machine))
                 return "is gone";
+        if (picture_find(picture, PICTURE_DRAINS, NULL, machine))
+                return "is drained";
+        if (is_ordered)
+                return "had more than its share";
         return known->kind == EVENT_LEAVING ? "is leaving" : "no longer fits";
 }
 
@@ -75,7 +79,7 @@ static int tell_placement(const Picture *picture, const Event *event, News *news
         if (before->machine && !streq(before->machine, event->machine))
                 return say(news, HEALTH_UNSETTLED, "moved to %s: %s %s", name,
                            picture_machine_name(picture, before->machine),
-                           why_moved_from(picture, before->machine));
+                           why_moved_from(picture, before->machine, event->is_ordered));
         return say(news, HEALTH_INACTIVE, "placed on %s%s", name,
                    before->why ? ", which fits now" : "");
 }
@@ -119,6 +123,17 @@ static int tell_machine(const Picture *picture, const Event *event, News *news) 
         return say(news, HEALTH_FAILING, "is lost");
 }
 
+static int tell_order(const Picture *picture, const Event *event, News *news) {
+        if (event->kind == EVENT_UNDRAINED)
+                return say(news, HEALTH_ACTIVE, "takes units again");
+        if (event->kind == EVENT_DRAINED &&
+            picture_find(picture, PICTURE_DRAINS, NULL, event->machine))
+                return 0;
+        return say(news, HEALTH_UNSETTLED, "%s%s%s",
+                   event->kind == EVENT_DRAINED ? "is drained" : "is asked to reboot",
+                   event->by ? " by " : "", event->by ?: "");
+}
+
 static int tell(const Picture *picture, const Event *event, News *news) {
         switch (event->kind) {
         case EVENT_REQUESTED:
@@ -137,6 +152,10 @@ static int tell(const Picture *picture, const Event *event, News *news) {
         case EVENT_GONE:
         case EVENT_EVICTED:
                 return tell_machine(picture, event, news);
+        case EVENT_DRAINED:
+        case EVENT_UNDRAINED:
+        case EVENT_REBOOTING:
+                return tell_order(picture, event, news);
         case EVENT_LEADER:
                 return event->machine ? say(news, HEALTH_INACTIVE, "leads the cluster")
                                       : say(news, HEALTH_UNSETTLED, "has no leader");

@@ -21,7 +21,8 @@ static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const cha
                      const char *machine) {
         bool has_unit = part == PICTURE_UNITS || part == PICTURE_JOBS ||
                         part == PICTURE_PLACEMENTS || part == PICTURE_STATES;
-        bool has_machine = part == PICTURE_STATES || part == PICTURE_MACHINES;
+        bool has_machine = part == PICTURE_STATES || part == PICTURE_MACHINES ||
+                           part == PICTURE_DRAINS;
 
         (void)snprintf(ret_key, KEY_BYTES, "%s/%s", has_unit ? unit : "",
                        has_machine ? machine : "");
@@ -109,6 +110,9 @@ int picture_apply(Picture *picture, Event *event) {
         case EVENT_EVICTED:
                 picture_miss_machine(picture, event);
                 return 0;
+        case EVENT_DRAINED:
+        case EVENT_UNDRAINED:
+                return picture_set(picture, PICTURE_DRAINS, event, event->kind == EVENT_DRAINED);
         case EVENT_LEADER:
                 return picture_set(picture, PICTURE_LEADER, event, event->machine);
         case EVENT_RETAINED:

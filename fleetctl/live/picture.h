@@ -13,6 +13,7 @@ typedef enum PicturePart {
         PICTURE_JOBS,       /* by unit */
         PICTURE_STATES,     /* by unit and machine */
         PICTURE_MACHINES, /* by machine. One that is lost stays as EVENT_GONE, one that has left or was given up as EVENT_EVICTED, for the sake of their names */
+        PICTURE_DRAINS,   /* by machine */
         PICTURE_LEADER,   /* one at most */
         PICTURE_RETAINED, /* one at most */
         _PICTURE_PART_MAX,

@@ -67,6 +67,8 @@ Verdict verdict_of_machine(const Picture *picture, const Event *machine) {
                 return (Verdict){ HEALTH_FAILING, "lost" };
         if (machine->kind == EVENT_LEAVING)
                 return (Verdict){ HEALTH_UNSETTLED, "leaving" };
+        if (picture_find(picture, PICTURE_DRAINS, NULL, machine->machine))
+                return (Verdict){ HEALTH_UNSETTLED, "drained" };
         return (Verdict){ HEALTH_ACTIVE, leader && streq(leader->machine, machine->machine)
                                                  ? "leader"
                                                  : "member" };

@@ -56,6 +56,15 @@ typedef struct Options {
         bool exit_code;        /* exit with 3 if there is something to do */
         bool no_revert;        /* leave a unit that failed as it is */
 
+        /* drain, rebalance, reboot */
+        const char *automatic; /* "on", "off", or NULL */
+        uint64_t timeout_ms;   /* for a machine to come back */
+        bool wait;             /* for the units to move */
+        bool dry_run;          /* only name the moves */
+        bool only_if_needed;   /* leave out machines that ask for no reboot */
+        bool force;            /* reboot although units cannot move */
+        bool cancel;           /* forget an unfinished reboot */
+
         /* status, journal, ssh */
         Count ssh_port;     /* SSH port of the machines */
         const char *unit;   /* name, or NULL */

@@ -30,7 +30,7 @@ foreach name : ['changes', 'order', 'show']
 endforeach
 
 # What the commands do if a request goes wrong, and at the edges of what they meet.
-foreach name : ['edges', 'mishaps']
+foreach name : ['care', 'edges', 'mishaps']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
     suite: 'unit', timeout: 120)
 endforeach

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/care/moves.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/care/well.h"
+#include "fleetctl/client/patience.h"
+
+static int read_answer(Care *care, const Order *order, ProgressRecord *ret_progress) {
+        const Patience patience = patience_begin(care->answer_ms);
+        int r;
+
+        do
+                r = orders_progress(&care->orders, order, ret_progress, &care->diag);
+        while (r == ORDERS_E_UNANSWERED && patience_pause(&patience));
+
+        if (r == ORDERS_E_UNANSWERED)
+                return diag_set(&care->diag, -ENOMSG,
+                                "no leader answers the order: there is none, or its fleetd is of "
+                                "an earlier version; see: fleetctl doctor");
+        if (r == ORDERS_E_NONE)
+                return diag_set(&care->diag, -ECANCELED, "somebody has withdrawn the order");
+        return r;
+}
+
+int moves_await_answer(Care *care, const Order *order) {
+        _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
+
+        return read_answer(care, order, &progress);
+}
+
+static void tell(const Care *care, const ProgressUnit *unit) {
+        static const char *const verbs[_PROGRESS_STATE_MAX] = {
+                [PROGRESS_PLANNED] = "would move",
+                [PROGRESS_MOVING] = "is moving",
+                [PROGRESS_MOVED] = "moved",
+                [PROGRESS_STUCK] = "could not move",
+        };
+        static const char *const reasons[_PROGRESS_STATE_MAX] = {
+                [PROGRESS_MISFIT] = ", since it fits nowhere else",
+                [PROGRESS_RESTING] = ", since it has moved within the last hour",
+        };
+        const char *from = care_name(care, unit->from), *colon = unit->why ? ": " : "";
+
+        if (verbs[unit->state])
+                care_say(stdout, "Unit %s %s from %s%s%s%s%s", unit->unit, verbs[unit->state], from,
+                         unit->to ? " to " : "", unit->to ? care_name(care, unit->to) : "", colon,
+                         unit->why ?: "");
+        else
+                care_say(stdout, "Unit %s stays on %s%s%s%s", unit->unit, from,
+                         reasons[unit->state] ?: "", colon, unit->why ?: "");
+}
+
+/* Moves are told as they happen; all else may still change, and is told at the end. */
+static bool is_news(const ProgressUnit *unit, const ProgressList *before, bool is_done) {
+        const ProgressUnit *was = progress_list_find(before, unit->unit);
+
+        if (unit->state != PROGRESS_MOVED && unit->state != PROGRESS_MOVING)
+                return is_done;
+        return !was || was->state != unit->state ||
+               (unit->why && !streq_optional(was->why, unit->why));
+}
+
+static void sum_up(const ProgressRecord *progress, Moves *moves) {
+        const ProgressList *units = &progress->units;
+
+        for (size_t i = 0; i < units->n_items; i++) {
+                ProgressState state = units->items[i].state;
+
+                moves->n_pinned += state == PROGRESS_PINNED;
+                moves->n_troubled += state == PROGRESS_STUCK || state == PROGRESS_MISFIT ||
+                                     (state == PROGRESS_MOVED && units->items[i].why);
+        }
+        /* Those that stay come first. If they fill the list, nothing is known of the rest. */
+        if (moves->n_pinned == units->n_items)
+                moves->n_troubled += units->n_more;
+        if (units->n_more > 0)
+                care_say(stdout, "... and %" PRIu64 " more", units->n_more);
+        if (progress->is_partial)
+                care_say(stdout, "More moves may follow these");
+}
+
+/* The leader does not see a copy that runs on after a partition because its successor has failed. */
+static int add_surplus(Care *care, const char *machine, Moves *moves) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = well_await_surplus(care, machine, &names);
+
+        for (size_t i = 0; i < names.n_items; i++)
+                care_say(stdout, "Unit %s stays on %s until its successor runs", names.items[i],
+                         care_name(care, machine));
+        moves->n_troubled += names.n_items;
+        return r;
+}
+
+int moves_follow(Care *care, const Order *order, Moves *ret_moves) {
+        _cleanup_(progress_record_done) ProgressRecord last = { 0 };
+        const Patience endless = patience_begin(UINT64_MAX);
+
+        *ret_moves = (Moves){ 0 };
+        do {
+                ProgressRecord now = { 0 };
+                int r = read_answer(care, order, &now);
+
+                if (r < 0)
+                        return r;
+                for (size_t i = 0; i < now.units.n_items; i++)
+                        if (is_news(&now.units.items[i], &last.units, now.is_done)) {
+                                tell(care, &now.units.items[i]);
+                                ret_moves->n_told++;
+                        }
+                progress_record_done(&last);
+                last = now;
+        } while (!last.is_done && patience_pause(&endless));
+
+        sum_up(&last, ret_moves);
+        return order->verb == ORDER_DRAIN ? add_surplus(care, order->machine, ret_moves) : 0;
+}

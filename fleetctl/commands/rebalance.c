@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* rebalance: has the leader even out the cluster, now or whenever a machine has come. */
+
+#include <errno.h>
+
+#include "fleetctl/care/moves.h"
+
+static int set_automatic(Care *care) {
+        const Order order = { ORDER_AUTO, .n_parallel = care->options->parallel.value };
+        int r = streq(care->options->automatic, "on")
+                        ? orders_give(&care->orders, &order, &care->diag)
+                        : orders_withdraw(&care->orders, &order, &care->diag);
+
+        if (r == 0)
+                care_say(stdout, "Automatic rebalancing is %s", care->options->automatic);
+        return r;
+}
+
+static int rebalance(Care *care) {
+        const Order order = { care->options->dry_run ? ORDER_PREVIEW : ORDER_REBALANCE,
+                              .n_parallel = care->options->parallel.value };
+        Moves moves = { 0 };
+        int r = orders_give(&care->orders, &order, &care->diag);
+
+        if (r == 0)
+                r = moves_follow(care, &order, &moves);
+        /* Else a later leader would carry it out when nobody expects that. */
+        if (r == -ENOMSG)
+                (void)orders_withdraw(&care->orders, &order, &(Diag){ 0 });
+        if (r < 0)
+                return r;
+
+        if (moves.n_troubled > 0)
+                return diag_set(&care->diag, -EBUSY, "not all units run where they were to go");
+        if (moves.n_told == 0)
+                care_say(stdout, "Nothing is left to move");
+        return 0;
+}
+
+static int check_flags(const Options *options, Diag *diag) {
+        if (!options->automatic)
+                return 0;
+        if (!streq(options->automatic, "on") && !streq(options->automatic, "off"))
+                return diag_set(diag, -EINVAL, "--auto must be on or off");
+        return options->dry_run ? diag_set(diag, -EINVAL, "--auto and --dry-run exclude each other")
+                                : 0;
+}
+
+static int run(Cli *cli) {
+        _cleanup_(care_done) Care care = { 0 };
+        int code, r = check_flags(&cli->options, &care.diag);
+
+        if (r < 0)
+                return cli_fail_usage(cli, r, &care.diag);
+        code = care_begin(&care, cli, "drains");
+        if (code != EXIT_OK)
+                return code;
+
+        r = cli->options.automatic ? set_automatic(&care) : rebalance(&care);
+        return r < 0 ? care_fail(&care, "rebalancing", NULL, r) : EXIT_OK;
+}
+
+static const Flag rows[] = {
+        { .name = "dry-run",
+          .help = "Only say what would move",
+          .offset = offsetof(Options, dry_run),
+          .kind = FLAG_BOOL },
+        { .name = "auto",
+          .metavar = "SETTING",
+          .help = "on: the cluster rebalances by itself after a machine has joined or returned; "
+                  "off: it does not",
+          .offset = offsetof(Options, automatic),
+          .kind = FLAG_STRING },
+        CARE_PARALLEL_FLAG,
+};
+static const FlagTable flags = { rows, ELEMENTSOF(rows) };
+
+const Command cmd_rebalance = {
+        .name = "rebalance",
+        .usage = "[--dry-run] [--parallel=N] [--auto=on|off]",
+        .summary = "Even out the units over the machines",
+        .description = "Moves units by spread, memory and number, a few at a time, and\n"
+                       "waits for that. Each stops once its successor runs. Exclusive and\n"
+                       "pinned units never move, nor those that have moved within the last\n"
+                       "hour. The cluster goes on if the command is interrupted.\n",
+        .flags = &flags,
+        .args_message = "rebalance takes no arguments",
+        .args_exit = EXIT_USAGE,
+        .run = run,
+};

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* reboot: asks all machines first, then gives each its turn. Their orders are removed only when all are
+ * done, so that a second call knows which have had theirs. */
+
+#include "fleetctl/care/reboot.h"
+
+#include <errno.h>
+
+/* What is under way comes first, so that no second machine is taken out beside it. */
+static int rank(const RebootTurn *turn) {
+        if (turn->order.stage >= REBOOT_DUE)
+                return 0;
+        if (turn->order.has_store)
+                return 3;
+        return turn->is_here ? 2 : 1;
+}
+
+static int compare_turns(const void *left, const void *right) {
+        const RebootTurn *a = left, *b = right;
+
+        return (rank(a) - rank(b)) ?: strverscmp(a->name, b->name) ?: strcmp(a->id, b->id);
+}
+
+/* Names every machine that cannot take part. Then no order stays that has not begun. */
+static int ask_all(Care *care, RebootTurn *turns, size_t n_turns) {
+        int code = EXIT_OK;
+
+        for (size_t i = 0; i < n_turns; i++) {
+                int r = reboot_ask(care, &turns[i]);
+
+                if (r < 0)
+                        code = care_fail(care, "rebooting", turns[i].id, r);
+                if (r < 0 && r != -ENOMSG && r != -EPERM)
+                        return code;
+        }
+        if (code == EXIT_OK)
+                return code;
+
+        for (size_t i = 0; i < n_turns; i++)
+                if (turns[i].order.stage < REBOOT_DUE)
+                        (void)reboot_forget(care, turns[i].id);
+        return cli_fail("No machine was rebooted");
+}
+
+static int take_turns(Care *care, RebootTurn *turns, size_t n_turns) {
+        /* The machine that answers our requests, or has the store, may be among them. */
+        if (care->orders.patience_ms < care->options->timeout_ms)
+                care->orders.patience_ms = care->options->timeout_ms;
+
+        qsort(turns, n_turns, sizeof(*turns), compare_turns);
+        for (size_t i = 0; i < n_turns; i++) {
+                int r = reboot_carry_out(care, &turns[i]);
+
+                if (r < 0) {
+                        (void)care_fail(care, "rebooting", turns[i].id, r);
+                        return cli_fail("The same command goes on from here; with --cancel it "
+                                        "gives up, and undrains the machine");
+                }
+        }
+        return EXIT_OK;
+}
+
+static int reboot_all(Care *care) {
+        size_t n_turns = care->chosen.n_items;
+        _cleanup_(freep) RebootTurn *turns = calloc(n_turns, sizeof(*turns));
+        int code;
+
+        if (!turns)
+                return care_fail(care, "rebooting", NULL, -ENOMEM);
+        for (size_t i = 0; i < n_turns; i++)
+                turns[i] = (RebootTurn){ care->chosen.items[i],
+                                         care_name(care, care->chosen.items[i]) };
+
+        code = ask_all(care, turns, n_turns);
+        if (code == EXIT_OK)
+                code = take_turns(care, turns, n_turns);
+        for (size_t i = 0; i < n_turns; i++)
+                reboot_record_done(&turns[i].order);
+        return code;
+}
+
+static int run(Cli *cli) {
+        _cleanup_(care_done) Care care = { 0 };
+        int code = care_begin(&care, cli, "reboots");
+
+        if (code == EXIT_OK && !cli->options.cancel)
+                code = reboot_all(&care);
+        for (size_t i = 0; code == EXIT_OK && i < care.chosen.n_items; i++) {
+                const char *id = care.chosen.items[i];
+                int r = reboot_forget(&care, id);
+
+                if (r < 0) {
+                        (void)care_fail(&care, "removing the order of", id, r);
+                        return cli_fail("To remove the rest, run the command with --cancel");
+                }
+                if (cli->options.cancel)
+                        care_say(stdout, "Machine %s has no order to reboot", care_name(&care, id));
+        }
+        return code;
+}
+
+static const Flag rows[] = {
+        { .name = "only-if-needed",
+          .help = "Only machines that have /run/reboot-required",
+          .offset = offsetof(Options, only_if_needed),
+          .kind = FLAG_BOOL },
+        { .name = "force",
+          .help = "Reboot a machine even if some of its units cannot move",
+          .offset = offsetof(Options, force),
+          .kind = FLAG_BOOL },
+        { .name = "timeout",
+          .metavar = "SECONDS",
+          .fallback = "900",
+          .help = "How long a machine may take to come back, and then its units to run",
+          .offset = offsetof(Options, timeout_ms),
+          .kind = FLAG_SECONDS },
+        { .name = "healthy-for",
+          .metavar = "SECONDS",
+          .fallback = "2",
+          .help = "How long these units must keep running",
+          .offset = offsetof(Options, healthy_for),
+          .kind = FLAG_COUNT },
+        { .name = "cancel",
+          .help = "Give up an unfinished reboot of these machines",
+          .offset = offsetof(Options, cancel),
+          .kind = FLAG_BOOL },
+        CARE_PARALLEL_FLAG,
+};
+static const FlagTable flags = { rows, ELEMENTSOF(rows) };
+
+const Command cmd_reboot = {
+        .name = "reboot",
+        .usage = "[--only-if-needed] [--force] [--timeout=SECONDS] [--healthy-for=SECONDS] "
+                 "[--parallel=N] [--cancel] MACHINE...",
+        .summary = "Reboot machines one after the other, each drained first",
+        .description = "Drains a machine, reboots it, waits until it is back and the units\n"
+                       "that stayed on it run again, undrains it, and takes the next.\n"
+                       "Global and pinned units go down with their machine; any other unit\n"
+                       "that cannot move stops the command, as does a machine that does\n"
+                       "not come back. Called again, it goes on where it stopped, and\n"
+                       "reboots no machine twice. A machine that was drained by hand stays\n"
+                       "drained.\n"
+                       "\n"
+                       "MACHINE is as for drain. The machine with the built-in store comes\n"
+                       "last, and only if it is named without a pattern.\n",
+        .flags = &flags,
+        .args = COMMAND_ARGS_MACHINES,
+        .min_args = 1,
+        .max_args = COMMAND_ARGS_ANY,
+        .args_message = "One or more machines must be named",
+        .args_exit = EXIT_USAGE,
+        .run = run,
+};

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""test_care.py FLEETCTL: drain, rebalance and reboot, where a cluster does not play along."""
+
+import os
+import sys
+import unittest
+
+import test_commands
+from test_commands import GLOBAL, PLAIN, CommandTest
+
+V1 = "/fleet/v1/"
+
+
+class Care(CommandTest):
+    def setUp(self):
+        super().setUp()
+        self.ids = [machine["id"] for machine in self.cluster.machines]
+        for machine, name in zip(self.cluster.machines, ("web1", "twin", "twin")):
+            machine["facts"] = {"hostname": name}
+        for path in ["rebalance/run", *(f"{route}/{id}" for route in ("drains", "reboots") for id in self.ids)]:
+            self.cluster.replies.update({(method, V1 + path): None for method in ("GET", "PUT", "DELETE")})
+        self.serve("drains", {})
+        self.serve("reboots", {})
+
+    def serve(self, path, body):
+        self.cluster.replies["GET", V1 + path] = body
+
+    def sent(self, method):
+        return [request[1].removeprefix(V1) for request in self.cluster.requests if request[0] == method]
+
+    def fails(self, line, part, code=1):
+        done = self.run_raw(*line.split())
+        self.assertEqual(done.returncode, code, done.stderr)
+        self.assertIn(part, done.stderr)
+
+    def test_mistakes_give_no_order(self):
+        self.fails("reboot web1 twin", "several machines are called twin")
+        self.fails("reboot web1 db*", "no host name matches db*")
+        self.fails("reboot 1", "8 digits at least")
+        self.fails("reboot", "must be named", 2)
+        self.fails("drain --parallel=0 web1", "from 1 to 64", 2)
+        self.fails("rebalance --auto=yes", "on or off", 2)
+        self.fails("rebalance --auto=on --dry-run", "exclude", 2)
+        self.cluster.refuse["GET", V1 + "drains"] = (404, "")
+        self.fails("drain web1", "earlier version")
+        self.assertEqual(self.sent("PUT"), [])
+
+    def test_a_stuck_unit_fails_the_rebalance(self):
+        self.fails("rebalance", "withdrawn")
+        self.serve("rebalance/run", {"done": True, "units": [{"unit": "a.service", "from": self.ids[0], "state": "stuck", "why": "it\x1b[2Jfailed"}]})
+        self.check("rebalance", code=1, out="Unit a.service could not move from web1: it [2Jfailed\n",
+                   err="Error rebalancing: not all units run where they were to go\n")
+
+    def test_a_surplus_copy_fails_the_drain(self):
+        self.serve(f"drains/{self.ids[0]}", {"done": True})
+        self.cluster.add("a.service", PLAIN, "launched")
+        self.cluster.units["a.service"]["machineID"] = self.ids[1]
+        self.cluster.states = [{"name": "a.service", "machineID": self.ids[0], "systemdActiveState": "active"}]
+        self.fails("--request-timeout=1 drain --wait web1", "not all of its units run elsewhere")
+
+    def test_a_silent_daemon_is_named_before_any_reboot(self):
+        for id, stage in zip(self.ids, ("asked", "ready", "ready")):
+            self.serve(f"reboots/{id}", {"bootID": "b1", "stage": stage})
+        self.fails("--request-timeout=1 reboot *", "web1: its fleetd does not answer: it is of an earlier version")
+        self.assertEqual(set(self.sent("PUT")), {f"reboots/{id}" for id in self.ids})
+        self.assertLessEqual(set(self.sent("PUT")), set(self.sent("DELETE")))
+
+    def test_a_machine_that_is_not_well_stays_drained(self):
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "back", "units": ["a.service", "destroyed.service"]})
+        self.cluster.add("a.service", GLOBAL, "launched")
+        self.cluster.states = [{"name": "a.service", "machineID": id, "systemdActiveState": word} for id, word in zip(self.ids, ("failed", "active"))]
+        self.fails("reboot --timeout=0.1 web1", "it is back, but a.service does not run there")
+        self.assertEqual(self.sent("DELETE"), [])
+        self.cluster.states[0]["systemdActiveState"] = "active"
+        self.assertIn("Machine web1 is back\n", self.run_raw("reboot", "--healthy-for=0", "web1").stdout)
+
+
+if __name__ == "__main__":
+    test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
