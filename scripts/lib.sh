@@ -10,7 +10,7 @@ build_packages=(gcc libc6-dev meson ninja-build pkg-config libsystemd-dev libeve
 deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev)
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
-test_packages=(check openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck chromium prometheus tmux)
+test_packages=(check openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck chromium prometheus haproxy tmux)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }
@@ -78,6 +78,7 @@ install_packages() { # PACKAGE..: installs the missing ones, without starting or
         allow_service_starts
         case " ${missing[*]} " in *" etcd-server "*) systemctl disable etcd.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" prometheus "*) systemctl disable prometheus.service >>"$logs/packages.log" 2>&1 || true ;; esac
+        case " ${missing[*]} " in *" haproxy "*) systemctl disable haproxy.service >>"$logs/packages.log" 2>&1 || true ;; esac
         case " ${missing[*]} " in *" openssh-server "*) systemctl disable ssh.service >>"$logs/packages.log" 2>&1 || true ;; esac
 }
 

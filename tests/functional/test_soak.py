@@ -4,7 +4,7 @@
 import subprocess
 import unittest
 
-from harness import TOP, ClusterTest
+from harness import TOP, ClusterTest, needs_etcd
 
 
 class Soak(unittest.TestCase):
@@ -27,3 +27,9 @@ class Partitions(Soak):
 class Faults(Soak):
     def test_random_faults_and_an_admin(self):
         self.check("soak", "--minutes", "0.3")
+
+
+@needs_etcd("it brings its own etcd, so once is enough")
+class Maintenance(Soak):
+    def test_no_request_is_missed(self):
+        self.check("maintenance", "--rounds", "1", "--reboots", "2", "--rate", "50", "--faults", "15")
