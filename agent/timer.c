@@ -64,7 +64,8 @@ struct AgentTimer {
         uint64_t recorded_us; /* what the record says of that, or is about to */
         TimerPhase phase;
         TimerRun run;
-        bool was_up; /* at the last look, and the agent has not stopped it since */
+        bool has_just_come; /* this daemon has loaded it, and not claimed it yet */
+        bool was_up;        /* at the last look, and the agent has not stopped it since */
 };
 
 /* The timer and its service on the host */
@@ -208,6 +209,7 @@ static void record_claim(AgentTimer *timer) {
                                           : env_wall_us(loop_env(timer->runs.unit->agent->loop));
         if (!is_up(timer))
                 stamp_reset(timer);
+        timer->has_just_come = false;
         record_write(timer, true);
 }
 
@@ -222,13 +224,20 @@ static void record_resume(AgentTimer *timer) {
         set_phase(timer, TIMER_OURS);
 }
 
+/* Has the machine had the timer ever since the record was written? The boot ID alone does not tell:
+ * in a container it may be the host's. */
+static bool knows_stamp(const AgentTimer *timer) {
+        return !timer->has_just_come &&
+               streq_optional(timer->runs.record.boot_id, timer->runs.unit->agent->boot_id);
+}
+
 static void on_record(JobRuns *runs) {
         AgentTimer *timer = container_of(runs, AgentTimer, runs);
         const AgentUnit *unit = runs->unit;
         const bool is_here = streq_optional(runs->record.machine, unit->agent->machine);
         JobAway away = JOB_AWAY_GONE;
 
-        if (is_here && streq_optional(runs->record.boot_id, unit->agent->boot_id)) {
+        if (is_here && knows_stamp(timer)) {
                 record_resume(timer);
                 return;
         }
@@ -297,6 +306,7 @@ static int unit_read_timer(AgentUnit *unit) {
                 if (!unit->timer)
                         return -ENOMEM;
                 unit->timer->settle.fn = on_settled;
+                unit->timer->has_just_come = unit->last_step == AGENT_STEP_LOAD;
                 job_runs_init(&unit->timer->runs, unit, on_record, on_written);
                 list_append(&unit->agent->timers, &unit->timer->node);
         }

@@ -63,3 +63,14 @@ class PersistentTimers(ClusterTest):
         self.wait_elapsed(second, "long")
         self.assertEqual([runs(first, "long"), runs(second, "long")], [ONCE, []])
         wait_for(lambda: first.show("fleet.service", "ActiveState") == "inactive", 20, "it has left")
+
+    def test_a_run_that_a_boot_cut_short_begins_again(self):
+        first, second = self.start("again")
+        (first.root / "run/slow-again").touch()
+        self.make_due(1, "again")
+        wait_for(lambda: runs(first, "again"), what="it runs")
+        second.exec("systemctl", "stop", "fleet.socket", "fleet.service").ok()
+        first.power_off()
+        first.power_on()
+        self.wait_elapsed(first, "again")
+        self.assertEqual(runs(first, "again"), ["begins", *ONCE])
