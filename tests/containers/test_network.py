@@ -15,13 +15,11 @@ WHO = '#!/bin/sh\nprintf "\\r\\n%s" "$REMOTE_ADDR"\n'
 LARGE = "many packets " * 10000
 WEB = """[Unit]
 After=net.service
+[Container]
+Image={image}
+Network=fleet
+PublishPort=8080:80
 [Service]
-Type=notify
-NotifyAccess=all
-Environment=PODMAN_SYSTEMD_UNIT=%n
-KillMode=mixed
-ExecStart=podman run -d --rm --replace --sdnotify=conmon --name systemd-web_%i --network fleet -p 8080:80 {image}
-ExecStop=podman rm -f systemd-web_%i
 Restart=always
 [X-Fleet]
 MachineMetadata=hostname=m%i
@@ -55,8 +53,8 @@ class NetworkTest(PodmanTest):
         with open(folder / "net.conf", "a") as settings:
             settings.write(f"TUNNEL={tunnel}\nMACHINES=10.77.1.0/24\n")
         first.fleetctl("apply", "/root/network").ok()
-        first.put_unit("web@.service", WEB.format(image=self.registry.push("web:1", {"/www/cgi-bin/who": WHO, "/www/large": LARGE})))
-        first.fleetctl("start", "web@1.service", "web@2.service").ok()
+        first.put_unit("web@.container", WEB.format(image=self.registry.push("web:1", {"/www/cgi-bin/who": WHO, "/www/large": LARGE})))
+        first.fleetctl("start", "web@1.container", "web@2.container").ok()
 
         self.assertIn("10.200.11.", address_of(first))
         self.assertIn("10.201.11.", address_of(second))
@@ -95,7 +93,7 @@ class NetworkTest(PodmanTest):
     def end(self):
         first = self.machines[0]
         self.assertEqual([first.show(unit, "NRestarts") for unit in ("net.service", "net-names.service")], ["0", "0"])
-        first.fleetctl("destroy", "web@1.service").ok()
+        first.fleetctl("destroy", "web@1.container").ok()
         wait_for(lambda: "1.web" not in hosts(first), what="the name is gone")
         first.fleetctl("destroy", "net.service", "net-names.service").ok()
         self.assertNotRegex(first.exec("sh", "-ec", "ip link; ip route; nft list tables; podman network ls").ok(), r"fleet|10\.200")
@@ -120,7 +118,7 @@ class Vxlan(NetworkTest):
         stranger.configure("metadata=net-number=11")
         wait_for(lambda: f"{second.address} has the range" in stranger.journal("net.service"), what="no range twice")
         self.assertEqual(fetch(first, "2.web"), "web:1")
-        stranger.configure()
+        stranger.configure()  # or it would take the range over
 
         self.lose(second)
         self.end()
