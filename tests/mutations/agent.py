@@ -335,7 +335,7 @@ MUTATIONS = [
      "timer->phase == TIMER_OURS && timer->run == RUN_OVER", "timer->phase == TIMER_OURS",
      "tests/unit/agent/test-timer", "a run may not finish on a machine that leaves"),
     ("timer-trusts-the-stamp-after-a-boot", "agent/timer.c",
-     "is_here && knows_stamp(timer)", "is_here",
+     "is_here && knows_stamp(timer)", "is_here || (is_here && knows_stamp(timer))",
      "tests/sim/simulate", "a run that a reboot cut short counts as done"),
     ("timer-counts-a-run-that-was-stopped", "agent/timer.c",
      "if (timer->run == RUN_UNDER_WAY && is_under_way(timer))", "if (false)",

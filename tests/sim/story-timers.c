@@ -5,6 +5,7 @@
 
 #include <check.h>
 
+#include "lib/host/backend.h"
 #include "tests/sim/story.h"
 
 enum {
@@ -34,6 +35,7 @@ static void on_run(const char *name, bool has_ended, void *userdata) {
         const StoryMachine *machine = userdata;
         Story *story = machine->story;
         const size_t i = (size_t)(machine - story->machines);
+        const Host *host = story->sim.machines[i].host;
 
         for (size_t t = 0; t < STORY_TIMERS; t++) {
                 StoryTimer *timer = &story->timers[t];
@@ -46,6 +48,7 @@ static void on_run(const char *name, bool has_ended, void *userdata) {
                 if (has_ended) {
                         timer->ended_us[timer->n_ended++ % STORY_RUNS_KEPT] = timer->begun_us[i];
                         timer->last_end_us = wall_us(story);
+                        timer->n_overtaken += host && host_op_find(host, name);
                 } else
                         timer->begun_us[i] = wall_us(story);
         }
@@ -131,10 +134,11 @@ static void play_round(Story *story) {
                                              STORY_LEAVES, STORY_CRASHED, STORY_NO_SYSTEMD };
         const StoryFault fault = faults[story_draw(story, ELEMENTSOF(faults))];
         const uint64_t for_ms = 1 + story_draw(story, fault == STORY_OFF ? OFF_MS : ABSENT_MS);
-        const StoryTimer *timer = &story->timers[0];
+        StoryTimer *timer = &story->timers[0];
         const size_t n_before = timer->n_ended;
         size_t i = 0, n_most, n;
 
+        timer->n_overtaken = 0;
         rig_run_ms(&story->sim.rig, story_draw(story, LEAD_MS + 2 * RUN_MS));
         while (i + 1 < story->options.n_machines && !has_row(story, i, timers[0]))
                 i++;
@@ -143,7 +147,7 @@ static void play_round(Story *story) {
         run_to_next_round(story);
 
         n = timer->n_ended - n_before;
-        if (n == 0 || n > n_most)
+        if (n == 0 || n > n_most + timer->n_overtaken)
                 story_violate(story, "%s was due once, and %zu runs have ended", timers[0], n);
         if (wall_us(story) > story->timers[1].last_end_us + SHORT_PERIOD_MS * US_PER_MS)
                 story_violate(story, "%s fires no more", timers[1]);

@@ -17,6 +17,7 @@ typedef struct StoryTimer {
         uint64_t begun_us[SIM_MACHINES_MAX]; /* of the last run there */
         uint64_t ended_us[STORY_RUNS_KEPT];  /* ring: when the runs began that have ended */
         size_t n_ended;
+        size_t n_overtaken; /* runs of this round that ended while their stop was on its way */
         uint64_t last_end_us;
         uint64_t first_us; /* what its record said at first */
 } StoryTimer;
