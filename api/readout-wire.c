@@ -39,6 +39,7 @@ static int parse_units(ReadoutQuery *query, const char *text, Diag *diag) {
 /* The values are left for journalctl to judge. */
 int readout_query_parse(ReadoutQuery *query, const char *text, Diag *diag) {
         _cleanup_(freep) char *follow = http_query_parameter(text, "follow", 0);
+        _cleanup_(freep) char *health = http_query_parameter(text, "health", 0);
         Readout *readout = &query->readout;
         const struct {
                 const char *name, **value;
@@ -50,6 +51,7 @@ int readout_query_parse(ReadoutQuery *query, const char *text, Diag *diag) {
 
         readout->units = &query->units;
         readout->follows = streq_optional(follow, "true");
+        readout->is_health = streq_optional(health, "true");
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 *rows[i].value = http_query_parameter(text, rows[i].name, 0);
                 if (*rows[i].value && strlen(*rows[i].value) > VALUE_MAX_BYTES)

@@ -22,6 +22,7 @@
 #include "fleetctl/units/replace-global.h"
 #include "fleetctl/units/wait.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         FEW_UNITS = 16, /* which fleetd watches each by itself */
@@ -127,6 +128,16 @@ static WaitSpec wait_spec(const Work *work, JobState state) {
         };
 }
 
+static void tell_stored(const Change *change) {
+        const char *note = "";
+
+        if (change->current && quadlet_kind(change->name) == QUADLET_IMAGE)
+                note = "; containers that name it get it when they are restarted";
+        else if (change->current && quadlet_is_resource(quadlet_kind(change->name)))
+                note = "; on machines that have it already, podman leaves it as it is";
+        (void)printf("Unit %s stored%s\n", change->name, note);
+}
+
 /* Begins to wait for a unit that has been requested. */
 static int board(Work *work, size_t i_step, Diag *diag) {
         const Change *change = work->order.steps[i_step].change;
@@ -136,7 +147,7 @@ static int board(Work *work, size_t i_step, Diag *diag) {
 
         if (!is_awaited(change)) {
                 if (change_brings_content(change))
-                        (void)printf("Unit %s stored\n", change->name);
+                        tell_stored(change);
                 order_move(&work->order, i_step, STEP_DONE);
                 return 0;
         }

@@ -33,6 +33,7 @@ static int make_path(const char *machine, const Readout *readout, Buf *path) {
                 { "&output=", readout->output },
                 { "&fields=", readout->fields },
                 { "&follow=", readout->follows ? "true" : NULL },
+                { "&health=", readout->is_health ? "true" : NULL },
         };
         int r = buf_printf(path, "/fleet/v1/%s",
                            readout->kind == READOUT_JOURNAL ? "journal" : "status");

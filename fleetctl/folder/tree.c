@@ -7,6 +7,7 @@
 #include "fleetctl/folder/tree.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "fleetctl/folder/faults.h"
@@ -15,6 +16,7 @@
 #include "fleetctl/folder/source.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 enum { SET_FILE_MAX_BYTES = 4096 };
@@ -147,6 +149,23 @@ static int read_drop_ins(Walk *walk, const char *path, const char *name, const L
 
 static int read_folder(Walk *walk, const char *path, const struct stat *status, const Level *outer);
 
+/* Others use podman's suffixes, too: eth0.network of systemd-networkd, manual.pod, disk.image. */
+static bool is_namesake(const char *path, const struct stat *status) {
+        QuadletKind kind = quadlet_kind(path);
+        _cleanup_(freep) char *text = NULL;
+        char header[16];
+        int r;
+
+        if (kind == QUADLET_NONE || kind == QUADLET_CONTAINER || status->st_size == 0)
+                return false;
+        r = file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL);
+        if (r < 0)
+                return r == -EFBIG;
+
+        (void)snprintf(header, sizeof(header), "[%s]", quadlet_section(kind));
+        return strstr(text, "[Match]") || (!strstr(text, header) && !strstr(text, "[Unit]"));
+}
+
 static int read_entry(Walk *walk, const char *name, const Level *level) {
         _cleanup_(freep) char *path = NULL;
         struct stat status;
@@ -163,7 +182,7 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
         case ENTRY_FOLDER:
                 return read_folder(walk, path, &status, level);
         case ENTRY_UNIT:
-                return read_unit(walk, path, name);
+                return is_namesake(path, &status) ? 0 : read_unit(walk, path, name);
         case ENTRY_DROP_INS:
                 return read_drop_ins(walk, path, name, level);
         case ENTRY_LINKS:

@@ -14,6 +14,7 @@
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/resolve.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 static void print_heading(const Place *place, bool is_first) {
@@ -35,6 +36,15 @@ static int fail_not_there(const Cli *cli, const Readout *readout, const Unit *un
         if (unit->why)
                 (void)cli_fail("%s", unit->why);
         return EXIT_FAILED;
+}
+
+/* systemd shows a container as active even if it has become unhealthy since its start. */
+static void print_health(Cli *cli, const Place *place, Readout readout) {
+        readout.is_health = true;
+        (void)fputs("Last health check: ", stdout);
+        (void)fflush(stdout);
+        if (way_read(cli, place, &readout) != 0)
+                (void)puts("unknown");
 }
 
 /* Prints the readout from each place of the unit. Returns the first exit code that is not 0. */
@@ -61,6 +71,9 @@ static int run_unit(Cli *cli, const Readout *readout, const Unit *unit, bool is_
                 if (is_global)
                         print_heading(&places->items[i], i == 0);
                 r = way_read(cli, &places->items[i], &own);
+                if (r == 0 && own.kind == READOUT_STATUS && unit->options &&
+                    quadlet_checks_health(unit->options))
+                        print_health(cli, &places->items[i], own);
                 code = code ? code : r;
         }
         if (unit->why)

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "lib/host/systemd-private.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 /* An explanation of one of systemd's result names. */
@@ -146,11 +147,21 @@ static void describe(const SystemdFailure *failure, char *text, size_t n_bytes) 
                        streq(result, "success") ? failure->job_result : result);
 }
 
+static bool was_never_healthy(const SystemdOp *op) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return op->base.origin && op->base.verb != HOST_VERB_STOP &&
+               streq_optional(op->failure.result, "timeout") &&
+               host_read(op->base.request->host, op->base.origin, &file) == 0 &&
+               quadlet_awaits_health(file);
+}
+
 static void explain_end(SystemdOp *op) {
         const char *name = host_op_name(&op->base);
-        char text[256];
+        char text[256] = "it did not become healthy in the time that it has (TimeoutStartSec=)";
 
-        describe(&op->failure, text, sizeof(text));
+        if (!was_never_healthy(op))
+                describe(&op->failure, text, sizeof(text));
         if (op->failure.is_after_job)
                 host_op_end(&op->base, HOST_E_JOB,
                             "it failed right after its start: %s; see: journalctl -u %s", text,

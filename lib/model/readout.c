@@ -3,6 +3,7 @@
 #include "lib/model/readout.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
@@ -55,7 +56,33 @@ static int status_words(const Readout *readout, StrList *words) {
         return r;
 }
 
+/* podman logs each check with the labels of the container, of which one names the service. The
+ * journal can be read where podman cannot run: in fleetd's sandbox, and by users other than root. */
+static int health_words(const Readout *readout, StrList *words) {
+        char pattern[2 * sizeof(QuadletName)];
+        QuadletName room;
+        const char *const command[] = { "journalctl",
+                                        "--no-pager",
+                                        "--quiet",
+                                        "--reverse",
+                                        "--lines=1",
+                                        "--output=cat",
+                                        "--output-fields=PODMAN_HEALTH_STATUS",
+                                        pattern,
+                                        "PODMAN_EVENT=health_status",
+                                        readout->is_of_user ? "--user" : "_UID=0" };
+        int r = 0;
+
+        (void)snprintf(pattern, sizeof(pattern), "--grep=PODMAN_SYSTEMD_UNIT=\\Q%s\\E[,)]",
+                       quadlet_service(readout->units->items[0], &room));
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(command); i++)
+                r = strlist_add(words, command[i]);
+        return r;
+}
+
 int readout_words(const Readout *readout, StrList *words) {
+        if (readout->kind == READOUT_STATUS && readout->is_health)
+                return health_words(readout, words);
         return readout->kind == READOUT_JOURNAL ? journal_words(readout, words)
                                                 : status_words(readout, words);
 }

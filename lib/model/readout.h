@@ -25,6 +25,7 @@ typedef struct Readout {
         ReadoutKind kind;
         const StrList *units; /* 1 to READOUT_UNITS_MAX names */
         bool is_of_user;      /* they belong to the user's systemd */
+        bool is_health; /* of a status: instead, the result of the last health check of the first unit */
 
         const char *lines;  /* how many of the last entries: a number, or "all" */
         const char *since;  /* a time, see systemd.time(7) */

@@ -179,6 +179,18 @@ int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names) {
         return r;
 }
 
+/* Health */
+
+bool quadlet_awaits_health(const UnitFile *file) {
+        return streq_optional(unit_file_get_last(file, "Container", "Notify"), "healthy");
+}
+
+bool quadlet_checks_health(const UnitFile *file) {
+        const char *command = unit_file_get_last(file, "Container", "HealthCmd");
+
+        return command ? !streq(command, "none") : quadlet_awaits_health(file);
+}
+
 /* Rules */
 
 static int check_options(const UnitFile *file, QuadletKind kind, Diag *diag) {

@@ -59,6 +59,12 @@ bool quadlet_option_can_name(const UnitOption *option);
  * expanded. Returns 0, -ENOMEM, or -E2BIG if the list would have more than QUADLET_NAMED_MAX. */
 int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names);
 
+/* Does the start of this container wait until it is healthy? */
+bool quadlet_awaits_health(const UnitFile *file);
+
+/* Has it a health check, as far as its file tells? */
+bool quadlet_checks_health(const UnitFile *file);
+
 /* Check what fleet demands of a Quadlet file; podman judges the rest. Other units pass. Returns 0,
  * -ENOMEM, or -EINVAL with the reason. */
 int quadlet_check(const UnitFile *file, const char *name, Diag *diag);
