@@ -58,7 +58,10 @@ class QuadletLife(QuadletTest):
         fleetctl("verify", "/srv/infra").ok()
         fleetctl("plan", "--exit-code", "/srv/infra").ok()
         self.assertEqual(podman(host, "ps", "--filter=network=systemd-app", "--format={{.Status}}").count("(healthy)"), 2)
-        self.assertIn("active (running)", fleetctl("status", "web@1.container").ok())
+        podman(host, "exec", "systemd-web_2", "rm", "/healthy")
+        wait_for(lambda: "Last health check: unhealthy" in fleetctl("status", "web@2.container").ok(), 30)
+        wait_for(lambda: "Last health check: healthy" in fleetctl("status", "web@1.container").ok(), 30)
+        self.assertIn("unhealthy", str(host.api("GET", "/fleet/v1/status?units=web@2.container&health=true").body))
         wait_for(lambda: "hello anna" in fleetctl("journal", "--lines=50", "web@1.container").ok())
         self.assertRegex(fleetctl("journal", "--lines=50", "web@*").ok(), r"web@1.container .*hello anna")
 
@@ -71,8 +74,11 @@ class QuadletLife(QuadletTest):
         self.assertEqual(containers(host), before)
 
         fleetctl("destroy", "web@1.container").ok()
+        newer = self.registry.push("web:2", {"/healthy": ""})
+        host.put_unit("web.image", f"[Image]\nImage={newer}\n")
+        fleetctl("submit", "--replace", "web.image").ok()
         fleetctl("restart", "web@2.container").ok()
-        self.assertNotEqual(containers(host)["systemd-web_2"], before["systemd-web_2"])
+        self.assertEqual(containers(host)["systemd-web_2"][0], newer)
         fleetctl("destroy", "web@2.container").ok()
         self.assertEqual(containers(host), {})
         wait_for(lambda: names(host, "network") == {"podman", "own"}, 30)
@@ -108,13 +114,17 @@ class QuadletChanges(QuadletTest):
         self.assert_fails(self.apply(folder(f"{REGISTRY}/web:none")), "cannot pull .*web:none.*manifest unknown")
         self.assertEqual(self.all_containers(), before)
 
-        self.assert_fails(self.apply(folder(self.registry.push("web:sick"), "[Service]", "TimeoutStartSec=3")), "former content")
+        self.assert_fails(self.apply(folder(self.registry.push("web:sick"), "[Service]", "TimeoutStartSec=3")), "did not become healthy")
         after = self.all_containers()
         self.assertEqual(after["systemd-web_1"][0], self.good)
         self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])
 
         self.machines[1].power_off()
         wait_for(lambda: len(self.machines[0].active_services(["web@1.service", "web@2.service"])) == 2, 60)
+        self.machines[1].power_on()
+        self.cluster.wait_for_machines(self.machines)
+        self.registry.introduce(self.machines[1])
+        self.assertEqual((containers(self.machines[1]), names(self.machines[1], "network")), ({}, {"podman"}))
 
     def test_the_old_container_runs_during_the_pull_and_a_destroy_ends_both(self):
         image = self.registry.push("web:2")

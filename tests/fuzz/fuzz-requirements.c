@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "lib/base/buf.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -55,6 +56,8 @@ static void require_file(const UnitFile *file) {
 
         r = requirements_check(unnamed, file, &diag);
         fuzz_require(r == 0 || (r == -EINVAL && *diag.message), "a refusal has a reason");
+        r = quadlet_check(file, "web@1.container", NULL);
+        fuzz_require(r == 0 || r == -EINVAL, "a Quadlet file gets a verdict");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

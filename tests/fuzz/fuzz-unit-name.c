@@ -12,6 +12,7 @@
 #include <fnmatch.h>
 
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -46,6 +47,12 @@ static void require_parts(const char *name) {
                      "a template is the name without the instance");
 }
 
+static void require_twins(const char *name) {
+        QuadletName room;
+
+        fuzz_require(!quadlet_twin(name, QUADLET_TWINS_MAX, &room), "a name has few twins");
+}
+
 static void require_name(const char *name) {
         _cleanup_(freep) char *mangled = NULL;
         _cleanup_(freep) char *again = NULL;
@@ -58,6 +65,7 @@ static void require_name(const char *name) {
                                      strlen(name) <= UNIT_NAME_MAX_BYTES,
                              "a valid name can be a file name");
         require_parts(name);
+        require_twins(name);
 
         fuzz_require(unit_name_mangle(name, &mangled) == 0 &&
                              unit_name_mangle(mangled, &again) == 0,

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The pure parts of fleet-quadlet; tests/containers has it with podman. */
+
+#include <errno.h>
+
+#include "fleetd/quadlet/task.h"
+#include "lib/host/generated.h"
+#include "tests/unit/fault.h"
+
+#define HASH "8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7"
+
+/* A name, its file, and the words of its pull. */
+static const char *const pulls[][3] = {
+        { "a@1.container", "[Container]\nImage=a:%i\n", "env|--|podman|pull|--quiet|--|a:1|" },
+        { "a.image",
+          "[Image]\nImage=a\nTLSVerify=no\nGlobalArgs=--root \\\n/r\n[Service]\nEnvironment=\"A=b "
+          "c\" x\n",
+          "env|--|A=b c|podman|--root|/r|pull|--quiet|--tls-verify=false|--|a|" },
+        { "a.container",
+          "[Container]\nImage=a\nPodmanArgs=-t --authfile /f/%n/k --os=x\n[X-Fleet]\nFile=k " HASH
+          "\n",
+          "env|--|podman|pull|--quiet|--authfile=/f/a.service/." HASH "|--os=x|--|a|" },
+        { "a.container", "[Container]\nImage=a\nPull=never\n" },
+        { "a.container", "[Container]\nImage=a:${TAG}\n" },
+        { "a.container", "[Container]\nImage=a.image\n" },
+};
+
+static int make_pull(void *context) {
+        _cleanup_(buf_done) Buf sources = buf_make(1024), line = buf_make(1024);
+        _cleanup_(task_done) Task task = { .files_directory = "/f" };
+        _cleanup_(strlist_done) StrList words = { 0 };
+        const char *const *row = context;
+        int r = buf_printf(&sources, "%s%c%s%c", row[0], '\0', row[1], '\0');
+
+        if (r == 0)
+                r = task_parse(&task, sources.data, sources.n_bytes, NULL);
+        if (r == 0)
+                r = pull_command(&task, task.sources, false, &words);
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = buf_printf(&line, "%s|", words.items[i]);
+        fault_assert(r < 0 || streq_optional(line.data, row[2]));
+        return r;
+}
+
+START_TEST(test_pull_commands) {
+        for (size_t i = 0; i < ELEMENTSOF(pulls); i++)
+                (void)fault_sweep(make_pull, (void *)pulls[i]);
+}
+END_TEST
+
+START_TEST(test_dependencies_get_their_names_on_the_machine) {
+        static const char sources[] =
+                "a.container\0[Unit]\nAfter=b.container n-network.service c.target\n\0n.network\0";
+        _cleanup_(task_done) Task task = { 0 };
+
+        ck_assert_int_eq(task_parse(&task, sources, sizeof(sources) - 1, NULL), -EBADMSG);
+        task_done(&task);
+        ck_assert_int_eq(task_parse(&task, sources, sizeof(sources), NULL), 0);
+        ck_assert_int_eq(adapt_source(&task, task.sources, task.sources->file), 0);
+        ck_assert_str_eq(task.sources->file->options->value,
+                         "b.service fleet-da39a3e-n-network.service c.target");
+}
+END_TEST
+
+START_TEST(test_a_service_tells_its_source_unless_it_was_changed) {
+        static const char source[] = "[Container]\nExec=a \\\n b\n\n[Unit]\nA=#| b\n";
+        _cleanup_(buf_done) Buf text = buf_make(1024);
+
+        ck_assert_int_eq(generated_seal("a.container", source, "[Service]\n", &text), 0);
+        ck_assert(generated_is_of(text.data, "a.container") && !generated_is_of(text.data, "a.c"));
+        for (size_t n = 0; n < text.n_bytes; n++) {
+                _cleanup_(freep) char *cut = strndup(text.data, n);
+
+                ck_assert(!generated_unseal(cut));
+        }
+        ck_assert(generated_unseal(text.data));
+        ck_assert_str_eq(text.data, source);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_pull_commands,
+                                       test_dependencies_get_their_names_on_the_machine,
+                                       test_a_service_tells_its_source_unless_it_was_changed };
+
+        return tests_run("fleetd quadlet", tests, ELEMENTSOF(tests));
+}
