@@ -30,6 +30,7 @@
 #include "agent/tries.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         AGENT_CLOSE_GRACE_US = US_PER_S,
@@ -150,6 +151,16 @@ static void compare_with_state(AgentUnit *unit, const Record *record) {
         }
 }
 
+/* Does the row take back content for which a Quadlet unit could not be prepared? For a global unit it
+ * then asks for a restart, although the container was never touched. */
+static bool row_undoes_nothing(const AgentUnit *unit, const ScheduleRecord *row) {
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+
+        return quadlet_kind(unit->name) != QUADLET_NONE && unit->why && host_unit &&
+               unit->row_state == AGENT_ROW_KNOWN && streq(host_unit->hash, row->file) &&
+               !streq(unit->row.file, row->file);
+}
+
 static void agent_set_row(AgentUnit *unit, const Record *record) {
         ScheduleRecord row;
 
@@ -158,6 +169,8 @@ static void agent_set_row(AgentUnit *unit, const Record *record) {
                 agent_out_of_memory(unit->agent);
                 return;
         }
+        if (!record->is_deleted && !record->is_bad && row_undoes_nothing(unit, &row))
+                unit->restarted = row.restart;
         unit->row_state = record->is_bad       ? AGENT_ROW_BAD
                           : record->is_deleted ? AGENT_ROW_NONE
                                                : AGENT_ROW_KNOWN;

@@ -92,6 +92,12 @@ class QuadletLife(QuadletTest):
         self.assertFalse((bare.root / "run/fleet/quadlet").exists())
         self.assertEqual(bare.exec("pgrep", "--parent", str(bare.daemon_pid())).out, "")
 
+    def test_a_failed_pull_does_not_touch_a_global_container(self):
+        self.apply({"all.container": container(self.good, "[X-Fleet]", "Global=true")}).ok()
+        before = containers(self.machines[0])
+        self.assert_fails(self.apply({"all.container": container(f"{REGISTRY}/web:none", "[X-Fleet]", "Global=true")}), "cannot pull")
+        self.assertEqual(containers(self.machines[0]), before)
+
     def test_what_keeps_a_container_from_starting_is_told(self):
         start = self.cluster.start
         self.assert_fails(start({"typo.container": container(self.good, "Colour=red")}), "podman refuses it: .*Colour")
