@@ -118,10 +118,7 @@ static const char *tell(const void *row, const char **ret_name) {
         const Machine *machine = row;
 
         *ret_name = machine->id;
-        if (machine->is_leaving)
-                return "leaves the cluster; its units move to other machines";
-        return machine->is_drained ? "is drained; it gets units again after fleetctl undrain"
-                                   : NULL;
+        return machine->is_leaving ? "leaves the cluster; its units move to other machines" : NULL;
 }
 
 static const Column columns[] = {
@@ -163,6 +160,20 @@ static void tell_held(Cli *cli) {
                               "will not come back move after: fleetctl evict MACHINE\n");
 }
 
+static void tell_drained(const Page *page, bool full) {
+        _cleanup_(buf_done) Buf ids = buf_make(HELD_MAX_BYTES);
+
+        for (size_t i = 0; i < page->n_machines; i++)
+                if (page->machines[i].is_drained &&
+                    (buf_append_string(&ids, " ") < 0 ||
+                     label_append_id(&ids, page->machines[i].id, full) < 0))
+                        return;
+        if (ids.n_bytes == 0)
+                return;
+        (void)fflush(stdout);
+        (void)fprintf(stderr, "\nDrained, until fleetctl undrain:%s\n", ids.data);
+}
+
 static bool keeps(const Filter *filter, const void *row) {
         return filter_keeps_machine(filter, row);
 }
@@ -186,6 +197,7 @@ static int run(Cli *cli) {
                 .states_column = "units",
                 .keeps = keeps,
                 .tell = tell,
+                .remark = tell_drained,
                 .complain = complain,
         };
 

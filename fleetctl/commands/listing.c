@@ -304,6 +304,8 @@ static int print_table(const Run *run, Table *table, Diag *diag) {
         if (run->listing->tell && legend && isatty(STDOUT_FILENO) &&
             !table_has_column(table, "why"))
                 tell_reasons(run, &page);
+        if (run->listing->remark && legend && !run->is_complete)
+                run->listing->remark(&page, run->cli->options.full);
         return 0;
 }
 

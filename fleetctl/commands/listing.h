@@ -34,6 +34,8 @@ typedef struct Listing {
         const char *(*tell)(const void *row, const char **ret_name); /* why the row is not where it
                                                                      should be, or NULL; may be
                                                                      NULL */
+        /* Prints on stderr what a table with a legend, but without "state", does not show. May be NULL. */
+        void (*remark)(const Page *page, bool full);
         int (*complain)(int error, const Diag *diag); /* report that the list could not be read;
                                                          returns the exit code */
 } Listing;

@@ -51,15 +51,18 @@ static int tell_requested(const Picture *picture, const Event *event, News *news
                    event->by ? " by " : "", event->by ? event->by : "");
 }
 
-static const char *why_moved_from(const Picture *picture, const char *machine, bool is_ordered) {
+static const char *why_moved_from(const Picture *picture, const char *machine, const Event *event) {
+        const Event *state = picture_find(picture, PICTURE_STATES, event->unit, machine);
         const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
 
         if (!picture_has_machine(picture, machine))
                 return "is gone";
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine))
                 return "is drained";
-        if (is_ordered)
-                return "had more than its share";
+        if (event->is_ordered)
+                return state && verdict_of_state(picture, state).health == HEALTH_FAILING
+                               ? "could not run it"
+                               : "had more than its share";
         return known->kind == EVENT_LEAVING ? "is leaving" : "no longer fits";
 }
 
@@ -79,7 +82,7 @@ static int tell_placement(const Picture *picture, const Event *event, News *news
         if (before->machine && !streq(before->machine, event->machine))
                 return say(news, HEALTH_UNSETTLED, "moved to %s: %s %s", name,
                            picture_machine_name(picture, before->machine),
-                           why_moved_from(picture, before->machine, event->is_ordered));
+                           why_moved_from(picture, before->machine, event));
         return say(news, HEALTH_INACTIVE, "placed on %s%s", name,
                    before->why ? ", which fits now" : "");
 }

@@ -40,6 +40,7 @@ class Reboots(MaintenanceTest):
         m1 = self.machines[0]
         self.fleetctl("drain m[23]")
         units = {"free.service": service(), "picky.service": service(fleet_lines=["MachineMetadata=disk=ssd"])}
+        units["frail.service"] = service(service_lines=["ExecStartPre=/bin/test %H = m1"])
         self.cluster.start({**units, "pin.service": service(fleet_lines=[f"MachineID={m1.id}"]), "all.service": service(fleet_lines=["Global=true"])}).ok()
         self.fleetctl("undrain m2 m3")
 
@@ -47,8 +48,9 @@ class Reboots(MaintenanceTest):
         for line in ("free.service moved from m1 to m", "picky.service stays on m1, since it fits nowhere else", "pin.service stays on m1"):
             self.assertIn(line, said)
         self.assertIsNot(self.assert_active_once("free.service"), m1)
-        self.assertIn("is drained, but still has 2 units", self.desk.fleetctl("doctor").out)
-        self.assertRegex(self.fleetctl("events"), "free.service +moved to m.: m1 is drained")
+        self.assertIn("is drained, but still has 3 units", self.desk.fleetctl("doctor").out)
+        for line in ("free.service +moved to m.: m1 is drained", "frail.service +moved to m1: m. could not run it"):
+            self.assertRegex(self.fleetctl("events"), line)
         self.assertRegex(self.fleetctl("top"), "m1 .*drained")
 
         self.assertIn("--force", self.fleetctl("reboot m1", 1))

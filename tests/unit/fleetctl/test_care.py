@@ -45,6 +45,11 @@ class Care(CommandTest):
         self.fails("drain web1", "earlier version")
         self.assertEqual(self.sent("PUT"), [])
 
+    def test_drained_machines_are_named_beside_the_table(self):
+        table = self.run_raw("list-machines").stdout
+        self.cluster.machines[1]["drained"] = True
+        self.check("list-machines", out=table, err="\nDrained, until fleetctl undrain: 1d2e3f4a...\n")
+
     def test_a_stuck_unit_fails_the_rebalance(self):
         self.fails("rebalance", "withdrawn")
         self.serve("rebalance/run", {"done": True, "units": [{"unit": "a.service", "from": self.ids[0], "state": "stuck", "why": "it\x1b[2Jfailed"}]})
