@@ -16,6 +16,9 @@
  * successor's machine is lost, the leader places the unit on another machine, or on this one again,
  * which then gets a row. While the store is unreachable, the unit keeps running.
  *
+ * In the move of an order, a unit also waits for the successors of those that systemd would stop with
+ * it (needs.c), unless its own successor waits for it.
+ *
  * A persistent timer is let go as soon as N has loaded it, and its service may first finish a run
  * (timer.c).
  *
@@ -33,6 +36,7 @@
 #include <syslog.h>
 
 #include "agent/agent-private.h"
+#include "agent/needs.h"
 #include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
@@ -63,6 +67,7 @@ typedef struct Handover {
         HandoverWatch watch;
         bool is_to_run;                /* the unit's own record, if we read it, says that it is to
                                           run */
+        bool is_ordered;               /* a drain or rebalancing moves it */
         bool is_over;                  /* the wait for a new row is over */
         bool must_end;                 /* base.machine waits for us or is not to run the unit */
         bool is_awaited;               /* ...it waits for us */
@@ -96,6 +101,19 @@ static void handover_let_go(Handover *handover) {
         unit->move = AGENT_MOVE_OVER;
         agent_wait_end(unit);
         agent_mark_work(unit);
+}
+
+/* For its own sake, the unit need not run here any more. */
+static void handover_relieve(Handover *handover) {
+        const AgentUnit *unit = handover->base.unit, *keeper = NULL;
+
+        handover->base.is_relieved = true;
+        if (handover->is_ordered && !handover->is_awaited && !unit->timer)
+                keeper = agent_needs_keeper(unit);
+        if (keeper)
+                agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
+        else
+                handover_let_go(handover);
 }
 
 /* Has the successor carried out its request, or come as far up as the copy here? */
@@ -160,6 +178,7 @@ static HandoverWatch handover_wanted_watch(const Handover *handover) {
 static void handover_check(Handover *handover) {
         HandoverWatch watch = handover_wanted_watch(handover);
 
+        handover->base.is_relieved = false;
         if (watch != handover->watch)
                 handover_follow_again(handover, watch);
         else if (handover->place == PLACE_UNREADABLE)
@@ -172,7 +191,7 @@ static void handover_check(Handover *handover) {
                                "runs on: the run that the timer began has not ended");
         else if (handover->place != PLACE_MACHINE || handover->must_end ||
                  (!is_here(handover) && successor_is_there(handover)))
-                handover_let_go(handover);
+                handover_relieve(handover);
         else {
                 handover->base.unit->move = handover->has_failed && handover->progress == 0
                                                     ? AGENT_MOVE_STUCK
@@ -200,6 +219,7 @@ static void on_placement(Handover *handover, const Record *record) {
                           : machine            ? PLACE_MACHINE
                                                : PLACE_NOWHERE;
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
+        handover->is_ordered = machine && record->placement.from;
         if (!machine || (handover->base.machine && streq(handover->base.machine, machine)))
                 return;
 
@@ -242,7 +262,7 @@ static void on_reset(RegistryFollow *follow) {
 
         handover->place = PLACE_UNDECIDED;
         handover->must_end = handover->has_failed = handover->is_to_run = false;
-        handover->is_awaited = handover->is_loaded = false;
+        handover->is_awaited = handover->is_loaded = handover->is_ordered = false;
         handover->progress = 0;
         handover->generation = handover->successor_generation = 0;
 }

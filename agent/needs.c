@@ -13,7 +13,7 @@
  * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
  * What a unit needs is read from its file when it is started. The units that an earlier run of the
- * daemon started are read when one is first stopped to be started again.
+ * daemon started are read when one is first stopped to be started again, or is moved by an order.
  */
 
 #include "agent/needs.h"
@@ -36,6 +36,7 @@ struct AgentNeeds {
         const char *awaited; /* borrowed from `names`: the start waits for this one; or NULL */
         const char *missing; /* borrowed from `names`: the last start was tried without it */
         bool is_to_return;   /* it stops with one that is started again, and so must it be */
+        bool is_visited;     /* scratch of agent_needs_keeper() */
         char text[AGENT_WAIT_TEXT_BYTES];
 };
 
@@ -179,6 +180,10 @@ static bool is_to_run(const AgentUnit *unit) {
         return agent_row(unit) && unit->row.desired == JOB_STATE_LAUNCHED;
 }
 
+static bool is_handed_over(const AgentUnit *unit) {
+        return unit->row_state == AGENT_ROW_NONE && unit->wait;
+}
+
 static void agent_needs_read_all(Agent *agent) {
         if (agent->knows_needs)
                 return;
@@ -188,7 +193,7 @@ static void agent_needs_read_all(Agent *agent) {
              node = hash_map_next(&agent->units, node)) {
                 AgentUnit *unit = container_of(node, AgentUnit, node);
 
-                if (!unit->needs && is_to_run(unit) && is_up(unit))
+                if (!unit->needs && (is_to_run(unit) || is_handed_over(unit)) && is_up(unit))
                         (void)agent_needs_read(unit);
         }
 }
@@ -229,4 +234,49 @@ void agent_needs_started(const AgentUnit *other) {
 
 bool agent_needs_return(const AgentUnit *unit) {
         return unit->needs && unit->needs->is_to_return && is_to_run(unit);
+}
+
+/* Moving together */
+
+static const AgentUnit *find_keeper(const AgentUnit *other) {
+        const List *needing = &other->agent->needing;
+        const AgentUnit *keeper = NULL;
+
+        for (ListNode *node = list_first(needing); node && !keeper;
+             node = list_next(needing, node)) {
+                AgentNeeds *needs = container_of(node, AgentNeeds, node);
+
+                if (needs->is_visited || !is_handed_over(needs->unit) ||
+                    !unit_needs_stop_with(&needs->names, other->name))
+                        continue;
+                needs->is_visited = true;
+                keeper = needs->unit->wait->is_relieved ? find_keeper(needs->unit) : needs->unit;
+        }
+        return keeper;
+}
+
+const AgentUnit *agent_needs_keeper(const AgentUnit *other) {
+        const List *needing = &other->agent->needing;
+
+        agent_needs_read_all(other->agent);
+        for (ListNode *node = list_first(needing); node; node = list_next(needing, node))
+                container_of(node, AgentNeeds, node)->is_visited = false;
+        return find_keeper(other);
+}
+
+static void release_named(const HashMap *units, const StrList *names) {
+        for (size_t i = 0; i < names->n_items; i++) {
+                HashNode *node = unit_find_meant(units, names->items[i]);
+                AgentUnit *other = node ? container_of(node, AgentUnit, node) : NULL;
+
+                if (other && other->wait && other->wait->is_relieved)
+                        agent_mark_work(other);
+        }
+}
+
+void agent_needs_release(const AgentUnit *unit) {
+        if (!unit->needs)
+                return;
+        release_named(&unit->agent->units, &unit->needs->names.to_start);
+        release_named(&unit->agent->units, &unit->needs->names.part_of);
 }

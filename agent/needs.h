@@ -29,6 +29,13 @@ void agent_needs_started(const AgentUnit *other);
 /* Has it stopped, or will it, with a unit after which it is to be started again? */
 bool agent_needs_return(const AgentUnit *unit);
 
+/* Returns a unit that runs on here until its successor does, and that systemd would stop with `other`;
+ * or NULL. */
+const AgentUnit *agent_needs_keeper(const AgentUnit *other);
+
+/* The unit waits no longer: have those decided on that it may have kept. */
+void agent_needs_release(const AgentUnit *unit);
+
 /* Read the unit's file: what it needs, and whether it is a job. Returns false if there is no memory
  * for that; then the unit is decided on again a little later. */
 bool agent_needs_read(AgentUnit *unit);

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "agent/agent-private.h"
+#include "agent/needs.h"
 #include "agent/wait.h"
 
 const char *agent_wait_text(const AgentUnit *unit) {
@@ -38,5 +39,6 @@ void agent_wait_end(AgentUnit *unit) {
         timer_clear(&wait->timer);
         free(wait->machine);
         free(wait);
+        agent_needs_release(unit);
         agent_mark_state(unit);
 }

@@ -13,8 +13,9 @@ enum { AGENT_WAIT_TEXT_BYTES = 192 };
 struct AgentWait {
         AgentUnit *unit; /* back pointer */
         RegistryFollow follow;
-        LoopTimer timer; /* set while a state or row that is missing may still appear */
-        char *machine;   /* owned; handover.c: the machine whose records we watch, or NULL */
+        LoopTimer timer;  /* set while a state or row that is missing may still appear */
+        char *machine;    /* owned; handover.c: the machine whose records we watch, or NULL */
+        bool is_relieved; /* handover.c: it runs on only for the sake of units that need it */
         char text[AGENT_WAIT_TEXT_BYTES];
 };
 
