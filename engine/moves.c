@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A group's moves end together: until then, each of its units may return to a drained machine. A
- * return is not taken back. If the group no longer fits where it came from, it stays as it is, with the
- * old copy running, until somebody repairs the successor. */
+ * return is not taken back. If the group no longer fits where it came from, it stays as it is
+ * until somebody repairs the successor. */
 
 #include "engine/moves.h"
 
@@ -11,6 +11,7 @@
 #include <syslog.h>
 
 #include "engine/cluster-wishes.h"
+#include "engine/fit.h"
 #include "engine/movable.h"
 #include "lib/base/log.h"
 
@@ -32,11 +33,13 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                                                                             : &move->to;
 
         *copy = (MoveCopy){ .machine = copy->machine,
-                            .state = record->is_deleted ? COPY_ABSENT : COPY_IDLE };
+                            .state = record->is_deleted ? COPY_ABSENT : COPY_IDLE,
+                            .was_active = copy->was_active };
         if (!record->is_deleted && !record->is_bad) {
                 const char *why = state_record_reason(&record->state);
 
                 copy->state = copy_state(&record->state);
+                copy->was_active |= copy->state == COPY_ACTIVE;
                 copy->generation = record->state.generation;
                 if (why || copy->state == COPY_FAILED)
                         (void)snprintf(copy->why, sizeof(copy->why), "%s",
@@ -161,6 +164,18 @@ static bool has_patience(Move *move) {
         return timer_is_set(&move->patience);
 }
 
+/* The old copy is gone and the successor has answered. Why is the unit down that was up before? NULL if
+ * it is not, or has nowhere to return to. */
+static const char *why_down(const Move *move, const ClusterUnit *unit) {
+        if (!move->from.was_active || !move->from.machine->is_present || move->is_return ||
+            !fit_is_placeable(unit) || unit->record.desired != JOB_STATE_LAUNCHED ||
+            unit->file->runs_once)
+                return NULL;
+        if (move->to.state == COPY_IDLE && !move->to.was_active)
+                return "it ended at once, or a Condition...= does not hold there";
+        return move->to.state == COPY_FAILED ? move->to.why : NULL;
+}
+
 static MoveStage judge(Move *move, const ClusterUnit *unit, const char **ret_why) {
         const bool is_answered = move->to.generation >= unit->wanted.generation;
 
@@ -170,6 +185,10 @@ static MoveStage judge(Move *move, const ClusterUnit *unit, const char **ret_why
 
         switch (move->from.state) {
         case COPY_ABSENT:
+                if (is_answered && why_down(move, unit)) {
+                        *ret_why = why_down(move, unit);
+                        return MOVE_FAILED;
+                }
                 return (is_answered && move->to.state != COPY_STARTING) || !has_patience(move)
                                ? MOVE_OVER
                                : MOVE_OPEN;

@@ -24,7 +24,7 @@ typedef enum MoveStage {
         MOVE_OVER,
         MOVE_OPEN,
         MOVE_UNSTOPPABLE, /* the old copy cannot be stopped */
-        MOVE_FAILED,      /* the successor has failed, and the old copy runs on */
+        MOVE_FAILED,      /* the successor has failed, where the old copy did not */
 } MoveStage;
 
 /* What the state of the unit on one machine says. */
@@ -41,6 +41,7 @@ typedef enum CopyState {
 typedef struct MoveCopy {
         const ClusterMachine *machine; /* borrowed */
         CopyState state;
+        bool was_active; /* at any time since it is watched */
         uint64_t generation;
         char why[MOVE_WHY_BYTES];
 } MoveCopy;

@@ -62,6 +62,14 @@ class Reboots(MaintenanceTest):
         self.assertEqual(self.drained(), ["m1"])
         self.fleetctl("undrain m1")
 
+    def test_a_unit_returns_from_where_its_condition_fails(self):
+        self.fleetctl("drain m[23]")
+        self.cluster.start({"choosy.service": "[Unit]\nConditionHost=m1\n" + service()}).ok()
+        self.fleetctl("undrain m2 m3")
+        self.assertRegex(self.fleetctl("drain --wait m1", 1), "choosy.service could not move .*Condition")
+        self.assertIs(self.assert_active_once("choosy.service"), self.machines[0])
+        self.fleetctl("undrain m1")
+
     def test_a_reboot_goes_on_where_it_stopped(self):
         m1, m2, _ = self.machines
         for machine in (m1, m2):

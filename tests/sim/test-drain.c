@@ -121,6 +121,49 @@ START_TEST(test_a_unit_whose_successor_fails_is_taken_back) {
 }
 END_TEST
 
+START_TEST(test_an_exclusive_unit_whose_successor_fails_is_taken_back) {
+        Sim sim;
+
+        set_up(&sim, "[Service]\nTimeoutStopSec=3\n[X-Fleet]\nExclusive=true\n" SLOW, 2);
+        fake_machine_fail_starts(sim.machines[1].fake, true);
+        rig_set(&sim.rig, "order" DRAIN, "{}");
+        ck_assert_uint_eq(watch_drain(&sim, 2, 30000).n_down_most, 1);
+        ck_assert(says(&sim, "progress" DRAIN, "stuck"));
+        ck_assert_uint_eq(count_on(&sim, 0), 2);
+        expect_no_write(&sim);
+        sim_done(&sim);
+}
+END_TEST
+
+/* The slow c needs b, which needs a, which needs b. */
+START_TEST(test_a_unit_outlasts_those_that_would_stop_with_it) {
+        static const char *const texts[] = {
+                "[Unit]\nRequires=b.service\n",
+                "[Unit]\nRequires=a.service\n[X-Fleet]\nMachineOf=a.service\n",
+                "[Unit]\nBindsTo=b.service\n[X-Fleet]\nMachineOf=b.service\n" SLOW,
+        };
+
+        for (unsigned restarts = 0; restarts < 2; restarts++) {
+                Sim sim;
+
+                sim_init(&sim, 1, 1, false);
+                for (size_t u = 0; u < ELEMENTSOF(texts); u++)
+                        sim_submit(&sim, units[u], texts[u], JOB_STATE_LAUNCHED);
+                rig_run_ms(&sim.rig, 10000);
+                if (restarts) {
+                        sim_crash(&sim, 0);
+                        sim_start(&sim, 0);
+                }
+                sim_start(&sim, sim_add_machine(&sim));
+                rig_run_ms(&sim.rig, 2000);
+                rig_set(&sim.rig, "order" DRAIN, "{}");
+                ck_assert_uint_eq(watch_drain(&sim, 3, 10000).n_down_most, 0);
+                ck_assert_uint_eq(count_on(&sim, 0), 0);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 START_TEST(test_a_unit_runs_on_if_its_new_machine_refuses_it_or_dies) {
         for (unsigned dies = 0; dies < 2; dies++) {
                 Sim sim;
@@ -208,6 +251,8 @@ int main(void) {
                 test_a_drain_keeps_its_pace_under_a_new_leader,
                 test_a_drain_moves_exclusive_units_one_by_one,
                 test_a_unit_whose_successor_fails_is_taken_back,
+                test_an_exclusive_unit_whose_successor_fails_is_taken_back,
+                test_a_unit_outlasts_those_that_would_stop_with_it,
                 test_a_unit_runs_on_if_its_new_machine_refuses_it_or_dies,
                 test_broken_units_do_not_hold_a_drain_up,
                 test_a_unit_destroyed_on_its_way_has_left_both_machines,
