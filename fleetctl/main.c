@@ -14,6 +14,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/help.h"
 #include "fleetctl/ssh/ask.h"
+#include "fleetctl/units/former.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
@@ -35,6 +36,8 @@ static int run(Cli *cli) {
                 (void)cli_fail("%s", command->args_message);
                 return command->args_exit;
         }
+        if (command == cli->command && former_complete_args(cli) != EXIT_OK)
+                return EXIT_FAILED;
         return command->run(cli);
 }
 

@@ -13,6 +13,11 @@ STOPS_SLOWLY = [f"ExecStop=/bin/sleep {SLOW_STOP_S}", "ExecStop=/bin/touch /var/
 class Words(ClusterTest):
     n_machines = 2
 
+    def test_a_service_whose_short_name_looks_like_podmans(self):
+        self.cluster.put_unit("db.volume.service", service())
+        self.cluster.fleetctl("start", "db.volume").ok()
+        self.assertEqual(self.cluster.fleetctl("destroy", "elsewhere/db.volume").ok(), "Destroyed db.volume.service\n")
+
     def test_ranges_and_patterns(self):
         self.cluster.put_unit("web@.service", service())
         done = self.cluster.fleetctl("start", "web@{1..3}", "web@{a,b}.service")

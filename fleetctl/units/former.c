@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/units/former.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetctl/units/expand.h"
+#include "lib/unit/quadlet.h"
+
+/* If the cluster cannot say, the command will find that out, too. */
+static bool cluster_has(Client *client, char *word) {
+        _cleanup_(unit_done) Unit unit = { 0 };
+        char *slash = strrchr(word, '/'), *name = slash ? slash + 1 : word;
+        Diag diag = { 0 };
+
+        return client_get_units(client, &(StrList){ &name, 1 }, &unit, &diag) == 0 && unit.name;
+}
+
+static int complete(Cli *cli, char **word) {
+        _cleanup_(freep) char *service = NULL;
+        Client *client;
+
+        if (quadlet_kind(*word) == QUADLET_NONE || unit_pattern_is_one(*word) ||
+            access(*word, F_OK) == 0)
+                return EXIT_OK;
+        if (asprintf(&service, "%s.service", *word) < 0) {
+                service = NULL;
+                return cli_fail("Out of memory");
+        }
+
+        if (access(service, F_OK) < 0) {
+                if (cli->command->args == COMMAND_ARGS_PATHS)
+                        return EXIT_OK;
+                if (cli_client(cli, &client) < 0)
+                        return EXIT_FAILED;
+                if (!cluster_has(client, service) || cluster_has(client, *word))
+                        return EXIT_OK;
+        }
+        free(*word);
+        *word = TAKE(service);
+        return EXIT_OK;
+}
+
+int former_complete_args(Cli *cli) {
+        const CommandArgs args = cli->command->args;
+        const bool are_units = args == COMMAND_ARGS_UNITS || args == COMMAND_ARGS_FILES ||
+                               args == COMMAND_ARGS_PATHS;
+        int code = EXIT_OK;
+
+        /* After a place comes a command for ssh. */
+        for (size_t i = 0; code == EXIT_OK && i < cli->args.n_items; i++)
+                if (are_units || (args == COMMAND_ARGS_PLACES && i == 0))
+                        code = complete(cli, &cli->args.items[i]);
+        return code;
+}
