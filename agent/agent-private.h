@@ -191,6 +191,7 @@ struct Agent {
         bool is_expired;         /* the deadline passed or the lease was lost */
         bool has_lapsed;         /* the guard's time ran out before this run extended it */
         bool is_guard_broken;    /* extending the guard failed, and that was logged */
+        bool is_shutdown;        /* the machine goes down */
         bool is_closing;
         bool is_host_closed;
         void (*closed)(Agent *agent, void *userdata);

@@ -70,6 +70,20 @@ void agent_on_left(LoopDeferred *deferred) {
         TAKE(agent->left)(agent, agent->left_userdata);
 }
 
+void agent_expect_shutdown(Agent *agent) {
+        agent->is_shutdown = true;
+}
+
+/* Units of these types come before basic.target, so in a shutdown their stop waits for ours. */
+static bool unit_outlasts_us(const AgentUnit *unit) {
+        static const char *const types[] = { ".automount", ".mount", ".path", ".socket", ".swap" };
+
+        for (size_t i = 0; unit->agent->is_shutdown && i < ELEMENTSOF(types); i++)
+                if (streq_optional(strrchr(unit->name, '.'), types[i]))
+                        return true;
+        return false;
+}
+
 /* Counts the units still here. Returns how many of them wait for a successor. */
 static size_t agent_count_leaving(Agent *agent) {
         size_t n_open = 0;
@@ -81,6 +95,8 @@ static size_t agent_count_leaving(Agent *agent) {
                 const HostUnit *host_unit = host_find(agent->host, unit->name);
                 bool runs = host_unit && agent_is_running(host_unit->active);
 
+                if (unit_outlasts_us(unit))
+                        continue;
                 agent->n_leaving += runs || unit->op || (host_unit && host_unit->hash[0] != '\0');
                 n_open += runs && !unit_has_no_successor(unit);
         }

@@ -124,7 +124,9 @@ static void on_end_told(HostEnd end, void *userdata) {
 
         if (daemon->is_closing)
                 return;
-        if (end != HOST_END_STOP) {
+        if (end == HOST_END_SHUTDOWN)
+                agent_expect_shutdown(daemon->agent);
+        else if (end != HOST_END_STOP) {
                 log_line(LOG_INFO, "Ending as told; units keep running");
                 end_as_it_is(daemon);
                 return;

@@ -178,9 +178,10 @@ bool host_request_is_pending(const HostRequest *request);
 
 /* Why this process is to end, according to the service manager. */
 typedef enum HostEnd {
-        HOST_END_UNKNOWN, /* no job runs for our service, we are not a service, or no answer */
-        HOST_END_STOP,    /* our service is being stopped */
-        HOST_END_RESTART, /* our service is being restarted */
+        HOST_END_UNKNOWN,  /* no job runs for our service, we are not a service, or no answer */
+        HOST_END_STOP,     /* our service is being stopped */
+        HOST_END_SHUTDOWN, /* ...and the whole machine with it */
+        HOST_END_RESTART,  /* our service is being restarted */
 } HostEnd;
 
 /* Ask why this process is to end, after it received a signal to end. Not while an earlier call

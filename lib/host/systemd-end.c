@@ -4,7 +4,9 @@
  *
  *   GetUnitByPID --> the unit's object --Job--> the job's object --JobType--> "stop", "restart"...
  *
- * The three calls follow one another, each sent from the loop. If this process is not a service, or
+ * After "stop", the manager's SystemState says whether the whole machine goes down.
+ *
+ * The calls follow one another, each sent from the loop. If this process is not a service, or
  * someone sent the signal by hand, there is no job.
  */
 
@@ -18,6 +20,7 @@ enum {
         ASK_UNIT,
         ASK_JOB,
         ASK_TYPE,
+        ASK_SYSTEM,
 };
 
 static const char job_interface[] = "org.freedesktop.systemd1.Job";
@@ -29,8 +32,6 @@ static void ask_done(HostSystemd *host, HostEnd end) {
 }
 
 static HostEnd end_of_type(const char *type) {
-        if (streq(type, "stop"))
-                return HOST_END_STOP;
         return streq(type, "restart") || streq(type, "try-restart") ? HOST_END_RESTART
                                                                     : HOST_END_UNKNOWN;
 }
@@ -65,8 +66,13 @@ static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_er
                 else
                         r = sd_bus_message_read(reply, "v", "s", &text);
         }
-        if (r < 0)
+        if (host->end_step == ASK_SYSTEM)
+                ask_done(host,
+                         streq_optional(text, "stopping") ? HOST_END_SHUTDOWN : HOST_END_STOP);
+        else if (r < 0)
                 ask_done(host, HOST_END_UNKNOWN);
+        else if (host->end_step == ASK_TYPE && streq(text, "stop"))
+                ask_next(host, systemd_path);
         else if (host->end_step == ASK_TYPE)
                 ask_done(host, end_of_type(text));
         else
@@ -85,6 +91,9 @@ static int ask_compose(HostSystemd *host, sd_bus_message **ret_call) {
 
         r = sd_bus_message_new_method_call(host->bus, ret_call, systemd_service, host->end_path,
                                            "org.freedesktop.DBus.Properties", "Get");
+        if (r >= 0 && host->end_step == ASK_SYSTEM)
+                return sd_bus_message_append(*ret_call, "ss", systemd_manager_interface,
+                                             "SystemState");
         return r < 0 ? r
                      : sd_bus_message_append(*ret_call, "ss",
                                              is_job ? job_interface : unit_interface,

@@ -159,6 +159,8 @@ class Leaving(ClusterTest):
         goes = next(m for m in self.machines if any(m.is_active(name) for name in names))
         here = [name for name in names if goes.is_active(name)]
         others, goes_id = self.others(goes), goes.id
+        # systemd stops this one only after fleetd.
+        self.cluster.start({"late.socket": "[Socket]\nListenStream=7777\nAccept=yes\n[X-Fleet]\nGlobal=true\n"}).ok()
         goes.exec("systemctl", "poweroff")
         wait_for(lambda: not goes.is_on(), 20, "the machine is off")
         elsewhere = {s["name"] for s in self.cluster.states(others[0]) if s["systemdActiveState"] == "active" and s["machineID"] != goes_id}

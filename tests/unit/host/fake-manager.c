@@ -301,6 +301,10 @@ static void do_get(FakeSystemd *systemd, sd_bus_message *call) {
                 do_get_job(systemd, call, property);
                 return;
         }
+        if (streq(property, "SystemState")) {
+                fake_answer(systemd, call, "v", "s", "running");
+                return;
+        }
         if (streq(property, "UserspaceTimestampMonotonic")) {
                 fake_answer(systemd, call, "v", "t", FAKE_STARTUP_US);
                 return;
