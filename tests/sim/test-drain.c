@@ -140,7 +140,7 @@ START_TEST(test_a_unit_outlasts_those_that_would_stop_with_it) {
         static const char *const texts[] = {
                 "[Unit]\nRequires=b.service\n",
                 "[Unit]\nRequires=a.service\n[X-Fleet]\nMachineOf=a.service\n",
-                "[Unit]\nBindsTo=b.service\n[X-Fleet]\nMachineOf=b.service\n" SLOW,
+                ("[Unit]\nBindsTo=b.service\n[X-Fleet]\nMachineOf=b.service\n" SLOW),
         };
 
         for (unsigned restarts = 0; restarts < 2; restarts++) {
