@@ -36,6 +36,7 @@ api = static_library('api', [
     'unit-access.c',
     'unit-compare.c',
     'unit-delete.c',
+    'unit-elders.c',
     'unit-list.c',
     'unit-read.c',
     'unit-request.c',

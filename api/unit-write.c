@@ -21,6 +21,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
+#include "api/unit-elders.h"
 #include "api/unit-twins.h"
 #include "api/unit-versions.h"
 #include "lib/unit/unit-name.h"
@@ -39,6 +40,7 @@ typedef struct WriteCall {
         UnitChange *changes; /* owned, in byte order of the names */
         size_t n_changes;
         VersionsRead versions;
+        Elders elders;
         Twins twins;
         bool reads_twins; /* comparing them is not enough (unit-twins.h) */
         bool is_batch;
@@ -63,6 +65,7 @@ typedef struct WriteCall {
 static void write_free(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
 
+        free(write->elders.machine);
         free(write->twins.items);
         versions_read_done(&write->versions);
         unit_changes_free(write->changes, write->n_changes);
@@ -381,6 +384,21 @@ static void write_forbid(WriteCall *write) {
         api_call_end(&write->call);
 }
 
+static void on_elders(ApiCall *call, const RegistryPage *page) {
+        WriteCall *write = container_of(call, WriteCall, call);
+        Diag diag = { 0 };
+        int r = elders_take(&write->elders, page, &diag);
+
+        if (r < 0)
+                api_call_fail(call, r);
+        else if (r == 0)
+                write_read_versions(write);
+        else if (r == ELDERS_MORE)
+                api_call_read(call, &write->elders.range, on_elders);
+        else
+                write_refuse(write, r, write->elders.change->asked.name, diag.message);
+}
+
 static void on_checked(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
 
@@ -391,6 +409,8 @@ static void on_checked(ApiCall *call) {
         else if (write->refusal != 0)
                 write_refuse(write, write->refusal, write->changes[write->i_refused].asked.name,
                              write->refusal_diag.message);
+        else if (elders_begin(&write->elders, write->changes, write->n_changes))
+                api_call_read(call, &write->elders.range, on_elders);
         else
                 write_read_versions(write);
 }

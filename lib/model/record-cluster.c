@@ -32,7 +32,7 @@ static bool copy_text(const char *text, const char **ret_copy) {
 }
 
 int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
-        _cleanup_(machine_record_done) MachineRecord copy = { .is_leaving = record->is_leaving };
+        _cleanup_(machine_record_done) MachineRecord copy = { .is_leaving = record->is_leaving, .knows_quadlet = record->knows_quadlet, };
 
         if (!copy_text(record->address, &copy.address) || !copy_text(record->api, &copy.api) ||
             !copy_text(record->hostname, &copy.hostname) ||
@@ -110,6 +110,7 @@ int machine_record_encode(const MachineRecord *record, char **ret_json) {
         json_out_string(&out, "hostname", record->hostname);
         json_out_true(&out, "leaving", record->is_leaving);
         json_out_some_metadata(&out, "metadata", &record->metadata);
+        json_out_true(&out, "quadlet", record->knows_quadlet);
         refusals_write(&record->refused, &out);
         json_out_string(&out, "version", record->version);
         json_out_close(&out, '}');
@@ -132,6 +133,8 @@ static int machine_record_read(const json_t *root, MachineRecord *record, Diag *
                 r = json_in_get_bool(root, "leaving", &record->is_leaving, diag);
         if (r == 0)
                 r = json_in_get_metadata(root, "metadata", &record->metadata, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "quadlet", &record->knows_quadlet, diag);
         if (r == 0)
                 r = refusals_read(root, &record->refused, diag);
         if (r == 0)

@@ -44,6 +44,7 @@ typedef struct MachineRecord {
         Metadata facts;       /* what it has found out about itself: arch, cores, memory */
         Refusals refused;     /* units that it cannot run */
         bool is_leaving;      /* it is leaving the cluster and handing over its units */
+        bool knows_quadlet;   /* its fleetd takes Quadlet files for units, with or without podman */
 } MachineRecord;
 
 /* The command that gives a machine made from a copied image an ID of its own. D-Bus may keep the

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Units that make the same service. */
+/* Quadlet units that are refused. */
+
+#include <stdio.h>
 
 #include "api/unit-twins.h"
 #include "tests/unit/api/fixture.h"
@@ -39,8 +41,32 @@ START_TEST(test_second_twin_is_refused) {
 }
 END_TEST
 
+START_TEST(test_no_quadlet_unit_is_left_to_an_elder) {
+        static const char body[] = "{\"desiredState\":\"launched\"," OPTIONS "}";
+        Fixture *fixture = fixture_new(100);
+        char key[64];
+
+        /* The elder will be on the second page. */
+        for (int i = 0; i < 150; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/new%d", i);
+                put(fixture, key, "{\"quadlet\":true}");
+        }
+        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 201, NULL);
+
+        put(fixture, "/fleet/machine/old", "{}");
+        put(fixture, "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"new1\"}");
+        expect(fixture, "PUT", "/fleet/v1/units/b.container", body, 409, NULL);
+        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 204, NULL);
+
+        put(fixture, "/fleet/engine/leader", "{\"epoch\":2,\"machine\":\"old\"}");
+        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 409, NULL);
+        expect(fixture, "PUT", "/fleet/v1/units/b.service", body, 201, NULL);
+        fixture_free(fixture);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_second_twin_is_refused };
+        const TTest *const tests[] = { test_second_twin_is_refused, test_no_quadlet_unit_is_left_to_an_elder };
 
         return tests_run("api twins", tests, ELEMENTSOF(tests));
 }
