@@ -37,7 +37,7 @@ static const char *stray_remedy(const CheckupStray *stray) {
         static const struct {
                 const char *prefix, *remedy;
         } remedies[] = {
-                { "unit/", "submit the unit again (fleetctl submit --replace), or destroy it" },
+                { "unit/", "submit the unit again (fleetctl start --replace), or destroy it" },
                 { "hold/", "when the unit runs on no machine, remove it with etcdctl del" },
                 { "held/", "run 'systemctl restart fleet' on that machine; if it stays, remove it "
                            "with etcdctl del" },
@@ -143,7 +143,7 @@ static void judge_unit(Judge *judge, const CheckupView *view, const CheckupUnit 
         if (!unit->is_known || unit->is_bad)
                 return;
         if (!file_is_there(view, unit->record.file))
-                judge_find(judge, unit->name, "submit it again: fleetctl submit --replace",
+                judge_find(judge, unit->name, "submit it again: fleetctl apply, or start --replace",
                            "its content %.8s is missing in the store", unit->record.file);
         if (unit->record.rollout)
                 judge_rollout(judge, view, unit);

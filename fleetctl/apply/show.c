@@ -12,6 +12,7 @@
 #include "fleetctl/apply/names.h"
 #include "fleetctl/units/turns.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -144,9 +145,18 @@ static const char *describe_restart(const Change *change, size_t n_units) {
         return n_units > 1 ? "changed, restarted one after the other" : "changed, restarted";
 }
 
+static const char *describe_stored(const Change *change) {
+        QuadletKind kind = quadlet_kind(change->name);
+
+        if (kind == QUADLET_IMAGE)
+                return "changed, restarts nothing: run fleetctl restart for its containers";
+        return quadlet_is_resource(kind) ? "changed, for machines that do not have it yet"
+                                         : "changed, for instances to come";
+}
+
 static const char *describe_content(const Change *change, size_t n_units) {
         if (change->wanted->desired == JOB_STATE_INACTIVE)
-                return "changed, for instances to come";
+                return describe_stored(change);
         if (change->wanted->desired == JOB_STATE_LOADED)
                 return change->runs ? "changed, stopped: another unit starts it" : "changed";
         if (!change->runs)

@@ -160,7 +160,13 @@ static int unit_from_reply(const HttpRequest *request, Unit *ret_unit, Diag *dia
         return r < 0 ? api_not_understood(request, r, diag) : 0;
 }
 
+/* Only the message tells this from other errors, in all versions (api/unit-read.c, unit-list.c). */
+static bool tells_of_damage(const HttpRequest *request) {
+        return request->status == HTTP_STATUS_INTERNAL && strstr(reply_text(request), " damaged");
+}
+
 static int api_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+        const HttpRequest *damaged = NULL;
         HttpRequest *requests;
         int r;
 
@@ -170,7 +176,16 @@ static int api_get_units(Client *client, const StrList *names, Unit *ret_units, 
 
         r = http_run(api_client(client)->http, requests, names->n_items, diag);
         for (size_t i = 0; r == 0 && i < names->n_items; i++)
-                r = unit_from_reply(&requests[i], &ret_units[i], diag);
+                if (tells_of_damage(&requests[i])) {
+                        damaged = &requests[i];
+                        ret_units[i].name = strdup(names->items[i]);
+                        r = ret_units[i].name ? 0 : -ENOMEM;
+                } else
+                        r = unit_from_reply(&requests[i], &ret_units[i], diag);
+        if (r == 0 && damaged) {
+                (void)api_reply_check(damaged, diag);
+                r = -ENODATA;
+        }
 
         requests_free(requests, names->n_items);
         return r;

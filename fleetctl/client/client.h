@@ -97,7 +97,8 @@ Client *client_free(Client *client);
 DEFINE_CLEANUP(Client, client_free)
 
 /* Read the named units into an array of names->n_items zeroed Units. A unit that the cluster does
- * not have stays zeroed. The caller calls unit_done() on each, even after an error. */
+ * not have stays zeroed. The caller calls unit_done() on each, even after an error. Also returns
+ * -ENODATA if all were read, but some are damaged in the store: those have only their name. */
 int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag);
 
 /* Create units, replace them or set their desired state: all of them or none (POST

@@ -9,7 +9,7 @@
 static int run(Cli *cli) {
         _cleanup_(found_done) Found found = { 0 };
 
-        if (found_look_up(cli, &found) < 0)
+        if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
         return found.n_units > 0 ? remove_units(cli, found.units, found.n_units)
                                  : found_fail_empty();

@@ -49,7 +49,7 @@ static int check_known(const Resolved *resolved, const Found *found, Diag *diag)
                                     "not all were found, so nothing was changed (--strict)");
 }
 
-static int look_up(Client *client, const Cli *cli, Found *ret_found, Diag *diag) {
+static int look_up(Client *client, const Cli *cli, bool takes_damaged, Found *ret_found, Diag *diag) {
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r;
 
@@ -65,6 +65,10 @@ static int look_up(Client *client, const Cli *cli, Found *ret_found, Diag *diag)
         ret_found->is_match = TAKE(resolved.is_match);
 
         r = resolved_get_units(&resolved, client, ret_found->units, diag);
+        if (r == -ENODATA && takes_damaged) {
+                *diag = (Diag){ 0 };
+                r = 0;
+        }
         if (r == 0 && cli->options.strict)
                 r = check_known(&resolved, ret_found, diag);
         if (r == 0)
@@ -72,7 +76,7 @@ static int look_up(Client *client, const Cli *cli, Found *ret_found, Diag *diag)
         return r;
 }
 
-int found_look_up(Cli *cli, Found *ret_found) {
+static int connect_and_look_up(Cli *cli, bool takes_damaged, Found *ret_found) {
         Diag diag = { 0 };
         Client *client;
         int r;
@@ -81,12 +85,20 @@ int found_look_up(Cli *cli, Found *ret_found) {
         if (r < 0)
                 return r;
 
-        r = look_up(client, cli, ret_found, &diag);
+        r = look_up(client, cli, takes_damaged, ret_found, &diag);
         if (r < 0) {
                 found_done(ret_found);
                 (void)cli_fail_because("Error retrieving units", r, &diag);
         }
         return r;
+}
+
+int found_look_up(Cli *cli, Found *ret_found) {
+        return connect_and_look_up(cli, false, ret_found);
+}
+
+int found_look_up_even_damaged(Cli *cli, Found *ret_found) {
+        return connect_and_look_up(cli, true, ret_found);
 }
 
 int found_fail_empty(void) {

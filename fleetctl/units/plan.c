@@ -36,6 +36,7 @@
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/check.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
 
@@ -138,7 +139,15 @@ static int gather_entries(Plan *plan) {
         return r;
 }
 
-static int gather_units(Plan *plan, Client *client, Diag *diag) {
+/* Replacing is how a damaged unit is repaired. */
+static int excuse_damage(int error, const PlanOptions *options, Diag *diag) {
+        if (error != -ENODATA || !options->replace)
+                return error;
+        *diag = (Diag){ 0 };
+        return 0;
+}
+
+static int gather_units(Plan *plan, const PlanOptions *options, Client *client, Diag *diag) {
         _cleanup_(freep) Unit *units = NULL;
         int r;
 
@@ -149,7 +158,7 @@ static int gather_units(Plan *plan, Client *client, Diag *diag) {
         r = resolved_get_units(&plan->resolved, client, units, diag);
         for (size_t i = 0; i < plan->n_entries; i++)
                 plan->entries[i].current = units[i];
-        return r;
+        return excuse_damage(r, options, diag);
 }
 
 static int gather_local_template(PlanEntry *entry, Diag *diag) {
@@ -211,7 +220,8 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
         plan->cluster_templates = calloc(plan->templates.n_items, sizeof(Unit));
         if (!plan->cluster_templates)
                 return -ENOMEM;
-        return client_get_units(client, &plan->templates, plan->cluster_templates, diag);
+        r = client_get_units(client, &plan->templates, plan->cluster_templates, diag);
+        return excuse_damage(r, options, diag);
 }
 
 /* --- deciding --- */
@@ -343,6 +353,11 @@ static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
                 entry->name, entry->is_local_template ? "template " : "", entry->local_path);
 }
 
+static bool may_run_unseen(const PlanEntry *entry) {
+        return !entry->current.options && !entry->current.desired_state && !entry->is_template &&
+               !quadlet_is_resource(quadlet_kind(entry->name));
+}
+
 static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag *diag) {
         const char *desired = entry->current.desired_state ? entry->current.desired_state
                                                            : "inactive";
@@ -354,6 +369,11 @@ static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *optio
         if (r < 0)
                 return r;
 
+        if (options->only_inactive && may_run_unseen(entry))
+                return diag_set(diag, -ENODATA,
+                                "%s is damaged in the store, and submit would stop it if it runs: "
+                                "use start --replace, or destroy it first",
+                                entry->name);
         /* A global unit with a former content has this one on some machines only. */
         if (entry->current.options && unit_file_equals(source, entry->current.options) &&
             (options->only_inactive || !entry->current.former))
@@ -457,7 +477,7 @@ int plan_make(Client *client, const StrList *words, const PlanOptions *options, 
         if (r == 0)
                 r = gather_entries(ret_plan);
         if (r == 0)
-                r = gather_units(ret_plan, client, diag);
+                r = gather_units(ret_plan, options, client, diag);
         for (size_t i = 0; r == 0 && i < ret_plan->n_entries; i++)
                 r = gather_local(&ret_plan->entries[i], diag);
         if (r == 0)

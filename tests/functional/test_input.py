@@ -154,6 +154,22 @@ class BadInput(ClusterTest):
             for key in keys:
                 self.cluster.etcdctl("del", "/fleet/" + key)
 
+    def test_a_damaged_unit_can_be_replaced_and_destroyed(self):
+        fleetctl = self.cluster.fleetctl
+        self.cluster.start({"lost.service": service()}).ok()
+        host, key = self.cluster.placed_on("lost.service"), "/fleet/file/" + self.cluster.record("unit/lost.service")["file"]
+        pid = host.main_pid("lost.service")
+        for damage in (("del", key), ("put", "/fleet/unit/lost.service", "{not json")):
+            self.cluster.etcdctl(*damage)
+            self.assertIn("damaged", fleetctl("cat", "lost").err)
+            self.assertIn("use start --replace", fleetctl("submit", "--replace", "lost.service").err)
+            fleetctl("start", "--replace", "lost.service").ok()
+            self.assertIn("ExecStart", fleetctl("cat", "lost").ok())
+            self.assertEqual(host.main_pid("lost.service"), pid)
+        self.cluster.etcdctl("del", key)
+        fleetctl("destroy", "lost").ok()
+        self.assertFalse(host.is_active("lost.service"))
+
     def test_a_bad_configuration_names_file_line_and_key(self):
         machine = self.machines[0]
         for line, pattern in (("agent_ttl=fast", r"/tmp/bad\.conf:2: .*agent_ttl"), ("wings=2", r"/tmp/bad\.conf:2: .*wings")):
