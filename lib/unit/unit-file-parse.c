@@ -183,6 +183,9 @@ static int cursor_read_joined(Cursor *cursor) {
         /* systemd has no say in this section, and here a slip would let the unit run anywhere. */
         if (*text && cursor->section && streq(cursor->section, "X-Fleet"))
                 return cursor_fail(cursor, "an option needs a \"=\"");
+        /* A comment comes here if it follows the byte order mark. */
+        if (is_comment(text, strlen(text)))
+                return 0;
         if (*text && cursor->file->ignored_line == 0)
                 cursor->file->ignored_line = cursor->joined_line;
         return 0;

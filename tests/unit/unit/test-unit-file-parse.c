@@ -166,6 +166,7 @@ START_TEST(test_lines) {
         } rows[] = {
                 { "[S]\nA=b\n", 2, 0 },
                 { "# c\n\n[S]\r\n# c \\\r\n\\\r\n A \\\r\n =b\r\n", 5, 0 },
+                { "\xef\xbb\xbf# c\r\n[S]\r\nA=b\r\n", 3, 0 },
                 { "junk\nA=b\n[S]\nA=b\n", 4, 1 },
                 { "\n junk [S]\n[S]\nA=b\n", 4, 2 },
                 { "[S]\nA=b\nnonsense\nmore\n", 2, 3 },
