@@ -65,21 +65,29 @@ static int add_fault(StrList *faults, const char *format, ...) {
 
 /* --- states --- */
 
-/* Does a machine report that the unit has failed, or that it could not be started? */
-static bool has_failed(Comparison *comparison, const char *name) {
+/* What machines report of a unit. */
+typedef struct Reports {
+        bool has_failed; /* or it could not be started */
+        bool lags;       /* its machine still has another content, as during a pull */
+} Reports;
+
+static Reports read_reports(Comparison *comparison, const Change *change) {
         const Page *states = &comparison->cluster->states;
-        bool failed = false;
+        Reports reports = { 0 };
 
         for (; comparison->i_state < states->n_states; comparison->i_state++) {
                 const UnitState *state = &states->states[comparison->i_state];
-                int order = state->name ? strcmp(state->name, name) : -1;
+                int order = state->name ? strcmp(state->name, change->name) : -1;
 
                 if (order > 0)
                         break;
-                if (order == 0)
-                        failed = failed || state->why || streq_optional(state->active, "failed");
+                if (order < 0)
+                        continue;
+                reports.has_failed |= state->why || streq_optional(state->active, "failed");
+                reports.lags |= state->hash && !streq(state->hash, change->becomes) &&
+                                streq_optional(state->machine_id, change->current->machine_id);
         }
-        return failed;
+        return reports;
 }
 
 static JobState state_of(const char *word) {
@@ -89,14 +97,15 @@ static JobState state_of(const char *word) {
 }
 
 /* What has to happen to a unit whose content is right. */
-static ChangeKind judge_state(const Change *change, bool failed) {
+static ChangeKind judge_state(const Change *change, Reports reports) {
         JobState desired = change->wanted->desired;
 
         if (state_of(change->current->desired_state) != desired ||
-            (desired == JOB_STATE_LAUNCHED && failed))
+            (desired == JOB_STATE_LAUNCHED && reports.has_failed))
                 return CHANGE_STATE;
         /* The list has no current state of global units. */
-        if (!change->is_global && state_of(change->current->current_state) < desired)
+        if (!change->is_global &&
+            (reports.lags || state_of(change->current->current_state) < desired))
                 return CHANGE_AWAIT;
         return change->changes_set ? CHANGE_SET : CHANGE_NONE;
 }
@@ -114,16 +123,16 @@ static int judge_copies(Change *change) {
         return r;
 }
 
-static int judge_content(Change *change, bool failed) {
+static int judge_content(Change *change, Reports reports) {
         const Unit *current = change->current;
         const UnitFile *old_file = current->options, *new_file = change->wanted->file;
         int r;
 
         /* Where a global unit has failed, others of its copies may run. */
         change->runs = state_of(current->desired_state) == JOB_STATE_LAUNCHED &&
-                       (!failed || change->is_global);
+                       (!reports.has_failed || change->is_global);
         if (old_file && !current->former && unit_file_equals(old_file, new_file)) {
-                change->kind = judge_state(change, failed);
+                change->kind = judge_state(change, reports);
                 return unit_file_hash(new_file, change->replaces);
         }
 
@@ -190,7 +199,7 @@ static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit 
         if (current && change->changes_set)
                 r = check_set(comparison, change);
         if (r == 0 && current)
-                r = judge_content(change, has_failed(comparison, wanted->name));
+                r = judge_content(change, read_reports(comparison, change));
         comparison->changes->n_unchanged += change->kind == CHANGE_NONE;
         return r == 0 && change->kind >= CHANGE_CONTENT ? check_content(comparison, wanted) : r;
 }
@@ -241,6 +250,45 @@ static int check_prune(const Comparison *comparison) {
                 comparison->n_pruned, comparison->n_members, options->set);
 }
 
+static int compare_name(const void *name, const void *change) {
+        return strcmp(name, ((const Change *)change)->name);
+}
+
+/* The change of the file that a Quadlet unit means by `name`: that itself, or else its template. */
+static int find_named(const Changes *changes, const char *name, const Change **ret_change) {
+        _cleanup_(freep) char *template = NULL;
+        const Change *found;
+        int r;
+
+        *ret_change = bsearch(name, changes->items, changes->n_items, sizeof(Change), compare_name);
+        if (!unit_name_is_instance(name) || (*ret_change && (*ret_change)->kind != CHANGE_PRUNE))
+                return 0;
+        r = unit_name_template(name, &template);
+        if (r < 0)
+                return r;
+        found = bsearch(template, changes->items, changes->n_items, sizeof(Change), compare_name);
+        if (found)
+                *ret_change = found;
+        return 0;
+}
+
+/* Without a file that it names a container runs on, so nobody would notice until it has to move. */
+static int check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
+        _cleanup_(strlist_done) StrList named = { 0 };
+        int r = quadlet_named(wanted->file, wanted->name, &named);
+
+        for (size_t i = 0; r == 0 && i < named.n_items; i++) {
+                const Change *change;
+
+                r = find_named(comparison->changes, named.items[i], &change);
+                if (r == 0 && change && change->kind == CHANGE_PRUNE)
+                        r = add_fault(comparison->faults,
+                                      "--prune would destroy %s, which %s still names",
+                                      change->name, wanted->path);
+        }
+        return r == -E2BIG ? 0 : r;
+}
+
 static int walk(Comparison *comparison, const Folder *folder) {
         const Page *units = &comparison->cluster->units;
         size_t i = 0, j = 0;
@@ -275,6 +323,8 @@ int changes_find(const Folder *folder, const Cluster *cluster, const ChangesOpti
         r = walk(&comparison, folder);
         if (r == 0)
                 r = check_prune(&comparison);
+        for (size_t i = 0; r == 0 && comparison.n_pruned > 0 && i < folder->n_units; i++)
+                r = check_named_stay(&comparison, &folder->units[i]);
         if (r < 0)
                 return r;
         return ret_faults->n_items > 0 ? CHANGES_E_FAULTS : 0;

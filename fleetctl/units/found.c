@@ -49,7 +49,8 @@ static int check_known(const Resolved *resolved, const Found *found, Diag *diag)
                                     "not all were found, so nothing was changed (--strict)");
 }
 
-static int look_up(Client *client, const Cli *cli, bool takes_damaged, Found *ret_found, Diag *diag) {
+static int look_up(Client *client, const Cli *cli, bool takes_damaged, Found *ret_found,
+                   Diag *diag) {
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r;
 

@@ -32,7 +32,10 @@ static bool copy_text(const char *text, const char **ret_copy) {
 }
 
 int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
-        _cleanup_(machine_record_done) MachineRecord copy = { .is_leaving = record->is_leaving, .knows_quadlet = record->knows_quadlet, };
+        _cleanup_(machine_record_done) MachineRecord copy = {
+                .is_leaving = record->is_leaving,
+                .knows_quadlet = record->knows_quadlet,
+        };
 
         if (!copy_text(record->address, &copy.address) || !copy_text(record->api, &copy.api) ||
             !copy_text(record->hostname, &copy.hostname) ||

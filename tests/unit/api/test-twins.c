@@ -66,7 +66,8 @@ START_TEST(test_no_quadlet_unit_is_left_to_an_elder) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_second_twin_is_refused, test_no_quadlet_unit_is_left_to_an_elder };
+        const TTest *const tests[] = { test_second_twin_is_refused,
+                                       test_no_quadlet_unit_is_left_to_an_elder };
 
         return tests_run("api twins", tests, ELEMENTSOF(tests));
 }

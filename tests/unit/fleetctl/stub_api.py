@@ -167,7 +167,7 @@ class Cluster:
         rows = []
         for unit in self.units.values():
             if "machineID" in unit:
-                rows.append({"hash": "8bde" + "0" * 36, "machineID": unit["machineID"], "name": unit["name"],
+                rows.append({"hash": digest(unit.get("options")), "machineID": unit["machineID"], "name": unit["name"],
                              "systemdActiveState": "active", "systemdLoadState": "loaded", "systemdSubState": "running"})
         return rows
 

@@ -187,8 +187,42 @@ START_TEST(test_other_sets) {
 }
 END_TEST
 
+START_TEST(test_former_content_that_still_runs_is_awaited) {
+        _cleanup_(world_done) World world = { 0 };
+
+        world_make(&world, (Wanted[]){ { "a.service", "2", LAUNCHED }, { 0 } },
+                   (Present[]){ { "a.service", "2", LAUNCHED, LAUNCHED, NULL, "active" }, { 0 } });
+        world.cluster.states.states[0].hash = strdup("ab71d0d90233c6f33e7bdbd10acd17b5d4275c5d");
+        ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
+        ck_assert_int_eq(world_find(&world, "a.service")->kind, CHANGE_AWAIT);
+}
+END_TEST
+
+START_TEST(test_prune_spares_what_a_container_names) {
+        static const Wanted wanted[] = {
+                { "a@1.container", "[Container]\nImage=x\nNetwork=n.network\nVolume=v@%i.volume:/v",
+                  LAUNCHED },
+                { 0 },
+        };
+        static const Present present[] = { { "n.network", "1", .set = "x" },
+                                           { "unused.network", "1", .set = "x" },
+                                           { "v@.volume", "1", .set = "x" },
+                                           { 0 } };
+        const ChangesOptions options = { .set = "x", .prune = PRUNE_ALL };
+        _cleanup_(world_done) World world = { 0 };
+
+        world_make(&world, wanted, present);
+        ck_assert_int_eq(world_compare(&world, &options), CHANGES_E_FAULTS);
+        ck_assert_uint_eq(world.faults.n_items, 2);
+        ck_assert_str_eq(world.faults.items[1],
+                         "--prune would destroy v@.volume, which a@1.container still names");
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_changes_kinds, test_prune, test_other_sets };
+        const TTest *const tests[] = { test_changes_kinds, test_prune, test_other_sets,
+                                       test_former_content_that_still_runs_is_awaited,
+                                       test_prune_spares_what_a_container_names };
 
         return tests_run("changes", tests, ELEMENTSOF(tests));
 }

@@ -138,9 +138,21 @@ START_TEST(test_plan_as_json) {
 }
 END_TEST
 
+START_TEST(test_changed_image_says_what_to_do) {
+        _cleanup_(world_done) World world = { 0 };
+        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+
+        world_make(&world, (Wanted[]){ { "a.image", "[Image]\nImage=a:2" }, { 0 } },
+                   (Present[]){ { "a.image", "[Image]\nImage=a:1" }, { 0 } });
+        ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
+        ck_assert_int_eq(show_changes(&world.changes, &(ShowOptions){ "." }, &text), 0);
+        ck_assert_ptr_nonnull(strstr(text.data, "run fleetctl restart"));
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_names_only, test_values, test_terminal,
-                                       test_plan_as_json };
+                                       test_plan_as_json, test_changed_image_says_what_to_do };
 
         return tests_run("show", tests, ELEMENTSOF(tests));
 }

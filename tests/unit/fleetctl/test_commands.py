@@ -1196,7 +1196,7 @@ class Lists(CommandTest):
     def test_full_hash_and_all_fields(self):
         self.cluster.add("a.service", PLAIN, "launched")
         self.check("list-units --full --fields=active,hash,load,machine,sub,unit,why --no-legend",
-                   out="active\t8bde%s\tloaded\t%s/10.77.0.11\trunning\ta.service\t-\n" % ("0" * 36, stub_api.MACHINES[0]["id"]))
+                   out="active\t86943ac9f3754cb90f8dd38bf6da7b0cad074592\tloaded\t0c1f1a2b3c4d5e6f708192a3b4c5d6e7/10.77.0.11\trunning\ta.service\t-\n")
 
     def test_list_machines_prints_a_table(self):
         self.cluster.machines.reverse()  # they are sorted by ID
