@@ -108,6 +108,7 @@ struct AgentUnit {
         bool knows_runs : 1;   /* no earlier run of the daemon can have started it unnoticed */
         bool seems_well : 1;   /* it is up although its start failed; decided on again soon */
         bool is_stuck : 1;     /* it is to leave the machine, and cannot be stopped */
+        bool was_down : 1;     /* a pod that was not up when the host last told of it */
         bool may_start : 1;    /* we gave up waiting for a start that may still happen */
 };
 

@@ -305,6 +305,7 @@ static void on_host_unit(const HostUnit *host_unit, void *userdata) {
         }
 
         agent_timer_notice(unit);
+        agent_needs_notice(unit, host_unit);
         agent_mark_work(unit);
         agent_mark_state(unit);
 }

@@ -236,6 +236,32 @@ bool agent_needs_return(const AgentUnit *unit) {
         return unit->needs && unit->needs->is_to_return && is_to_run(unit);
 }
 
+/* Pods. podman's generator has a pod want its containers, but here it never sees them together. */
+
+static void return_to_pod(AgentUnit *unit, const AgentUnit *pod) {
+        if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !is_to_run(unit) || is_up(unit) ||
+            unit->op || unit->done_generation != unit->row.generation)
+                return;
+        if (!unit->needs)
+                (void)agent_needs_read(unit);
+        if (unit->needs && unit->job_kind == AGENT_JOB_NONE &&
+            unit_is_among(&unit->needs->names.to_start, pod->name))
+                needs_begin_again(unit->needs);
+}
+
+void agent_needs_notice(AgentUnit *unit, const HostUnit *host_unit) {
+        const HashMap *units = &unit->agent->units;
+        const bool was_down = unit->was_down;
+
+        if (quadlet_kind(unit->name) != QUADLET_POD || !*host_unit->active)
+                return;
+        unit->was_down = agent_progress(host_unit->active) < 2;
+        if (!was_down || unit->was_down)
+                return;
+        for (HashNode *node = hash_map_first(units); node; node = hash_map_next(units, node))
+                return_to_pod(container_of(node, AgentUnit, node), unit);
+}
+
 /* Moving together */
 
 static const AgentUnit *find_keeper(const AgentUnit *other) {

@@ -26,6 +26,9 @@ void agent_needs_stop(const AgentUnit *other);
 /* `other` was started: start those units again. */
 void agent_needs_started(const AgentUnit *other);
 
+/* The host tells of a unit. If it is a pod that has come up, start its launched containers again. */
+void agent_needs_notice(AgentUnit *unit, const HostUnit *host_unit);
+
 /* Has it stopped, or will it, with a unit after which it is to be started again? */
 bool agent_needs_return(const AgentUnit *unit);
 

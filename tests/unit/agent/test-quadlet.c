@@ -70,10 +70,36 @@ START_TEST(test_named_files_have_a_limit_together) {
 }
 END_TEST
 
+START_TEST(test_launched_containers_return_with_their_pod) {
+        static const char member[] = "[Container]\nImage=good\nPod=p.pod\n",
+                          pod[] = "[Pod]\nPodName=p\n";
+        Sim sim;
+
+        set_up(&sim);
+        rig_set_unit(&sim.rig, "p.pod", pod, JOB_STATE_INACTIVE, 1);
+        set_row(&sim, "p.pod", pod, JOB_STATE_LAUNCHED, 1);
+        launch(&sim, member, 1);
+        set_row(&sim, "loaded.container", member, JOB_STATE_LOADED, 1);
+        set_row(&sim, "other.container", good, JOB_STATE_LAUNCHED, 1);
+
+        fake_machine_unit_fall(sim.machines[0].fake, "p-pod.service");
+        fake_machine_unit_exit(sim.machines[0].fake, "a.service", true);
+        fake_machine_unit_exit(sim.machines[0].fake, "other.service", true);
+        rig_run_ms(&sim.rig, 1000);
+        ck_assert(!is_active(&sim, "a.service"));
+        fake_machine_unit_revive(sim.machines[0].fake, "p-pod.service");
+        rig_run_ms(&sim.rig, 1000);
+        ck_assert(is_active(&sim, "a.service"));
+        ck_assert(!is_active(&sim, "loaded.service") && !is_active(&sim, "other.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_failed_pull_and_the_way_back_touch_nothing,
                                        test_next_request_ends_a_pull, test_named_files_are_awaited,
-                                       test_named_files_have_a_limit_together };
+                                       test_named_files_have_a_limit_together,
+                                       test_launched_containers_return_with_their_pod };
 
         return tests_run("agent quadlet", tests, ELEMENTSOF(tests));
 }
