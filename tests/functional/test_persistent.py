@@ -54,11 +54,12 @@ class PersistentTimers(ClusterTest):
     def test_a_run_ends_on_the_machine_that_hands_its_timer_over(self):
         first, second = self.start("long")
         (first.root / "run/slow-long").touch()
+        self.addCleanup((first.root / "run/slow-long").unlink, missing_ok=True)  # else a failure keeps the machine from leaving
         self.make_due(1, "long")
         wait_for(lambda: runs(first, "long"), what="it runs")
         first.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
         text = f"waits for machine {first.id[:8]}, which may still run it"
-        wait_for(lambda: self.cluster.record(f"state/{second.id}/long.timer")["waits"] == text and not first.is_active("long.timer"))
+        wait_for(lambda: (self.cluster.record(f"state/{second.id}/long.timer") or {}).get("waits") == text and not first.is_active("long.timer"))
         (first.root / "run/slow-long").unlink()
         self.wait_elapsed(second, "long")
         self.assertEqual([runs(first, "long"), runs(second, "long")], [ONCE, []])
