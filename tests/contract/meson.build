@@ -22,7 +22,9 @@ store_contract = executable('store-contract',
   include_directories: root)
 
 foreach backend : ['memory-virtual', 'memory-real', 'sqlite', 'etcd', 'served', 'etcd-tls', 'etcd-auth']
-  test('store-contract-' + backend, store_contract, args: backend, suite: 'contract', timeout: 300, depends: [tls, sqlite_module, sqlite_fault, store_server])
+  test('store-contract-' + backend, store_contract, args: backend, suite: 'contract', timeout: 300,
+    priority: backend.startswith('etcd-') ? 1 : 0, # they wait for a minute: beside others, not at the end
+    depends: [tls, sqlite_module, sqlite_fault, store_server])
 endforeach
 
 served_fixture = static_library('served_fixture', 'served-fixture.c', etcd_proto[1],

@@ -25,23 +25,25 @@ endforeach
 story = static_library('story', 'mirror.c', 'story.c', 'story-calm.c', 'story-check.c', 'story-hand.c', 'story-history.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c',
   dependencies: check, link_with: [sim_cluster, fleetd_parts], include_directories: root)
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
-test('sim stories', simulate, args: ['--seeds', '100', '--steps', '8000'], suite: 'sim', timeout: 120)
+# A story takes four times as long with sanitizers.
+slowness = get_option('b_sanitize') == 'none' ? 1 : 4
+test('sim stories', simulate, args: ['--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 120)
 # Seeds of stories that once broke a promise.
 foreach seed : ['366', '373', '1958', '5230', '6172', '9391', '81781', '107119', '202550', '504677', '1221062523', '1566074156', '5000001295', '5000002017', '5000003178', '5000003788', '5000005018', '5000012812', '5000013196', '5000014268', '20261222258', '1003237747922', '1271828191665', '2002769172476']
   test('sim story ' + seed, simulate, args: ['--seed', seed, '--steps', '8000'], suite: 'sim', timeout: 120)
 endforeach
 # Strained stories: a slow and full store, and configurations that change (story-strain.h).
-test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds', '60', '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim strained stories', simulate, args: ['--seed', '5000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Lifelike stories: machines with more than fleet on them (story-life.h).
-test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', '60', '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim lifelike stories', simulate, args: ['--seed', '1000000000000', '--seeds', (60 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with instances that are spread (story-spread.h).
 test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with persistent timers (story-timers.h).
 test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with memory, drains and rebalancing (story-orders.h).
-test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds', '40', '--steps', '8000'], suite: 'sim', timeout: 240)
+test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds', (40 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: 'sim', timeout: 120)
-test('sim fresh stories', simulate, args: ['--fresh', '--seeds', '100', '--steps', '8000'], suite: 'sim', timeout: 120)
+test('sim fresh stories', simulate, args: ['--fresh', '--seeds', (100 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 120)
 
 # Tests of the checks that the stories are judged by.
 foreach name : ['mirror', 'checks', 'story-check']
