@@ -245,6 +245,9 @@ static void check_start(Story *story, size_t machine, const StoryUnit *unit) {
 
         if (unit->kind == STORY_GLOBAL || !is_in_touch(story, machine))
                 return;
+        /* An order has moved it while it was starting here: its successor does not wait. */
+        if (story->orders.from[unit - story->units] == '0' + (int)machine)
+                return;
         for (size_t i = 0; i < story->options.n_machines; i++) {
                 const MirrorRow *row = &record->rows[i];
 
