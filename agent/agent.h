@@ -97,7 +97,7 @@ int agent_dump(const Agent *agent, DumpUnit **ret_units, size_t *ret_n_units);
  * loop, when no unit is left on the host. */
 void agent_leave(Agent *agent, void (*left)(Agent *agent, void *userdata), void *userdata);
 
-/* The machine shuts down: leaving does not wait for the units that systemd stops after this daemon. */
+/* The machine shuts down: leaving does not wait for stops that systemd puts after this daemon's. */
 void agent_expect_shutdown(Agent *agent);
 
 /* Stop waiting for successors: stop and unload every unit here. Call after agent_leave(). */

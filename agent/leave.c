@@ -74,6 +74,11 @@ void agent_expect_shutdown(Agent *agent) {
         agent->is_shutdown = true;
 }
 
+static bool unit_is_let_go(const AgentUnit *unit) {
+        return unit->agent->stay == AGENT_EMPTIES ||
+               (!agent_row(unit) && unit->move == AGENT_MOVE_OVER);
+}
+
 /* Units of these types come before basic.target, so in a shutdown their stop waits for ours. */
 static bool unit_outlasts_us(const AgentUnit *unit) {
         static const char *const types[] = { ".automount", ".mount", ".path", ".socket", ".swap" };
@@ -95,7 +100,7 @@ static size_t agent_count_leaving(Agent *agent) {
                 const HostUnit *host_unit = host_find(agent->host, unit->name);
                 bool runs = host_unit && agent_is_running(host_unit->active);
 
-                if (unit_outlasts_us(unit))
+                if (unit_is_let_go(unit) && unit_outlasts_us(unit))
                         continue;
                 agent->n_leaving += runs || unit->op || (host_unit && host_unit->hash[0] != '\0');
                 n_open += runs && !unit_has_no_successor(unit);

@@ -95,6 +95,21 @@ START_TEST(test_handing_over) {
 }
 END_TEST
 
+START_TEST(test_a_shutdown_awaits_the_successor_of_a_socket_and_not_its_stop) {
+        Sim sim;
+        size_t i;
+
+        set_up(&sim, 1, 2);
+        i = run_unit(&sim, "a.socket",
+                     "[Socket]\nAccept=yes\n[X-Fake]\nStartDelayMs=3000\nStopDelayMs=60000\n");
+        agent_expect_shutdown(sim.machines[i].agent);
+        sim_leave(&sim, i);
+        wait_left(&sim, i, "a.socket", 5000);
+        ck_assert(is_on(&sim, 1 - i, "a.socket"));
+        sim_done(&sim);
+}
+END_TEST
+
 /* Units that fit nowhere else, or run everywhere, are stopped in the end, and waited for; the
  * placement says why. When the machine returns, they run again. */
 START_TEST(test_no_other_place) {
@@ -369,6 +384,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_handing_over,
+                test_a_shutdown_awaits_the_successor_of_a_socket_and_not_its_stop,
                 test_no_other_place,
                 test_the_only_machine,
                 test_several_at_once,
