@@ -8,13 +8,14 @@
 #include "fleetctl/units/expand.h"
 #include "lib/unit/quadlet.h"
 
-/* If the cluster cannot say, the command will find that out, too. */
-static bool cluster_has(Client *client, char *word) {
+/* Returns 1, 0, or a negative errno. */
+static int cluster_has(Client *client, char *word) {
         _cleanup_(unit_done) Unit unit = { 0 };
         char *slash = strrchr(word, '/'), *name = slash ? slash + 1 : word;
         Diag diag = { 0 };
+        int r = client_get_units(client, &(StrList){ &name, 1 }, &unit, &diag);
 
-        return client_get_units(client, &(StrList){ &name, 1 }, &unit, &diag) == 0 && unit.name;
+        return r < 0 ? r : !!unit.name;
 }
 
 static int complete(Cli *cli, char **word) {
@@ -34,7 +35,8 @@ static int complete(Cli *cli, char **word) {
                         return EXIT_OK;
                 if (cli_client(cli, &client) < 0)
                         return EXIT_FAILED;
-                if (!cluster_has(client, service) || cluster_has(client, *word))
+                /* In doubt the word means what it says: it may be about to be destroyed. */
+                if (cluster_has(client, service) != 1 || cluster_has(client, *word) != 0)
                         return EXIT_OK;
         }
         free(*word);

@@ -16,6 +16,8 @@ class Words(ClusterTest):
     def test_a_service_whose_short_name_looks_like_podmans(self):
         self.cluster.put_unit("db.volume.service", service())
         self.cluster.fleetctl("start", "db.volume").ok()
+        self.cluster.etcdctl("put", "/fleet/unit/db.volume", "damaged")
+        self.assertEqual(self.cluster.fleetctl("destroy", "elsewhere/db.volume").ok(), "Destroyed db.volume\n")
         self.assertEqual(self.cluster.fleetctl("destroy", "elsewhere/db.volume").ok(), "Destroyed db.volume.service\n")
 
     def test_ranges_and_patterns(self):
