@@ -9,11 +9,12 @@ TIMERS = {
     "fired.timer": "[Timer]\nOnActiveSec=0\nOnUnitActiveSec=10h\n",
     "waits.timer": "[Timer]\nOnActiveSec=10h\n",
 }
-SECONDS = {"h": 3600, "min": 60, "s": 1, "ms": 1e-3, "us": 1e-6}
+# The units that systemctl prints, as systemd.time(7) defines them. The times count from the boot of the host, however long ago.
+SECONDS = {"y": 31557600, "month": 2629800, "w": 604800, "d": 86400, "h": 3600, "min": 60, "s": 1, "ms": 1e-3, "us": 1e-6}
 
 
 def seconds(text):
-    """Convert a time span of systemctl, such as 11h 10min 56.294427s."""
+    """Convert a time span of systemctl, such as 1d 11h 10min 56.294427s."""
     return sum(float(number) * SECONDS[unit] for number, unit in re.findall(r"([0-9.]+)([a-z]+)", text))
 
 
