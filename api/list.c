@@ -44,6 +44,8 @@ void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCall
         list->machine_prefix = list_parameter(exchange, "machinePrefix");
         list->is_large = list_parameter_is(exchange, "pages", "large");
         list->is_terse = list_parameter_is(exchange, "terse", "true");
+        list->is_stateless = list_parameter_is(exchange, "states", "false");
+        list->wants_current = list_parameter_is(exchange, "current", "true");
         if (can_begin_a_name(list->unit_prefix) && can_begin_a_name(list->machine_prefix))
                 return list;
         list_reply(list, (Page){ 0 }, NULL);
@@ -76,12 +78,18 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
                 list->then(call, page);
 }
 
+static int64_t page_limit(const ListCall *list) {
+        if (!list->is_large)
+                return list->call.token_limit;
+        if (list->kind != RECORD_UNIT)
+                return LIST_LARGE_RECORDS;
+        return list->is_stateless ? LIST_LARGE_STATELESS : LIST_LARGE_UNITS;
+}
+
 static void read_page(ListCall *list) {
         RegistryRange range = list_stretch(list, list->kind, *list->until ? list->until : NULL);
 
-        range.limit = list->call.token_limit;
-        if (list->is_large)
-                range.limit = list->kind == RECORD_UNIT ? LIST_LARGE_UNITS : LIST_LARGE_RECORDS;
+        range.limit = page_limit(list);
         api_call_read(&list->call, &range, on_page);
 }
 

@@ -12,7 +12,8 @@ enum {
         LIST_LARGE_BYTES = 1024 * 1024,
         LIST_LARGE_RECORDS = 4000, /* ...or with so many records read */
         LIST_LARGE_UNITS = 500, /* ...or units: each takes a read, and clients wait only seconds */
-        LIST_ENTRY_BYTES = 64,  /* what an entry takes beside its texts, roughly */
+        LIST_LARGE_STATELESS = 2000, /* ...or units whose states are not read */
+        LIST_ENTRY_BYTES = 64,       /* what an entry takes beside its texts, roughly */
 };
 
 /* The start of every list's call. Strings are owned. */
@@ -23,6 +24,8 @@ typedef struct ListCall {
         char *machine_prefix; /* machinePrefix=, or NULL */
         bool is_large;        /* pages=large */
         bool is_terse;        /* terse=true */
+        bool is_stateless;    /* states=false */
+        bool wants_current;   /* current=true */
         char until[3];    /* list_read() stops at this place, and another page follows; or empty */
         RecordKind kind;  /* of list_read() */
         ApiReadStep then; /* likewise */

@@ -26,10 +26,14 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
-        for (size_t i = 0; i < n_records; i++)
-                if (!page->records[i].is_bad &&
-                    begins_with(page->records[i].key.unit, list->unit_prefix))
-                        states[n_states++] = list_state_of(&page->records[i]);
+        for (const Record *record = page->records; record < page->records + n_records; record++) {
+                if (record->is_bad || !begins_with(record->key.unit, list->unit_prefix))
+                        continue;
+                states[n_states] = list_state_of(record);
+                if (list->wants_current)
+                        states[n_states].current = job_state_to_string(record->state.state);
+                n_states++;
+        }
         list_reply(list, (Page){ .states = states, .n_states = n_states },
                    more || !*list->until ? last : list->until);
 }

@@ -58,7 +58,7 @@ static bool item_is_global(const UnitsItem *item, int *ret_error) {
 }
 
 /* Fill in a Unit that borrows everything from the item. */
-static int item_to_unit(const UnitsItem *item, Unit *ret_unit) {
+static int item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret_unit) {
         int r;
         bool is_global = item_is_global(item, &r);
 
@@ -74,10 +74,11 @@ static int item_to_unit(const UnitsItem *item, Unit *ret_unit) {
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
         };
-        if (!is_global) {
+        if (is_global)
+                return 0;
+        ret_unit->machine_id = item->machine;
+        if (!item->machine || !units->list.is_stateless)
                 ret_unit->current_state = job_state_to_string(item->current);
-                ret_unit->machine_id = item->machine;
-        }
         return 0;
 }
 
@@ -95,7 +96,7 @@ static void units_reply_one(UnitsCall *units) {
                 return;
         }
 
-        r = item_to_unit(item, &unit);
+        r = item_to_unit(units, item, &unit);
         if (r == 0)
                 r = unit_encode(&unit, &body);
         if (r == 0)
@@ -117,7 +118,7 @@ static void units_reply_page(UnitsCall *units) {
 
         for (size_t i = 0; i < units->n_shown && r == 0; i++)
                 if (item_is_shown(&units->items[i]))
-                        r = item_to_unit(&units->items[i], &entities[page.n_units++]);
+                        r = item_to_unit(units, &units->items[i], &entities[page.n_units++]);
         if (r == 0)
                 list_reply(&units->list, page, units->more ? units->last : NULL);
         else
@@ -195,7 +196,7 @@ static void units_fetch_states(ApiCall *call) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
-        for (size_t i = 0; i < units->n_shown; i++) {
+        for (size_t i = 0; !units->list.is_stateless && i < units->n_shown; i++) {
                 if (units->items[i].machine)
                         units->placed[units->n_placed++] = i;
         }

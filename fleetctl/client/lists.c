@@ -7,12 +7,13 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/current.h"
 #include "lib/unit/unit-name.h"
 
 enum {
         QUERIES_MAX = 64, /* more prefixes are replaced by what they have in common */
-        /* States in the order of units cost the server a read each. Where more than these match, it is
-         * cheaper to have it go through all. */
+        /* States in the order of units cost the server a read each, in a list of units, too. Where more
+         * than these match, it is cheaper to have it go through all. */
         STATES_BY_UNIT_MAX = 1000,
 };
 
@@ -29,7 +30,8 @@ typedef struct Query {
         const char *collection; /* with its fixed parameters */
         const char *parameter;  /* "NAME=", of one more */
         const char *value;      /* its value; empty = leave it out */
-        size_t n_states_max;    /* stop after the page that has reached so many; 0 = never */
+        size_t n_entries_max;   /* stop after the page that has reached so many; 0 = never */
+        bool is_stateless;      /* ask for units without their current states */
 } Query;
 
 /* --- pages --- */
@@ -107,7 +109,7 @@ static int take_reply(const Query *query, Paging *paging) {
 
         paging->held = paging->request.reply;
         paging->request.reply = buf_make(0);
-        if (query->n_states_max == 0 && paging->held.data)
+        if (query->n_entries_max == 0 && paging->held.data)
                 paging->token = page_peek_token(paging->held.data);
         if (!paging->token) {
                 r = decode_held(&paging->request);
@@ -126,6 +128,8 @@ static int read_next_page(const Query *query, Paging *paging) {
         r = buf_printf(&path, "/fleet/v1/%s", query->collection);
         if (r == 0 && *query->value)
                 r = add_parameter(&path, query->parameter, query->value);
+        if (r == 0 && query->is_stateless)
+                r = add_parameter(&path, "states=", "false");
         if (r == 0 && paging->token)
                 r = add_parameter(&path, "nextPageToken=", paging->token);
         if (r < 0)
@@ -140,17 +144,19 @@ static int read_next_page(const Query *query, Paging *paging) {
         return r < 0 ? r : take_reply(query, paging);
 }
 
-/* If it stops early, `ret_page` has the token of the rest. */
-static int read_pages(const Query *query, Page *ret_page, Diag *diag) {
-        _cleanup_(paging_done) Paging paging = { .all = ret_page, .diag = diag };
+/* If it stops early, `page` has the token of the rest, from which another call continues. */
+static int read_pages(const Query *query, Page *page, Diag *diag) {
+        _cleanup_(paging_done) Paging paging = { .all = page, .diag = diag };
         int r;
 
+        paging.token = TAKE(page->next_page_token);
         do
                 r = read_next_page(query, &paging);
         while (r == 0 && paging.token &&
-               (query->n_states_max == 0 || ret_page->n_states < query->n_states_max));
+               (query->n_entries_max == 0 ||
+                page->n_states + page->n_units < query->n_entries_max));
         if (r == 0)
-                ret_page->next_page_token = TAKE(paging.token);
+                page->next_page_token = TAKE(paging.token);
         return r;
 }
 
@@ -223,12 +229,33 @@ static int read_states_of_units(const Query *query, Page *ret_page, Diag *diag) 
         int r;
 
         by_unit.collection = "state";
-        by_unit.n_states_max = STATES_BY_UNIT_MAX;
+        by_unit.n_entries_max = STATES_BY_UNIT_MAX;
         r = read_pages(&by_unit, ret_page, diag);
         if (r < 0 || !ret_page->next_page_token)
                 return r;
         page_done(ret_page);
         return read_pages(query, ret_page, diag);
+}
+
+/* Once the list has turned out to be long, its rest comes without states, and these come by machine. */
+static int read_units(const Query *query, Page *ret_page, Diag *diag) {
+        _cleanup_(page_done) Page states = { 0 };
+        Query first = *query, rest = *query, by_machine = *query;
+        int r;
+
+        first.n_entries_max = STATES_BY_UNIT_MAX;
+        r = read_pages(&first, ret_page, diag);
+        if (r < 0 || !ret_page->next_page_token)
+                return r;
+
+        rest.is_stateless = true;
+        r = read_pages(&rest, ret_page, diag);
+        if (r < 0 || !current_is_missing(ret_page))
+                return r;
+
+        by_machine.collection = "state?order=machine&terse=true&current=true";
+        r = read_pages(&by_machine, &states, diag);
+        return r < 0 ? r : current_fill_in(ret_page, &states, diag);
 }
 
 int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_page, Diag *diag) {
@@ -245,6 +272,8 @@ int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_p
                 query.value = prefixes.items[i];
                 if (kind == LIST_STATES && !is_by_machine && *query.value)
                         r = read_states_of_units(&query, &part, diag);
+                else if ((kind == LIST_UNITS || kind == LIST_UNITS_AND_SETS) && !is_by_machine)
+                        r = read_units(&query, &part, diag);
                 else
                         r = read_pages(&query, &part, diag);
                 is_whole = has_others(&part, is_by_machine, query.value);

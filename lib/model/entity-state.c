@@ -11,6 +11,7 @@ static const struct {
         char key[sizeof("systemdActiveState")];
         size_t offset;
 } members[] = {
+        { "currentState", offsetof(UnitState, current) },
         { "hash", offsetof(UnitState, hash) },
         { "machineID", offsetof(UnitState, machine_id) },
         { "name", offsetof(UnitState, name) },

@@ -84,10 +84,11 @@ typedef struct UnitState {
         const char *name;
         const char *machine_id;
         const char *hash;
-        const char *load;   /* systemdLoadState */
-        const char *active; /* systemdActiveState */
-        const char *sub;    /* systemdSubState */
-        const char *why;    /* our addition ("why"): why the last request failed there, or NULL */
+        const char *load;    /* systemdLoadState */
+        const char *active;  /* systemdActiveState */
+        const char *sub;     /* systemdSubState */
+        const char *why;     /* our addition ("why"): why the last request failed there, or NULL */
+        const char *current; /* our addition ("currentState"), on request: as in a Unit */
 } UnitState;
 
 /* Free the members and zero them; append as JSON. As described above. */

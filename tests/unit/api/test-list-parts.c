@@ -28,8 +28,8 @@ static void append_entries(const Page *page, Buf *text) {
         int r = 0;
 
         for (size_t i = 0; i < page->n_units; i++)
-                r |= buf_printf(text, "%s/%s:%s ", page->units[i].machine_id, page->units[i].name,
-                                page->units[i].current_state);
+                r |= buf_printf(text, "%s/%s:%s ", page->units[i].machine_id ?: "-",
+                                page->units[i].name, page->units[i].current_state ?: "-");
         for (size_t i = 0; i < page->n_states; i++)
                 r |= buf_printf(text, "%s/%s ", page->states[i].machine_id, page->states[i].name);
         for (size_t i = 0; i < page->n_machines; i++)
@@ -153,6 +153,29 @@ START_TEST(test_large_pages_end_by_bytes) {
 }
 END_TEST
 
+/* A client can join the two lists, and the store is spared a read for each unit. */
+START_TEST(test_units_and_their_states_apart) {
+        Fixture *f = start_three(100);
+        uint64_t n_reads;
+
+        put_unit(f, "y.path", "inactive", 1);
+        n_reads = store_stats(f->store).n_requests;
+        (void)expect_list(f, "units?pages=large&states=false",
+                          "b2/v.path:- b2/w@1.path:- a/w@2.path:- b1/x.path:- -/y.path:inactive ");
+        ck_assert_uint_eq(store_stats(f->store).n_requests - n_reads,
+                          3); /* units, file, placements */
+
+        expect(f, "GET", "/fleet/v1/state?order=machine&machinePrefix=a&current=true", NULL, 200,
+               "{\"states\":[{\"currentState\":\"launched\",\"machineID\":\"a\",\"name\":\"w@2."
+               "path\","
+               "\"systemdActiveState\":\"active\"}]}");
+        expect(f, "GET", "/fleet/v1/state?order=machine&machinePrefix=a", NULL, 200,
+               "{\"states\":[{\"machineID\":\"a\",\"name\":\"w@2.path\","
+               "\"systemdActiveState\":\"active\"}]}");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_facts_are_shown_on_request) {
         Fixture *f = fixture_new(100);
 
@@ -220,9 +243,13 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_prefixes_select,          test_lists_by_machine_and_leftovers,
-                test_large_pages_end_by_bytes, test_facts_are_shown_on_request,
-                test_waits_in_a_large_cluster, test_large_pages_end_by_files,
+                test_prefixes_select,
+                test_lists_by_machine_and_leftovers,
+                test_large_pages_end_by_bytes,
+                test_facts_are_shown_on_request,
+                test_waits_in_a_large_cluster,
+                test_large_pages_end_by_files,
+                test_units_and_their_states_apart,
         };
 
         return tests_run("api list parts", tests, ELEMENTSOF(tests));

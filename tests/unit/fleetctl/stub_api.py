@@ -309,6 +309,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 rows = [row for row in rows if (row.get(member) or "").startswith(query[parameter][0])]
         start = int(query.get("nextPageToken", ["0"])[0])
         page = rows[start:start + cluster.page_size]
+        if cluster.knows_prefixes and query.get("states") == ["false"]:
+            page = [{key: value for key, value in row.items() if key != "currentState" or "machineID" not in row} for row in page]
         body = {}
         if page:
             body["states" if kind == "state" else kind] = page

@@ -59,6 +59,36 @@ class Scopes(CommandTest):
         self.check(f"list-units {NAMES} web@*", out="".join(f"{name}\n" for name in names))
         self.assertEqual(["order=machine" in query for query in self.queries()], [False, False, True, True, True])
 
+    def add_many(self):
+        """Add units that come before all others in the stub's list, and fill two of its pages."""
+        others, self.cluster.units = self.cluster.units, {}
+        for i in range(1000):
+            self.cluster.add(f"a@{i}.service", PLAIN, "inactive")
+        self.cluster.units.update(others)
+
+    def test_many_units_get_their_states_by_machine(self):
+        self.add_many()
+        self.cluster.units["web@2.service"]["why"] = "the leader's"
+        self.cluster.states = [
+            {"name": "db.service", "machineID": self.ids[1], "currentState": "launched", "why": "a surplus copy's"},
+            {"name": "gone.service", "machineID": self.ids[0], "currentState": "launched"},
+            {"name": "web@1.service", "machineID": self.ids[0], "currentState": "loaded", "why": "systemd's"},
+            {"name": "web@2.service", "machineID": self.ids[0], "currentState": "launched", "why": "systemd's"},
+        ]
+        self.check(f"list-unit-files {NAMES},state,why --dstate=launched",
+                   out="db.service\tinactive\t-\nmail.timer\tinactive\t-\nweb@1.service\tloaded\t\tsystemd's\n"
+                   "web@2.service\tlaunched\tthe leader's\n")
+        self.assertEqual(self.queries()[2:], ["units?pages=large&states=false&nextPageToken=1000", "state?order=machine&terse=true&current=true"])
+
+        del self.cluster.states[2]["currentState"]
+        self.assertIn("servers of different versions", self.run_raw("list-unit-files").stderr)
+
+    def test_many_units_of_an_earlier_server_have_their_states(self):
+        self.add_many()
+        self.cluster.knows_prefixes = False
+        self.check(f"list-unit-files {NAMES} --state=launched", out="db.service\nmail.timer\nweb@1.service\nweb@2.service\n")
+        self.assertEqual([query.partition("?")[0] for query in self.queries()], ["units"] * 3)
+
     def test_a_unit_that_has_moved_is_shown_once(self):
         self.cluster.add("all.service", PLAIN + "[X-Fleet]\nGlobal=true\n", "launched")
         copies = (("db.service", 1), ("all.service", 1), ("db.service", 0), ("all.service", 0), ("b.service", 2))
