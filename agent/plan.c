@@ -6,6 +6,7 @@
 #include "agent/plan.h"
 
 #include "lib/base/macro.h"
+#include "lib/unit/active-state.h"
 
 const char *agent_step_to_string(AgentStep step) {
         static const char *const names[_AGENT_STEP_MAX] = {
@@ -31,14 +32,10 @@ bool agent_is_running(const char *active) {
         return *active != '\0' && !streq(active, "inactive") && !streq(active, "failed");
 }
 
-static bool is_up(const char *active) {
-        return streq(active, "active") || streq(active, "reloading") || streq(active, "refreshing");
-}
-
 unsigned agent_progress(const char *active) {
         if (!agent_is_running(active) || streq(active, "deactivating"))
                 return 0;
-        return is_up(active) ? 2 : 1;
+        return active_state_is_up(active) ? 2 : 1;
 }
 
 /* Must the unit be stopped before it counts as down or is unloaded? */
@@ -64,7 +61,7 @@ static AgentStep plan_launched(const AgentSituation *situation) {
         if (situation->is_restart_due && agent_is_running(situation->active))
                 return AGENT_STEP_RESTART;
         /* A program that keeps failing is up now and then. The host does not take that for a start. */
-        if (is_up(situation->active) && !situation->is_failed)
+        if (active_state_is_up(situation->active) && !situation->is_failed)
                 return AGENT_STEP_DONE;
         return when_free(situation, AGENT_STEP_START);
 }
@@ -73,9 +70,9 @@ static AgentStep plan_launched(const AgentSituation *situation) {
 static AgentStep plan_change(const AgentSituation *situation) {
         if (!must_stop(situation))
                 return when_free(situation, AGENT_STEP_LOAD);
-        if (situation->row->desired == JOB_STATE_LAUNCHED && is_up(situation->active) &&
-            !situation->must_stop && !situation->must_wait && !situation->must_restart &&
-            !situation->is_restart_due)
+        if (situation->row->desired == JOB_STATE_LAUNCHED &&
+            active_state_is_up(situation->active) && !situation->must_stop &&
+            !situation->must_wait && !situation->must_restart && !situation->is_restart_due)
                 return AGENT_STEP_REPLACE;
         return AGENT_STEP_STOP;
 }

@@ -10,6 +10,7 @@
  */
 
 #include "api/wait.h"
+#include "lib/unit/active-state.h"
 
 static bool is_global(const WaitUnit *unit) {
         return !unit->machine && unit->kind == WAIT_KIND_GLOBAL;
@@ -70,10 +71,8 @@ static WaitOutcome judge_launched(const WaitUnit *unit, const WaitState *state,
                 *ret_why = "it was started and has failed; see: fleetctl journal";
                 return WAIT_FAILED;
         }
-        return streq(active, "active") || streq(active, "reloading") ||
-                               streq(active, "refreshing") || streq(active, "inactive")
-                       ? WAIT_REACHED
-                       : WAIT_PENDING;
+        return active_state_is_up(active) || streq(active, "inactive") ? WAIT_REACHED
+                                                                       : WAIT_PENDING;
 }
 
 static WaitOutcome judge_state(const WaitUnit *unit, const WaitState *state, WaitTarget target,

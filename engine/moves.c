@@ -14,13 +14,14 @@
 #include "engine/fit.h"
 #include "engine/movable.h"
 #include "lib/base/log.h"
+#include "lib/unit/active-state.h"
 
 /* Watching */
 
 static CopyState copy_state(const StateRecord *state) {
         if (state->is_stuck)
                 return COPY_UNSTOPPABLE;
-        if (streq(state->active, "active") || streq(state->active, "reloading"))
+        if (active_state_is_up(state->active))
                 return COPY_ACTIVE;
         if (state->why || streq(state->active, "failed"))
                 return COPY_FAILED;

@@ -12,7 +12,9 @@ enum { NAMED_UNITS_MAX = 100 /* per family */ };
 static const char *state_of(const DumpUnit *unit) {
         if (!unit->has_state)
                 return "";
-        return unit->state.why ? "failed" : unit->state.active;
+        if (unit->state.why)
+                return "failed";
+        return streq(unit->state.active, "refreshing") ? "reloading" : unit->state.active;
 }
 
 static int append_states(const DumpUnit *units, size_t n_units, Buf *out) {

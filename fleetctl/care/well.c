@@ -6,6 +6,7 @@
 
 #include "fleetctl/client/order.h"
 #include "fleetctl/client/patience.h"
+#include "lib/unit/active-state.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -31,7 +32,7 @@ int well_list_active(Care *care, const char *machine, StrList *names) {
                 const UnitState *state = &page.states[i];
 
                 if (state->name && streq_optional(state->machine_id, machine) &&
-                    streq_optional(state->active, "active"))
+                    active_state_is_up(state->active))
                         r = strlist_add(names, state->name);
         }
         return r;

@@ -9,6 +9,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/units/resolve.h"
 #include "lib/base/macro.h"
+#include "lib/unit/active-state.h"
 
 enum {
         JSON_MAX_BYTES = 256 * 1024 * 1024,
@@ -71,7 +72,7 @@ static int append_states(Status *status, const Unit *unit, Buf *out) {
 
                 if (!is_of(status, state, unit))
                         continue;
-                is_active |= state->active && streq(state->active, "active");
+                is_active |= active_state_is_up(state->active);
                 r = buf_append_string(out, n++ > 0 ? "," : "");
                 if (r == 0)
                         r = unit_state_encode(state, out);

@@ -117,7 +117,7 @@ MUTATIONS = [
      ".generation = agent_needs_return(unit) ? 0 : unit->done_generation,", ".generation = unit->done_generation,",
      "tests/unit/agent/test-needs", "what systemd stopped with a replaced unit runs again, also if fleetd crashes meanwhile"),
     ("agent-takes-a-moment-for-a-start", "agent/plan.c",
-     "if (is_up(situation->active) && !situation->is_failed)", "if (is_up(situation->active))",
+     "if (active_state_is_up(situation->active) && !situation->is_failed)", "if (active_state_is_up(situation->active))",
      "tests/sim/simulate", "whoever starts a unit that keeps failing is told so"),
     ("agent-hides-a-failed-start", "agent/step.c",
      "PREPARE)\n                agent_set_done(unit, op->generation, why);\n",

@@ -76,8 +76,8 @@ class Care(CommandTest):
         self.cluster.states = [{"name": "a.service", "machineID": id, "systemdActiveState": word} for id, word in zip(self.ids, ("failed", "active"))]
         self.fails("reboot --timeout=0.1 web1", "it is back, but a.service does not run there")
         self.assertEqual(self.sent("DELETE"), [])
-        self.cluster.states[0]["systemdActiveState"] = "active"
-        self.assertIn("Machine web1 is back\n", self.run_raw("reboot", "--healthy-for=0", "web1").stdout)
+        for self.cluster.states[0]["systemdActiveState"] in ("active", "reloading", "refreshing"):
+            self.assertIn("Machine web1 is back\n", self.run_raw("reboot", "--healthy-for=0", "--timeout=0.1", "web1").stdout)
 
 
 if __name__ == "__main__":

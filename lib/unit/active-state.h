@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* systemd's ActiveState (org.freedesktop.systemd1(5)). */
+
+#include <stdbool.h>
+
+#include "lib/base/macro.h"
+
+/* Has the unit started, and does it still run? "refreshing" is new in systemd 257. Takes NULL. */
+static inline bool active_state_is_up(const char *state) {
+        return state &&
+               (streq(state, "active") || streq(state, "reloading") || streq(state, "refreshing"));
+}
