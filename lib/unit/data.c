@@ -9,6 +9,8 @@
 
 #include "lib/base/macro.h"
 
+static const char word_ends[] = " \t\n\\\"'";
+
 /* Does `text` begin with `word`, followed by its end or by one of `ends`? */
 static bool begins_with_word(const char *text, const char *word, const char *ends) {
         return begins_with(text, word) && strchr(ends, text[strlen(word)]);
@@ -63,6 +65,26 @@ static bool mount_holds_data(const char *value) {
                source_holds_data(source + 1, value);
 }
 
+/* PATH[:FLAGS] */
+static bool rootfs_holds_data(const char *value) {
+        const char *colon = strrchr(value, ':');
+
+        return source_holds_data(value, colon ? colon + 1 : "");
+}
+
+/* Any flag that mounts something counts, whatever follows it. */
+static bool flags_hold_data(const char *value) {
+        static const char flags[][16] = { "-v", "--volume", "--mount", "--rootfs" };
+
+        for (const char *word = value; *word; word += strcspn(word, word_ends)) {
+                word += strspn(word, word_ends);
+                for (size_t i = 0; i < ELEMENTSOF(flags); i++)
+                        if (begins_with(word, flags[i]))
+                                return true;
+        }
+        return false;
+}
+
 /* An empty value resets the list. */
 static bool any_holds_data(const UnitFile *file, const char *name,
                            bool (*holds_data)(const char *value)) {
@@ -88,7 +110,9 @@ bool unit_data_is_local(const UnitFile *file) {
         if (says_movable(data))
                 return false;
         return streq_optional(data, "local") || any_holds_data(file, "Volume", volume_holds_data) ||
-               any_holds_data(file, "Mount", mount_holds_data);
+               any_holds_data(file, "Mount", mount_holds_data) ||
+               any_holds_data(file, "Rootfs", rootfs_holds_data) ||
+               any_holds_data(file, "PodmanArgs", flags_hold_data);
 }
 
 int unit_data_check(const UnitFile *file, Diag *diag) {

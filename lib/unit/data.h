@@ -10,7 +10,8 @@
 #include "lib/unit/unit-file.h"
 
 /* Would the unit miss its data on another machine? Without a valid Data=, it would if it has a named
- * volume, or may write to a folder of the machine that outlasts a boot. */
+ * volume, may write to a folder of the machine that outlasts a boot, or mounts anything by
+ * PodmanArgs=. */
 bool unit_data_is_local(const UnitFile *file);
 
 /* Check the value of Data=. Returns 0, or -EINVAL with a message. */
