@@ -194,6 +194,14 @@ int pull_command(const Task *task, const Source *source, bool exists, StrList *r
         return command.error;
 }
 
+const char *pull_advice(const Source *source) {
+        if (!unit_file_get(source->file, "Service", "EnvironmentFile") &&
+            !unit_file_get(source->file, "Service", "ExecStartPre"))
+                return "";
+        return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; "
+               "if the pull needs them, see Images in fleet.unit(5))";
+}
+
 /* Returns as podman_run(). */
 static int run(const Task *task, const Source *source, bool exists, Diag *diag) {
         _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
@@ -214,8 +222,8 @@ static int run(const Task *task, const Source *source, bool exists, Diag *diag) 
                 return r;
         /* Warnings about each attempt come first. */
         error = strstr(said.data, "\nError: ");
-        return diag_set(diag, r, "cannot pull %s: %s", argv[words.n_items - 1],
-                        text_trim(error ? error : said.data));
+        return diag_set(diag, r, "cannot pull %s%s: %s", argv[words.n_items - 1],
+                        pull_advice(source), text_trim(error ? error : said.data));
 }
 
 int task_pull(const Task *task, Diag *diag) {

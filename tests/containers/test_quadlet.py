@@ -98,6 +98,13 @@ class QuadletLife(QuadletTest):
         self.assert_fails(self.apply({"all.container": container(f"{REGISTRY}/web:none", "[X-Fleet]", "Global=true")}), "cannot pull")
         self.assertEqual(containers(self.machines[0]), before)
 
+    def test_a_pull_that_needs_the_services_environment(self):
+        image, start = self.registry.push("web:own"), self.cluster.start
+        write(self.machines[0], "/etc/proxy.env", "NO_PROXY=*\n")
+        environment = ["[Service]", "Environment=HTTP_PROXY=127.0.0.1:1 HTTPS_PROXY=127.0.0.1:1", "EnvironmentFile=/etc/proxy.env"]
+        self.assert_fails(start({"early.container": container(image, "PodmanArgs=--retry=0", *environment)}), "cannot pull .*see Images in fleet.unit")
+        start({"late.container": container(image, "Pull=never", "PodmanArgs=--pull=missing", *environment)}).ok()
+
     def test_what_keeps_a_container_from_starting_is_told(self):
         start = self.cluster.start
         self.assert_fails(start({"typo.container": container(self.good, "Colour=red")}), "podman refuses it: .*Colour")
