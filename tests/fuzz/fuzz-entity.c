@@ -7,7 +7,9 @@
 
 #include <errno.h>
 
+#include "lib/model/entity-versions.h"
 #include "lib/model/entity.h"
+#include "lib/model/usage.h"
 #include "tests/fuzz/fuzz.h"
 
 enum { MAX_OUTPUT_BYTES = 64 * 1024 * 1024 };
@@ -61,6 +63,36 @@ static bool recode_wait_result(const char *json, size_t n_bytes, Buf *out) {
         return true;
 }
 
+static bool recode_usages(const char *json, size_t n_bytes, Buf *out) {
+        _cleanup_(usages_done) Usages usages = { 0 };
+        Diag diag = { 0 };
+
+        if (!accept(usages_decode(json, n_bytes, &usages, &diag), &diag))
+                return false;
+        fuzz_require(usages_encode(&usages, out) == 0, "usages can be encoded");
+        return true;
+}
+
+static bool recode_checkup(const char *json, size_t n_bytes, Buf *out) {
+        _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
+        Diag diag = { 0 };
+
+        if (!accept(checkup_outcome_decode(json, n_bytes, &outcome, &diag), &diag))
+                return false;
+        fuzz_require(checkup_outcome_encode(&outcome, out) == 0, "a checkup can be encoded");
+        return true;
+}
+
+static bool recode_versions(const char *json, size_t n_bytes, Buf *out) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        Diag diag = { 0 };
+
+        if (!accept(unit_versions_decode(json, n_bytes, &versions, &diag), &diag))
+                return false;
+        fuzz_require(unit_versions_encode(&versions, out) == 0, "versions can be encoded");
+        return true;
+}
+
 static bool recode_error(const char *json, size_t n_bytes, Buf *out) {
         _cleanup_(freep) const char *message = NULL;
         int code, r = error_decode(json, n_bytes, &code, &message);
@@ -88,8 +120,9 @@ static void require_changes(const char *json, size_t n_bytes) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
-        static const Recode recodes[] = { recode_unit, recode_page, recode_wait_request,
-                                          recode_wait_result, recode_error };
+        static const Recode recodes[] = { recode_unit,        recode_page,   recode_wait_request,
+                                          recode_wait_result, recode_usages, recode_checkup,
+                                          recode_versions,    recode_error };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(buf_done) Buf text = buf_make(MAX_OUTPUT_BYTES);

@@ -20,6 +20,7 @@ fuzz_targets = {
   'holder': [tls_holder, unit, base],
   'metadata': [model, unit, base],
   'page-token': api_libraries,
+  'quadlet': [quadlet_parts, fleetd_parts, host, unit, base],
   'readout': [fleetctl_parts] + api_libraries,
   'record': [model, unit, base],
   'requirements': [model, unit, base],
