@@ -2,7 +2,7 @@
 
 /* Fetching what a unit is loaded with.
  *
- *   unit file ─> first file that it brings along ─> handed to the host ─> next one ... ─> step goes on
+ *   unit file ─> first file that it brings along ─> handed to the host ─> next one ... ─> step continues
  *
  * Steps that wait for the same content share one read.
  */

@@ -79,7 +79,7 @@ static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
                           run->has_ended ? "ended" : "begun", unit);
 }
 
-/* Writes the file anew, without what is known of `unit`, of requests above this generation, and of
+/* Rewrites the file, without what is known of `unit`, of requests above this generation, and of
  * the oldest runs if there is no room; then with `run`, unless that is NULL. */
 static int file_renew(const JobFile *file, uint64_t generation, const char *unit,
                       const JobRun *run) {

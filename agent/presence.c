@@ -20,7 +20,7 @@
  *
  * If agent_ttl changes, the machine moves to a new lease: a lease with the new TTL is granted while
  * the old one is kept, the record is rewritten on it, and then the listener is called; the old
- * lease expires. If agent_ttl has changed again by then, it goes on moving.
+ * lease expires. If agent_ttl has changed again by then, it moves once more.
  *
  * We watch the record, so that we notice its loss even while keep-alives succeed (etcd before
  * 3.4.31 could revoke a lease wrongly). Whoever removed or moved the record, we write it on our

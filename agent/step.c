@@ -29,8 +29,8 @@
 enum {
         STEP_BACKOFF_MIN_MS = 100,
         STEP_BACKOFF_MAX_MS = 30000,
-        STEP_CALM_US = 60 * US_PER_S,   /* after this time without a retry, the back-off begins
-                                            anew */
+        STEP_CALM_US = 60 * US_PER_S,   /* after this time without a retry, the back-off starts
+                                            over */
         STEP_REFUSED_US = 3 * US_PER_S, /* for the leader to find a refused unit another machine */
 };
 
@@ -106,8 +106,8 @@ static void op_note_start(AgentOp *op, bool may_happen) {
                 op->unit->may_start = may_happen;
 }
 
-/* The unit cannot be stopped. A user who only wanted that is told, and may try again. If the unit is
- * to leave this machine, the agent goes on trying. */
+/* The unit cannot be stopped. If a user asked only for that, the agent reports the failure. If
+ * the unit has to leave this machine, the agent keeps trying. */
 static void op_fail_to_stop(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
 
@@ -149,7 +149,7 @@ static void op_fail(AgentOp *op, const char *why) {
         op_end(op);
 }
 
-/* The machine has a unit of its own of this name. The cluster is told, and the leader takes the unit
+/* The machine has a unit of its own of this name. The agent reports that, and the leader takes the unit
  * away. If it is still here after a while, because it is global or the leader is of an earlier
  * version, the request fails. */
 static void op_refuse(AgentOp *op, const char *why) {

@@ -153,7 +153,7 @@ static void run_look(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
         /* By a shutdown or the guard, which also end its service. */
         const bool was_stopped = timer->was_up && !is_up(timer);
-        /* The timer leaves, and the run goes on without it. */
+        /* The timer leaves, and the run continues without it. */
         const bool is_left_behind = is_leaving(unit) && !is_up(timer) && !leaving_service(timer);
 
         timer->was_up = is_up(timer);

@@ -99,7 +99,7 @@ static int tries_conclude(AgentUnit *unit, const StrList *machines) {
         return r == -ENOSPC ? 0 : r;
 }
 
-/* A read or a write has ended. Returns whether to go on. */
+/* A read or a write has ended. Returns whether to continue. */
 static bool request_ended(AgentTries *tries) {
         Agent *agent = tries->unit->agent;
 

@@ -43,7 +43,7 @@ struct CheckupMachine {
         bool is_bad;      /* ...which does not parse */
         bool is_drained;
         bool has_reboot;  /* fleetctl reboot has not finished with it */
-        bool is_retained; /* missing, and keeps its units: evictions are held (RECORD_BRAKE) */
+        bool is_retained; /* missing, and keeps its units: the brake is on (RECORD_BRAKE) */
 };
 
 /* A unit that exists, or that rows or placements name. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET evictions tells whether evictions are held, and which machines keep their units. PUT
+/* GET evictions tells whether the brake is on, and which machines keep their units. PUT
  * evictions/MACHINE gives up a missing machine, so that its units move (docs/api.md).
  *
  * A present machine is never given up: its units run. The transaction checks that, so a machine

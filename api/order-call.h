@@ -45,7 +45,7 @@ void order_call_run_decoded(OrderCall *call, OrderStep decide, int result, const
 /* Begin the transaction for a decision about this order. Borrowed. */
 RegistryWrite *order_call_begin(OrderCall *call, const Record *order);
 
-/* A step: commit it and answer 204, or decide anew. */
+/* A step: commit it and answer 204, or decide again. */
 void order_call_commit(OrderCall *call);
 
 /* A step: answer 200 with this JSON. */

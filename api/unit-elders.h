@@ -14,7 +14,7 @@ typedef struct Elders {
         char *machine;            /* owned: what `range` names */
 } Elders;
 
-enum { ELDERS_MORE = 1 /* the search goes on */ };
+enum { ELDERS_MORE = 1 /* the search continues */ };
 
 /* Begin for decided changes, with a zeroed or used search. Returns whether to read `range`. */
 bool elders_begin(Elders *elders, const UnitChange *changes, size_t n_changes);

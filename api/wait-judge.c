@@ -5,7 +5,7 @@
  *
  * A state answers the request once its generation has reached the one that the unit had when the
  * wait began. If somebody else makes a request in the meantime, that has a higher generation. If it
- * asks for something else, the client's target will not be reached, and it is told so. If it asks
+ * asks for something else, the client's target will not be reached, and the reply says so. If it asks
  * for the same, the client waits for its answer.
  */
 

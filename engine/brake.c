@@ -191,7 +191,7 @@ static int on_machine(Brake *brake, const Record *record) {
         return 0;
 }
 
-/* Continues to hold the evictions that the previous leader held. */
+/* Continues to retain the machines that the previous leader retained. */
 static int on_brake(Brake *brake, const Record *record) {
         int r = 0;
 

@@ -12,7 +12,7 @@
  *                           the previous leader's machine is the only one
  *
  * A missing machine that keeps its units is retained. The engine plans accordingly
- * (ClusterMachine.is_retained), and writes engine/brake while all evictions are held.
+ * (ClusterMachine.is_retained), and writes engine/brake while it retains all of them.
  */
 
 #include "engine/cluster.h"

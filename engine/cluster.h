@@ -185,7 +185,7 @@ int cluster_apply(Cluster *cluster, const Record *record);
 /* Plan this unit in the next round. */
 void cluster_mark_dirty(Cluster *cluster, ClusterUnit *unit);
 
-/* Plan the waiting units in the next round, which decides whether they go on waiting. */
+/* Plan the waiting units in the next round, which decides whether they keep waiting. */
 void cluster_mark_waiting_dirty(Cluster *cluster);
 
 /* Say whether a missing machine keeps its units. */

@@ -52,7 +52,7 @@ typedef struct EngineStats {
         uint64_t n_unplaced;      /* in view, and fitting on no machine */
         uint64_t n_missing;       /* vanished machines that still count towards the limit */
         uint64_t n_retained;      /* of them, those that keep their units */
-        bool is_retaining;        /* all evictions are held */
+        bool is_retaining;        /* the brake retains all missing machines */
 } EngineStats;
 
 /* Create an engine, which follows engine/leader from then on. `registry` is borrowed and must

@@ -35,12 +35,12 @@ typedef struct EvictCase {
  * up, and yields at least EVICT_PERCENT_LEAST; a count is taken as it is. */
 size_t evict_limit(EvictRule rule, size_t n_machines);
 
-/* Should all evictions be held? Holding begins as soon as more machines than the limit have
+/* Should all missing machines be retained? That begins as soon as more machines than the limit have
  * vanished within one window, i.e. in (t - window, t] for some time t. It ends when fewer machines
  * than the limit (but at least one) are missing, or when every missing machine was given up. The
  * limit is computed from all machines, present and missing. */
 bool evict_retains(EvictCase *c);
 
-/* Has a machine that vanished at `vanished_us`, and is not held, been missing for too long to
+/* Has a machine that vanished at `vanished_us`, and is not retained, been missing for too long to
  * count? */
 bool evict_forgets(uint64_t vanished_us, uint64_t now_us, uint64_t window_us);

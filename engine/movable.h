@@ -7,7 +7,7 @@
 
 enum {
         GROUP_UNITS_MAX = 256, /* a larger group stays where it is */
-        GROUP_REST_S = 3600,   /* for so long after a move, rebalancing leaves a unit alone */
+        GROUP_REST_S = 3600,   /* how long rebalancing leaves a unit alone after a move */
 };
 
 /* Units on one machine. All pointers are borrowed. */

@@ -12,7 +12,7 @@
 enum {
         MOVES_MAX = 256, /* no further move begins at this number */
         MOVE_WHY_BYTES = 512,
-        /* So long a move waits for a successor to come up once the old copy is gone: longer than systemd's
+        /* How long a move waits for a successor to come up once the old copy is gone: longer than systemd's
  * default TimeoutStartSec=. */
         MOVE_PATIENCE_US = 120 * US_PER_S,
 };

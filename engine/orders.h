@@ -7,7 +7,7 @@
 #include "engine/moves.h"
 #include "lib/registry/write.h"
 
-/* Automatic rebalancing begins when no machine, unit or order has changed for so long. */
+/* Automatic rebalancing begins when no machine, unit or order has changed for this time. */
 enum { ORDERS_CALM_US = 30 * US_PER_S };
 
 /* Embed it. The members are private. */

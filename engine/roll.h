@@ -9,7 +9,7 @@
  *
  *   leases are still to be looked at, to see whether others are vanishing too (engine/pulse.h),
  *   or it has been given time to come back,
- *   or all evictions are held (engine/evict.h), and for ROLL_RETURN_US after that,
+ *   or the brake retains all missing machines (engine/evict.h), and for ROLL_RETURN_US after that,
  *
  * unless an operator has given it up. Once it keeps nothing and vanished too long ago to count, it is no
  * longer missing, but gone. The roll still knows since when, for all parts of the engine.
@@ -56,8 +56,8 @@ typedef struct Roll {
         EvictRule rule;
         uint64_t window_us;
         uint64_t version;  /* grows whenever the content of engine/brake may have changed */
-        uint64_t since_s;  /* when holding began, in seconds since the epoch */
-        bool is_retaining; /* all evictions are held */
+        uint64_t since_s;  /* when that began, in seconds since the epoch */
+        bool is_retaining; /* the brake retains all missing machines */
 } Roll;
 
 /* An empty roll. `seed` is for its hash map. */

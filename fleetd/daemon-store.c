@@ -62,7 +62,7 @@ static void daemon_remember_store(const State *state, const StoreChoice *choice)
 
         if (r < 0)
                 log_line(LOG_WARNING,
-                         "Cannot write down which store this machine uses, and will decide anew "
+                         "Cannot write down which store this machine uses, and will decide again "
                          "when fleet is started again: %s",
                          diag.message[0] ? diag.message : strerror(-r));
 }

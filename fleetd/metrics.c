@@ -46,7 +46,8 @@ static int append_leadership(const EngineStats *stats, Buf *out) {
                   "1 while too many machines are missing for units to be moved away from them.",
                   stats->is_retaining },
                 { "fleet_engine_missing_machines", "", "gauge",
-                  "Machines that vanished within twice agent_ttl, or while evictions are held.",
+                  "Machines that vanished within twice agent_ttl, or while the brake retains "
+                  "machines.",
                   (double)stats->n_missing },
                 { "fleet_engine_held_machines", "", "gauge",
                   "Of them, those that keep their units.", (double)stats->n_retained },

@@ -5,7 +5,7 @@
  *
  * Each write names the content that it replaces, so the later of two writes to one unit is refused.
  * Instances are changed one by one, though. So before each further one, those that are done are looked
- * at again: whoever began last goes on, and the other one stops at once. */
+ * at again: whoever began last continues, and the other one stops at once. */
 
 #include <stddef.h>
 

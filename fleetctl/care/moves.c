@@ -53,7 +53,7 @@ static void tell(const Care *care, const ProgressUnit *unit) {
                          reasons[unit->state] ?: "", colon, unit->why ?: "");
 }
 
-/* Moves are told as they happen; all else may still change, and is told at the end. */
+/* Moves are printed as they happen; the rest may still change, and is printed at the end. */
 static bool is_news(const ProgressUnit *unit, const ProgressList *before, bool is_done) {
         const ProgressUnit *was = progress_list_find(before, unit->unit);
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Takes one machine through its reboot. How far it has come is in the store (lib/model/record-reboot.h),
- * so any later call can go on from there. The functions return 0, or a negative errno with a message. */
+ * so any later call can resume from there. The functions return 0, or a negative errno with a message. */
 
 #include "fleetctl/care/care.h"
 

@@ -30,7 +30,7 @@ enum {
         ORDERS_E_NONE, /* there is no such order */
 };
 
-/* Give an order, or give it anew; withdraw it, if it exists. */
+/* Give an order, or give it again; withdraw it, if it exists. */
 int orders_give(const Orders *orders, const Order *order, Diag *diag);
 int orders_withdraw(const Orders *orders, const Order *order, Diag *diag);
 

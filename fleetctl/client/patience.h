@@ -11,7 +11,7 @@ typedef struct Patience {
         uint64_t begin_us, span_ms;
 } Patience;
 
-/* From now on, for so long. */
+/* Patience that ends `span_ms` from now. */
 Patience patience_begin(uint64_t span_ms);
 
 /* Is the time up? A zeroed one is over. */

@@ -82,8 +82,9 @@ const Command cmd_rebalance = {
         .summary = "Even out the units over the machines",
         .description = "Moves units by spread, memory and number, a few at a time, and\n"
                        "waits for that. Each stops once its successor runs. Exclusive and\n"
-                       "pinned units never move, nor those that have moved within the last\n"
-                       "hour. The cluster goes on if the command is interrupted.\n",
+                       "pinned units never move, nor do jobs, units that are only loaded,\n"
+                       "or those that have moved within the last hour. The cluster\n"
+                       "continues if the command is interrupted.\n",
         .flags = &flags,
         .args_message = "rebalance takes no arguments",
         .args_exit = EXIT_USAGE,

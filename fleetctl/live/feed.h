@@ -13,7 +13,7 @@ struct Feed {
         EventsQuery query;
         int (*on_event)(Feed *feed, Event *event); /* gets no marks; may take the strings */
         int (*on_tick)(Feed *feed);                /* several times a second; may use the client */
-        /* Events are missing, because the store no longer has them: the query is asked anew. If this
+        /* Events are missing, because the store no longer has them: the feed repeats its query. If this
          * is NULL, feed_run() fails instead. */
         void (*on_gap)(Feed *feed);
 

@@ -194,7 +194,7 @@ Ssh *ssh_free(Ssh *ssh) {
 
 static int no_connection(const char *host, Diag *diag) {
         return diag_set(diag, -EHOSTUNREACH,
-                        "no SSH connection to %s; the cause is told above by ssh, and 'ssh -v %s' "
+                        "no SSH connection to %s; ssh has printed the cause above, and 'ssh -v %s' "
                         "tells more",
                         host, host);
 }

@@ -275,7 +275,7 @@ static int find_placed(Wait *wait, bool *ret_found) {
 }
 
 /* Does the caller want to know at once what has happened so far? This is asked once per tick, so
- * that outcomes that arrive together are told together. */
+ * that outcomes that arrive together are reported together. */
 static bool has_news(const Wait *wait) {
         return (wait->spec->until == WAIT_UNTIL_ANY && wait->n_done > 0) ||
                (wait->spec->until == WAIT_UNTIL_MISSED && wait->n_failed > 0);
@@ -446,7 +446,7 @@ int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size
         int r = 0;
 
         assert(client);
-        diag = diag ? diag : &unwanted; /* its message is also printed while the wait goes on */
+        diag = diag ? diag : &unwanted; /* its message is also printed during the wait */
 
         if (n_units > 0 && count_distinct(units, n_units) < n_units)
                 arrival.healthy_ms = 0;

@@ -46,7 +46,7 @@ HashNode *hash_map_get(const HashMap *map, const char *key);
 /* Unlink a node that is in this map. */
 void hash_map_remove(HashMap *map, HashNode *node);
 
-/* The first node of a walk, or NULL; go on with hash_map_next(). During the walk link nothing, and
+/* The first node of a walk, or NULL; continue with hash_map_next(). During the walk link nothing, and
  * unlink only the node just visited, after taking its successor. */
 HashNode *hash_map_first(const HashMap *map);
 

@@ -468,7 +468,7 @@ void etcd_link_change(EtcdStore *etcd) {
         case ETCD_LINK_LOGGING_IN:
         case ETCD_LINK_READY:
                 if (!link_serves(&etcd->access, &etcd->next, &next->current)) {
-                        etcd_link_suspect(etcd, "it was configured anew");
+                        etcd_link_suspect(etcd, "its configuration has changed");
                         return;
                 }
                 next->items[next->current].served =

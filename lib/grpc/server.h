@@ -5,7 +5,7 @@
  * messages: a service lists its methods in a table, and gets the calls to them.
  *
  * The server owns the call object. From the first callback on, the service answers the call, until
- * the service ends it (grpc_server_call_end()) or is told that it is gone, whichever comes first;
+ * the service ends it (grpc_server_call_end()) or the server reports it gone, whichever comes first;
  * after that it must not touch the call. All callbacks run from the loop, never inside a function
  * that the service called; in each of them the service may do anything with any call.
  *
@@ -40,8 +40,9 @@ enum {
         GRPC_SERVER_ALL_INPUT_MAX_BYTES = 128 << 20, /* ...and of all connections */
         GRPC_SERVER_OUTPUT_MAX_BYTES = 4 << 20,      /* a call whose queue has reached this takes no
                                                         further message... */
-        GRPC_SERVER_OUTPUT_LOW_BYTES = 1 << 20,      /* ...and is told when it has fallen to this */
-        GRPC_SERVER_NOTICE_MAX_BYTES = 64 << 10,     /* what notices may add to a full queue */
+        GRPC_SERVER_OUTPUT_LOW_BYTES =
+                1 << 20, /* ...and gets a callback when it has fallen to this */
+        GRPC_SERVER_NOTICE_MAX_BYTES = 64 << 10, /* what notices may add to a full queue */
         GRPC_SERVER_CONNECTION_OUTPUT_MAX_BYTES = 16 << 20, /* the same for all calls of one... */
         GRPC_SERVER_ALL_OUTPUT_MAX_BYTES = 64 << 20,        /* ...and of all connections */
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Watching a folder. Each watch has its own descriptor, so all its events are about this folder. If
- * the folder was removed or events were lost, the callback is told to check everything. */
+ * the folder was removed or events were lost, the callback has to check everything. */
 
 #include "lib/host/directory-watch.h"
 

@@ -20,7 +20,7 @@
  * If systemd refuses to link a unit, or to reload for it, the previous file is restored, and the old
  * unit can still be started. If systemd can read a file but cannot use it, the file stays, because
  * the unit's LoadState shows the problem to everyone, and the load ends with HOST_E_LOAD. If systemd
- * only refuses to enable the unit, the load goes on: the unit can be started.
+ * only refuses to enable the unit, the load continues: the unit can be started.
  */
 
 #include <errno.h>

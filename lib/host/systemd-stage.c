@@ -86,7 +86,7 @@ static void stage_make_links(SystemdStage *stage) {
         }
 }
 
-/* Disables the gathered units that need no call for that (links.h), and lets their operations go on. */
+/* Disables the gathered units that need no call for that (links.h), and resumes their operations. */
 static void stage_remove_links(SystemdStage *stage) {
         _cleanup_(strlist_done) StrList names = { 0 };
         List gathered = { 0 }, done = { 0 };

@@ -100,7 +100,7 @@ static int drop_in_print(const UnitFile *file, uint64_t active_us, Buf *out) {
         return r;
 }
 
-/* Writes the drop-in of a timer that became active so long after the start of systemd. */
+/* Writes the drop-in of a timer that became active `active_us` after the start of systemd. */
 static int drop_in_write(HostSystemd *host, const char *name, uint64_t active_us) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         UnitDirectory folder = { 0 };

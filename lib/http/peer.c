@@ -81,7 +81,7 @@ static bool peer_take_names(HttpPeer *peer, const char *answer, size_t n_bytes) 
         return peer->name;
 }
 
-/* Lets the waiting connections of a user go on, with the names if the answer is complete. */
+/* Resumes the waiting connections of a user, with the names if the answer is complete. */
 static void release_user(HttpServer *server, uid_t uid, const char *answer, size_t n_bytes) {
         ListNode *next;
 

@@ -106,7 +106,7 @@ void http_connection_serve(HttpConnection *connection);
 /* A connection, or a relay that lingered, has ended: its place is free. */
 void http_server_release(HttpServer *server);
 
-/* End a connection while it is the client's turn. A client that has sent something is told why,
+/* End a connection while it is the client's turn. A client that has sent something gets the reason,
  * unless it does not even read. */
 void http_connection_cut(HttpConnection *connection, const char *status_line, const char *body);
 

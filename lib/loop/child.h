@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A function that may block, run in a child process while the loop goes on. The child is a copy of
+/* A function that may block, run in a child process while the loop keeps turning. The child is a copy of
  * this process that keeps none of its descriptors but standard output and standard error, and none
  * of its signal handlers. It ends when its function returns, and dies with its parent.
  */

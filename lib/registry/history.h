@@ -42,7 +42,7 @@ void history_init(Registry *registry);
 void history_done(Registry *registry);
 
 /* The store has connected or disconnected. After it reconnects, its history is checked. Watchers
- * then resume, or start over and are told that the history is different. */
+ * then resume, or start over and learn that the history is different. */
 void history_on_connection(Registry *registry, bool is_connected);
 
 /* May reports from the store be trusted? */

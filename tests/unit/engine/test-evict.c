@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* When evictions are held: a table of vanished machines. */
+/* When the brake retains machines: a table of vanished machines. */
 
 #include "engine/evict.h"
 #include "lib/base/macro.h"
