@@ -18,7 +18,7 @@ static void free_call(ApiCall *call) {
         free(call);
 }
 
-static const ApiCallVtable held_vtable = { .free = free_call };
+static const ApiCallVtable list_vtable = { .free = free_call };
 
 static void on_brake(ApiCall *call, const RegistryPage *page) {
         const Record *record = page->n_records > 0 ? page->records : NULL;
@@ -43,7 +43,7 @@ static void on_brake(ApiCall *call, const RegistryPage *page) {
 
 void api_evictions_list(Api *api, HttpExchange *exchange, const char *name) {
         const RegistryRange range = { .key = { .kind = RECORD_BRAKE } };
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, &held_vtable);
+        ApiCall *call = api_call_new(sizeof(*call), api, exchange, &list_vtable);
 
         (void)name;
         if (call)

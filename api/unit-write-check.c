@@ -246,7 +246,7 @@ static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *dia
 }
 
 /* Create a unit that has no record, or a damaged one. Returns 0 or an HTTP status. */
-static int decide_anew(UnitChange *change, const Record *record, int64_t revision, Diag *diag) {
+static int decide_creation(UnitChange *change, const Record *record, int64_t revision, Diag *diag) {
         change->record.generation = (uint64_t)revision + 1;
         if (change->text.n_bytes > 0)
                 return decide_content(change, JOB_STATE_INACTIVE, diag);
@@ -277,7 +277,7 @@ int unit_change_decide(UnitChange *change, const Record *record, int64_t revisio
         if (r != 0)
                 return r;
         if (!stored)
-                return decide_anew(change, record, revision, diag);
+                return decide_creation(change, record, revision, diag);
 
         r = unit_record_copy(stored, &change->record);
         if (r < 0)

@@ -168,7 +168,7 @@ static void settle_global(Cluster *cluster, ClusterUnit *unit) {
 
 /* Leaves the unit on a missing machine that may come back. If a new request has arrived for the
  * unit, writes why it is not carried out; for other units nothing is written. */
-static int keep_held(Cluster *cluster, ClusterUnit *unit, ClusterRow *current) {
+static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterRow *current) {
         const PlacementRecord *known = cluster_placement(unit);
         const char *id = current->machine->id;
         char why[192];
@@ -197,7 +197,7 @@ static int settle_single(Cluster *cluster, ClusterUnit *unit) {
 
         unit->is_pending = false;
         if (current && !current->machine->is_present && current->machine->is_retained)
-                return keep_held(cluster, unit, current);
+                return keep_retained(cluster, unit, current);
 
         unit->is_pending = true;
         if (!current || !current->machine->is_present)

@@ -244,7 +244,7 @@ static void play_all(Ranking *ranking) {
         }
 }
 
-static void count_anew(Ranking *ranking, const ClusterFamily *family) {
+static void recount(Ranking *ranking, const ClusterFamily *family) {
         ranking->counted = NULL;
         for (uint32_t i = NO_NODE; i <= ranking->root; i++)
                 ranking->nodes[i].n_instances = 0;
@@ -263,7 +263,7 @@ static void count_anew(Ranking *ranking, const ClusterFamily *family) {
 
 void ranking_count(Ranking *ranking, const ClusterFamily *family) {
         if (family != ranking->family && family && family->n_units * REPLAY_NODES > ranking->root)
-                count_anew(ranking, family);
+                recount(ranking, family);
         else if (family != ranking->family)
                 forget_family(ranking);
         ranking->family = family;

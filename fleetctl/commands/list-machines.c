@@ -13,7 +13,7 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/output.h"
 
-enum { HELD_MAX_BYTES = 1024 * 1024 };
+enum { REMARK_MAX_BYTES = 1024 * 1024 };
 
 /* "missing since 2026-02-03 04:05:06", in local time. */
 static int append_since(Buf *cell, uint64_t seconds) {
@@ -132,9 +132,9 @@ static const Column columns[] = {
 
 /* Users and old scripts take every machine in the table to be present, so missing ones are reported
  * separately, on stderr. */
-static void tell_held(Cli *cli) {
+static void tell_retained(Cli *cli) {
         _cleanup_(brake_record_done) BrakeRecord retained = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(HELD_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = buf_make(REMARK_MAX_BYTES);
         Diag diag = { 0 };
 
         if (client_retained(cli->client, &retained, &diag) < 0 || retained.n_machines == 0)
@@ -161,7 +161,7 @@ static void tell_held(Cli *cli) {
 }
 
 static void tell_drained(const Page *page, bool full) {
-        _cleanup_(buf_done) Buf ids = buf_make(HELD_MAX_BYTES);
+        _cleanup_(buf_done) Buf ids = buf_make(REMARK_MAX_BYTES);
 
         for (size_t i = 0; i < page->n_machines; i++)
                 if (page->machines[i].is_drained &&
@@ -208,7 +208,7 @@ static int run(Cli *cli) {
         (void)output_is_json(&cli->options, &is_json, &(Diag){ 0 });
         if (code == EXIT_OK && !is_json && !cli->options.no_legend &&
             !(fields && strstr(fields, "state")))
-                tell_held(cli);
+                tell_retained(cli);
         return code;
 }
 

@@ -111,7 +111,7 @@ void systemd_files_look(HostSystemd *host) {
 }
 
 /* The folder was removed, or events were lost: create it again and check everything. */
-static void look_anew(HostSystemd *host) {
+static void check_all_again(HostSystemd *host) {
         int r = systemd_files_watch(host);
 
         if (r < 0)
@@ -126,7 +126,7 @@ static void on_change(DirectoryWatch *watch, const char *name) {
         if (name)
                 look_at(host, name);
         else
-                look_anew(host);
+                check_all_again(host);
 }
 
 int systemd_files_watch(HostSystemd *host) {

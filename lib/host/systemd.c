@@ -109,7 +109,7 @@ static SystemdUnit *heal_next(const HostSystemd *host, HashNode *node) {
         return NULL;
 }
 
-static void heal_anew(HostSystemd *host, bool alone) {
+static void heal_again(HostSystemd *host, bool alone) {
         host->heals_alone = alone;
         for (HashNode *node = hash_map_first(&host->base.units); node;
              node = hash_map_next(&host->base.units, node))
@@ -119,7 +119,7 @@ static void heal_anew(HostSystemd *host, bool alone) {
 static void link_sync(HostSystemd *host, SystemdLink state) {
         host->link = state;
         if (state == SYSTEMD_LINK_SYNCING)
-                heal_anew(host, false);
+                heal_again(host, false);
         for (HashNode *node = hash_map_first(&host->base.units); node;
              node = hash_map_next(&host->base.units, node)) {
                 HostEntry *entry = container_of(node, HostEntry, unit.node);
@@ -146,7 +146,7 @@ static int on_healed(sd_bus_message *reply, void *userdata, sd_bus_error *ret_er
         if (error)
                 log_line(LOG_DEBUG, "Cannot link unit files again: %s", error->message);
         if (error && !is_hopeless && !host->heals_alone)
-                heal_anew(host, true);
+                heal_again(host, true);
         if (is_hopeless || !link_heal(host))
                 link_sync(host, SYSTEMD_LINK_RESYNCING);
         return 0;

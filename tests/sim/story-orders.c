@@ -274,7 +274,7 @@ static unsigned count_rows(const Story *story, size_t machine) {
         return n;
 }
 
-/* The first unit has a follower, and instances go by their spread. */
+/* The first unit has a companion, and instances go by their spread. */
 static void check_even(Story *story) {
         for (size_t u = 1; u < story->options.n_units; u++) {
                 const MirrorUnit *unit = &story->mirror.units[u];

@@ -24,7 +24,7 @@ static char *unit_text(const StoryUnit *unit) {
                 [STORY_ONESHOT] = "[X-Fake]\nOneshot=yes\n",
                 [STORY_ZONED] = "[X-Fleet]\nMachineMetadata=zone=a\n[X-Fake]\nStopDelayMs=2500\n",
                 [STORY_LONER] = "[X-Fleet]\nConflicts=loner*.service\n",
-                [STORY_FOLLOWER] = "[X-Fleet]\nMachineOf=u00.service\n",
+                [STORY_COMPANION] = "[X-Fleet]\nMachineOf=u00.service\n",
                 [STORY_NEEDY] = "[X-Fleet]\nMachineOf=u00.service\n",
                 [STORY_GLOBAL] = "[X-Fleet]\nGlobal=true\n",
                 [STORY_EXCLUSIVE] = "TimeoutStopSec=1\n[X-Fleet]\nExclusive=true\n",

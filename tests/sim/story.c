@@ -123,7 +123,7 @@ bool story_fits(const Story *story, const StoryUnit *unit, size_t machine) {
         if (story_is_own(story, unit, machine, UINT64_MAX) ||
             !story_orders_allow(story, unit, machine))
                 return false;
-        if (unit->kind == STORY_FOLLOWER || unit->kind == STORY_NEEDY)
+        if (unit->kind == STORY_COMPANION || unit->kind == STORY_NEEDY)
                 return story->mirror.units[0].rows[machine].exists;
         return unit->kind != STORY_ZONED || story_is_in_zone_a(story, machine);
 }
@@ -192,7 +192,7 @@ static void begin_class(Story *story) {
 
 void story_begin(Story *story, const StoryOptions *options) {
         static const StoryKind specials[] = {
-                STORY_FOLLOWER,  STORY_GLOBAL,    STORY_LONER,         STORY_LONER,
+                STORY_COMPANION, STORY_GLOBAL,    STORY_LONER,         STORY_LONER,
                 STORY_ZONED,     STORY_ZONED,     STORY_ZONED,         STORY_ONESHOT,
                 STORY_FAILS,     STORY_HANGS,     STORY_SLOW_START,    STORY_SLOW_STOP,
                 STORY_SLOW_STOP, STORY_EXCLUSIVE, STORY_EXCLUSIVE_SLOW

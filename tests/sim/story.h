@@ -24,12 +24,12 @@ typedef enum StoryKind {
         STORY_PLAIN,
         STORY_SLOW_STOP, /* its ExecStop takes seconds */
         STORY_SLOW_START,
-        STORY_FAILS,    /* its start fails */
-        STORY_HANGS,    /* its start never ends */
-        STORY_ONESHOT,  /* ends successfully at once */
-        STORY_ZONED,    /* needs a machine in zone a or b */
-        STORY_LONER,    /* conflicts with the other loners */
-        STORY_FOLLOWER, /* runs where the first unit runs */
+        STORY_FAILS,     /* its start fails */
+        STORY_HANGS,     /* its start never ends */
+        STORY_ONESHOT,   /* ends successfully at once */
+        STORY_ZONED,     /* needs a machine in zone a or b */
+        STORY_LONER,     /* conflicts with the other loners */
+        STORY_COMPANION, /* runs where the first unit runs */
         STORY_GLOBAL,
         STORY_EXCLUSIVE,      /* never runs twice */
         STORY_EXCLUSIVE_SLOW, /* the same, and its stop takes nearly as long as allowed */

@@ -483,7 +483,7 @@ END_TEST
 
 /* A unit that must run beside a retained one waits for it, and does not make it move. */
 START_TEST(test_following_a_held_unit) {
-        static const char follower[] = "follower.service";
+        static const char companion[] = "companion.service";
         size_t cut[3], unit = 0;
         char text[128];
         Places before;
@@ -496,15 +496,15 @@ START_TEST(test_following_a_held_unit) {
         while (before.machine[unit] != cut[0])
                 unit++;
         (void)snprintf(text, sizeof(text), "[X-Fleet]\nMachineOf=%s\n", name_of(unit));
-        sim_submit(&sim, follower, text, JOB_STATE_LAUNCHED);
+        sim_submit(&sim, companion, text, JOB_STATE_LAUNCHED);
         rig_run_ms(&sim.rig, 1000);
-        ck_assert_ptr_nonnull(strstr(rig_get(&sim.rig, "placement/follower.service"), "why"));
+        ck_assert_ptr_nonnull(strstr(rig_get(&sim.rig, "placement/companion.service"), "why"));
         assert_nothing_moved(&sim, &before);
 
         for (size_t i = 0; i < 3; i++)
                 sim_cut(&sim, cut[i], false);
         rig_run_ms(&sim.rig, LONG_MS);
-        ck_assert(fake_machine_unit_is_active(sim.machines[cut[0]].fake, follower));
+        ck_assert(fake_machine_unit_is_active(sim.machines[cut[0]].fake, companion));
         assert_nothing_moved(&sim, &before);
         sim_done(&sim);
 }

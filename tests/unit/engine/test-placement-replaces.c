@@ -125,7 +125,7 @@ START_TEST(test_replaces_without_effect) {
                   { { "m1" }, { "m2" } },
                   { { "g", "Global=true" }, { "new", "Replaces=g.service" } },
                   "g=m1,m2 new=m1" },
-                { "followers go along",
+                { "companions go along",
                   { { "m1" }, { "m2" } },
                   { { "p", NULL, "m1" },
                     { "f", "MachineOf=p.service", "m1" },
