@@ -8,6 +8,24 @@
 #include "fleetctl/units/filter.h"
 #include "lib/model/entity.h"
 
+/* The rows of flags that several lists have. */
+#define LISTING_FULL_FLAG(text)                                                    \
+        {                                                                          \
+                .name = "full", .help = (text), .offset = offsetof(Options, full), \
+                .kind = FLAG_BOOL, .letter = 'l'                                   \
+        }
+#define LISTING_NO_LEGEND_FLAG                                            \
+        {                                                                 \
+                .name = "no-legend", .help = "Leave out the header",      \
+                .offset = offsetof(Options, no_legend), .kind = FLAG_BOOL \
+        }
+#define LISTING_MACHINE_FLAG                                                          \
+        {                                                                             \
+                .name = "machine", .metavar = "LIST",                                 \
+                .help = "Only units on these machines: host names, addresses or IDs", \
+                .offset = offsetof(Options, machine), .kind = FLAG_STRING             \
+        }
+
 /* What a column needs besides the row. */
 typedef struct ListContext {
         const Page *machines; /* sorted by ID; empty if no column needs addresses */

@@ -241,17 +241,6 @@ static int check(const Config *config, Diag *diag) {
         return r < 0 ? r : check_tls(config, diag);
 }
 
-static bool is_same_metadata(const Metadata *a, const Metadata *b) {
-        if (a->n_entries != b->n_entries)
-                return false;
-
-        for (size_t i = 0; i < a->n_entries; i++)
-                if (!streq(a->entries[i].key, b->entries[i].key) ||
-                    !streq(a->entries[i].value, b->entries[i].value))
-                        return false;
-        return true;
-}
-
 static const size_t kind_sizes[_KIND_MAX] = {
         [KIND_STRING] = sizeof(char *),     [KIND_LIST] = sizeof(StrList),
         [KIND_METADATA] = sizeof(Metadata), [KIND_BOOL] = sizeof(bool),
@@ -269,7 +258,7 @@ static bool key_is_same(const ConfigKey *key, const Config *config, const Config
         case KIND_LIST:
                 return strlist_equals(a, b);
         case KIND_METADATA:
-                return is_same_metadata(a, b);
+                return metadata_equal(a, b);
         default:
                 return memcmp(a, b, kind_sizes[key->kind]) == 0;
         }

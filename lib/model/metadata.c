@@ -122,6 +122,17 @@ int metadata_merge(const Metadata *base, const Metadata *over, Metadata *ret_mer
         return 0;
 }
 
+bool metadata_equal(const Metadata *a, const Metadata *b) {
+        if (a->n_entries != b->n_entries)
+                return false;
+
+        for (size_t i = 0; i < a->n_entries; i++)
+                if (!streq(a->entries[i].key, b->entries[i].key) ||
+                    !streq(a->entries[i].value, b->entries[i].value))
+                        return false;
+        return true;
+}
+
 int metadata_copy(const Metadata *metadata, Metadata *ret_copy) {
         _cleanup_(metadata_done) Metadata copy = { 0 };
 

@@ -14,4 +14,7 @@ MUTATIONS = [
      "        refusals_write(&record->refused, &out);\n",
      "        (void)refusals_write;\n",
      "tests/unit/agent/test-refusal", "a unit whose name a machine uses itself does not go to another machine"),
+    ("reload-overlooks-a-metadata-value", "lib/model/metadata.c",
+     "!streq(a->entries[i].value, b->entries[i].value)", "false",
+     "tests/unit/fleetd/test-config-bounds", "a reload names every key that has changed"),
 ]
