@@ -22,6 +22,7 @@
 #include <strings.h>
 
 #include "lib/base/arena.h"
+#include "lib/model/json-plain.h"
 
 static Arena trees;
 static size_t n_pieces; /* that jansson has not released */
@@ -56,7 +57,9 @@ int json_in_parse(const char *json, size_t n_bytes, json_type type, json_t **ret
 
         trees.has_failed = false;
         json_set_alloc_funcs(allocate, release);
-        root = json_loadb(json, n_bytes, 0, &error);
+        root = json_plain_parse(json, n_bytes);
+        if (!root)
+                root = json_loadb(json, n_bytes, 0, &error);
         if (trees.has_failed)
                 return -ENOMEM;
         if (!root)

@@ -18,6 +18,7 @@ fuzz_targets = {
   'grpc-frame': [etcd, loop, base],
   'grpc-server': [grpc, loop, base],
   'holder': [tls_holder, unit, base],
+  'json-plain': [model, base],
   'metadata': [model, unit, base],
   'page-token': api_libraries,
   'quadlet': [quadlet_parts, fleetd_parts, host, unit, base],

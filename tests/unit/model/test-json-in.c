@@ -183,6 +183,10 @@ START_TEST(test_json_in_survives_oom) {
         static char json[LONG_STRING_BYTES + 32];
 
         (void)snprintf(json, sizeof(json), "{\"a\":\"%0*d\",\"b\":[1,2,{}]}", LONG_STRING_BYTES, 0);
+        ck_assert_uint_gt(fault_sweep(run_parse, json), 1);
+
+        /* With a blank the text is not plain, and goes through jansson's lexer. */
+        json[strlen(json)] = ' ';
         ck_assert_uint_gt(fault_sweep(run_parse, json), 5);
 }
 END_TEST
