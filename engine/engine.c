@@ -447,7 +447,7 @@ static void on_relist(LoopTimer *timer) {
 
 /* Leading */
 
-/* What the leader has in view. */
+/* What the leader has in view. Units come before their rows, which then need counting only once. */
 static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_BRAKE }, .is_list_only = true },
         { .key = { .kind = RECORD_EVICT } },
@@ -456,9 +456,9 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_MACHINE } },
         { .key = { .kind = RECORD_METADATA } },
         { .key = { .kind = RECORD_ORDER } },
+        { .key = { .kind = RECORD_UNIT } },
         { .key = { .kind = RECORD_PLACEMENT }, .is_noticed = true },
         { .key = { .kind = RECORD_SCHEDULE }, .is_noticed = true },
-        { .key = { .kind = RECORD_UNIT } },
 };
 
 static void engine_begin(Engine *engine) {

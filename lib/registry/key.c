@@ -401,10 +401,14 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 .n_text_bytes = kv->value.n_bytes,
         };
         char key[REGISTRY_KEY_MAX_BYTES];
-        Diag diag = { 0 };
+        size_t n_key_bytes = kv->key.n_bytes < sizeof(key) ? kv->key.n_bytes : sizeof(key) - 1;
+        Diag diag;
         int r;
 
-        (void)snprintf(key, sizeof(key), "%.*s", (int)kv->key.n_bytes, (const char *)kv->key.data);
+        /* No snprintf(), and no zeroing of all of `diag`: a leader comes here 450,000 times. */
+        *diag.message = '\0';
+        memcpy(key, kv->key.data, n_key_bytes);
+        key[n_key_bytes] = '\0';
         strings = strdup(key);
         if (!strings)
                 return -ENOMEM;
