@@ -389,6 +389,16 @@ static int record_set_bad(Record *record, char **strings, size_t n_key_bytes, co
         return 0;
 }
 
+/* Cuts a key that is too long to be ours. */
+static char *key_to_text(const StoreBytes *key, char room[REGISTRY_KEY_MAX_BYTES]) {
+        size_t n_bytes = key->n_bytes < REGISTRY_KEY_MAX_BYTES ? key->n_bytes
+                                                               : REGISTRY_KEY_MAX_BYTES - 1;
+
+        memcpy(room, key->data, n_bytes);
+        room[n_bytes] = '\0';
+        return room;
+}
+
 int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool keys_only,
                   Record *ret_record, char **ret_strings) {
         _cleanup_(freep) char *strings = NULL;
@@ -401,15 +411,11 @@ int record_decode(Registry *registry, const StoreKv *kv, bool is_deleted, bool k
                 .n_text_bytes = kv->value.n_bytes,
         };
         char key[REGISTRY_KEY_MAX_BYTES];
-        size_t n_key_bytes = kv->key.n_bytes < sizeof(key) ? kv->key.n_bytes : sizeof(key) - 1;
         Diag diag;
         int r;
 
-        /* No snprintf(), and no zeroing of all of `diag`: a leader comes here 450,000 times. */
-        *diag.message = '\0';
-        memcpy(key, kv->key.data, n_key_bytes);
-        key[n_key_bytes] = '\0';
-        strings = strdup(key);
+        *diag.message = '\0'; /* zeroing all of it shows in a list of 450,000 records */
+        strings = strdup(key_to_text(&kv->key, key));
         if (!strings)
                 return -ENOMEM;
 
