@@ -77,9 +77,12 @@ static void on_settled(LoopTimer *timer) {
  * anyway. */
 static void note_turn(Daemon *daemon) {
         uint64_t now_us = loop_now_us(daemon->loop);
+        unsigned n_tls_clients = daemon->https ? http_server_connections(daemon->https) : 0;
         bool is_busy;
 
-        daemon->n_turns++;
+        /* A handshake takes few turns, but brings megabytes of OpenSSL's code into memory. */
+        daemon->n_turns += n_tls_clients == daemon->n_tls_clients ? 1 : STATUS_REST_TURNS;
+        daemon->n_tls_clients = n_tls_clients;
         if (now_us - daemon->window_us < STATUS_WINDOW_US)
                 return;
 
