@@ -176,4 +176,12 @@ MUTATIONS = [
      "&filter->desired, unit->desired_state",
      "&filter->desired, unit->current_state",
      "tests/unit/fleetctl/test-filter", "--dstate selects by the desired state"),
+    ("moved-but-down-is-no-trouble", "fleetctl/care/moves.c",
+     "state == PROGRESS_STUCK || state == PROGRESS_MISFIT ||\n                                     (state == PROGRESS_MOVED && units->items[i].why);",
+     "state == PROGRESS_STUCK || state == PROGRESS_MISFIT;",
+     "tests/unit/fleetctl/test_care.py", "a drain fails if a unit has moved but does not run"),
+    ("surplus-copy-gives-the-state", "fleetctl/client/current.c",
+     " || !streq_optional(unit->machine_id, state->machine_id)",
+     "",
+     "tests/unit/fleetctl/test_scopes.py", "only the copy on a unit's own machine gives its state"),
 ]

@@ -227,4 +227,8 @@ MUTATIONS = [
      "        host->n_jobs--;\n",
      "",
      "tests/unit/host/test-systemd-job", "a job that has ended makes room for the next"),
+    ("quadlet-old-refusal-stays", "lib/host/systemd-quadlet.c",
+     "        (void)unlink(op_path(op, generated_refusal, path));\n",
+     "",
+     "tests/unit/host/test-systemd-quadlet", "a failed pull is tried again, even after a refusal"),
 ]

@@ -135,6 +135,53 @@ START_TEST(test_an_exclusive_unit_whose_successor_fails_is_taken_back) {
 }
 END_TEST
 
+/* The successor's machine is only records, so that the test can choose its states. */
+static void set_successor(Sim *sim, const char *active) {
+        char state[128];
+
+        (void)snprintf(state, sizeof(state),
+                       "{\"active\":\"%s\",\"generation\":1000000,\"state\":\"launched\"}", active);
+        rig_set(&sim->rig, "state/ffff/a.service", state);
+}
+
+static void move_to_successor(Sim *sim, const char *active) {
+        sim_init(sim, 1, 1, false);
+        sim_submit(sim, "a.service", SLOW, JOB_STATE_LAUNCHED);
+        rig_run_ms(&sim->rig, 10000);
+        rig_set(&sim->rig, "machine/ffff", "{}");
+        rig_set(&sim->rig, "order" DRAIN, "{}");
+        rig_run_ms(&sim->rig, 1000);
+        ck_assert(says(sim, "placement/a.service", "ffff"));
+        set_successor(sim, active);
+}
+
+START_TEST(test_a_move_stays_open_while_the_successor_restarts) {
+        Sim sim;
+
+        move_to_successor(&sim, "active");
+        rig_run_ms(&sim.rig, 1000);
+        set_successor(&sim, "activating");
+        sim_wait_state(&sim, 0, "a.service", NULL, 10000);
+        rig_run_ms(&sim.rig, 10000);
+        ck_assert(!says(&sim, "progress" DRAIN, "done"));
+
+        set_successor(&sim, "failed");
+        rig_run_ms(&sim.rig, 1000);
+        ck_assert(says(&sim, "placement/a.service", "\"machine\":\"0000"));
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_a_successor_that_is_refreshing_is_up) {
+        Sim sim;
+
+        move_to_successor(&sim, "refreshing");
+        (void)watch_drain(&sim, 1, 10000);
+        ck_assert(says(&sim, "placement/a.service", "\"machine\":\"ffff"));
+        sim_done(&sim);
+}
+END_TEST
+
 /* The slow c needs b, which needs a, which needs b. */
 START_TEST(test_a_unit_outlasts_those_that_would_stop_with_it) {
         static const char *const texts[] = {
@@ -255,6 +302,8 @@ int main(void) {
                 test_a_unit_outlasts_those_that_would_stop_with_it,
                 test_a_unit_runs_on_if_its_new_machine_refuses_it_or_dies,
                 test_broken_units_do_not_hold_a_drain_up,
+                test_a_move_stays_open_while_the_successor_restarts,
+                test_a_successor_that_is_refreshing_is_up,
                 test_a_unit_destroyed_on_its_way_has_left_both_machines,
                 test_automatic_rebalancing_awaits_a_machine_and_calm,
         };

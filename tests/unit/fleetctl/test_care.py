@@ -56,6 +56,11 @@ class Care(CommandTest):
         self.check("rebalance", code=1, out="Unit a.service could not move from web1: it [2Jfailed\n",
                    err="Error rebalancing: not all units run where they were to go\n")
 
+    def test_a_unit_that_has_moved_and_is_down_fails_the_drain(self):
+        moved = {"unit": "a.service", "from": self.ids[0], "to": self.ids[1], "state": "moved", "why": "it has failed"}
+        self.serve(f"drains/{self.ids[0]}", {"done": True, "units": [moved]})
+        self.fails("drain --wait web1", "not all of its units run elsewhere")
+
     def test_a_surplus_copy_fails_the_drain(self):
         self.serve(f"drains/{self.ids[0]}", {"done": True})
         self.cluster.add("a.service", PLAIN, "launched")

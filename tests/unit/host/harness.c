@@ -78,10 +78,11 @@ Harness *harness_new(HarnessKind kind) {
 
 void harness_start(Harness *harness) {
         HostListener listener = { .on_unit = on_unit, .on_ready = on_ready, .userdata = harness };
-        char units[96], guard[96], files[96];
+        char units[96], guard[96], files[96], quadlet[96];
         HostSystemdOptions options = { .units_directory = units,
                                        .guard_path = guard,
                                        .files_directory = files,
+                                       .quadlet_directory = quadlet,
                                        .bus_fd = -1 };
 
         if (harness->kind == HARNESS_FAKE) {
@@ -90,6 +91,7 @@ void harness_start(Harness *harness) {
                 (void)snprintf(units, sizeof(units), "%s/deep/units", harness->directory);
                 (void)snprintf(guard, sizeof(guard), "%s/guard", harness->directory);
                 (void)snprintf(files, sizeof(files), "%s/files", harness->directory);
+                (void)snprintf(quadlet, sizeof(quadlet), "%s/quadlet", harness->directory);
                 ck_assert_int_eq(setenv("XDG_RUNTIME_DIR", harness->directory, 1), 0);
                 ck_assert_int_eq(unsetenv("DBUS_SESSION_BUS_ADDRESS"), 0);
                 options.use_user_manager = true;
@@ -232,6 +234,11 @@ void harness_set_connected(Harness *harness, bool is_connected) {
                 fake_systemd_listen(harness->systemd, harness->directory);
         else
                 fake_systemd_cut(harness->systemd);
+}
+
+void ask_prepare(Harness *harness, Ask *ask, const char *sources, size_t n_bytes) {
+        *ask = (Ask){ .host = harness->host };
+        ck_assert_int_eq(host_prepare(harness->host, &ask->request, sources, n_bytes, on_done), 0);
 }
 
 void ask_load(Harness *harness, Ask *ask, const char *name, const char *text) {

@@ -87,6 +87,7 @@ void harness_until_ready(Harness *harness);
 int harness_wait(Harness *harness, Ask *ask);
 
 /* Start a request. */
+void ask_prepare(Harness *harness, Ask *ask, const char *sources, size_t n_bytes);
 void ask_load(Harness *harness, Ask *ask, const char *name, const char *text);
 void ask_start(Harness *harness, Ask *ask, const char *name);
 void ask_restart(Harness *harness, Ask *ask, const char *name);
