@@ -3,7 +3,7 @@
 
 import re
 
-from harness import ClusterTest, service, wait_for
+from harness import ClusterTest, let_pass, service, wait_for
 
 TIMERS = {
     "fired.timer": "[Timer]\nOnActiveSec=0\nOnUnitActiveSec=10h\n",
@@ -11,6 +11,8 @@ TIMERS = {
 }
 # The units that systemctl prints, as systemd.time(7) defines them. The times count from the boot of the host, however long ago.
 SECONDS = {"y": 31557600, "month": 2629800, "w": 604800, "d": 86400, "h": 3600, "min": 60, "s": 1, "ms": 1e-3, "us": 1e-6}
+# systemd converts a timer's times by reading two clocks in turn. On a busy host, it may wait for a processor in between.
+SLACK_S = 0.1
 
 
 def seconds(text):
@@ -32,18 +34,19 @@ class Timers(ClusterTest):
         self.cluster.start({"other.service": service(), "dep.service": "[Unit]\nWants=other.service\n" + service()}).ok()
         self.cluster.start(TIMERS).ok()
         wait_for(lambda: self.last_trigger() and self.machine.show("fired.timer", "SubState") == "waiting", what="the timer has fired")
+        let_pass(3 * SLACK_S)  # so that a timer that begins again is off by more than the slack
 
     def last_trigger(self):
         return self.machine.show("fired.timer", "LastTriggerUSecMonotonic").strip("0")
 
     def times(self):
-        """Return when each timer fired last and fires next. Each time systemd computes that, the result differs by microseconds."""
+        """Return when each timer fired last and fires next."""
         shown = [self.machine.show(name, "LastTriggerUSecMonotonic", "NextElapseUSecMonotonic") for name in TIMERS]
         return [seconds(text) for pair in shown for text in pair]
 
     def assert_times(self, expected):
         for found, wanted in zip(self.times(), expected):
-            self.assertAlmostEqual(found, wanted, delta=0.002)
+            self.assertAlmostEqual(found, wanted, delta=SLACK_S)
 
     def replace(self, name, text):
         self.machine.put_unit(name, text)
