@@ -23,7 +23,7 @@ store_contract = executable('store-contract',
 
 foreach backend : ['memory-virtual', 'memory-real', 'sqlite', 'etcd', 'served', 'etcd-tls', 'etcd-auth']
   test('store-contract-' + backend, store_contract, args: backend, suite: 'contract', timeout: 300,
-    priority: backend.startswith('etcd-') ? 1 : 0, # they wait for a minute: beside others, not at the end
+    priority: 1, # most wait for up to a minute: beside others, not at the end
     depends: [tls, sqlite_module, sqlite_fault, store_server])
 endforeach
 

@@ -18,7 +18,7 @@ endforeach
 python3 = import('python').find_installation('python3')
 foreach name : ['apply', 'commands', 'endpoint', 'files', 'plans', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'trouble', 'versions']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
-    suite: 'unit', timeout: 120)
+    suite: 'unit', timeout: 120, priority: 1)
 endforeach
 
 # Plans and rollouts, with folders and clusters in memory.
@@ -32,5 +32,5 @@ endforeach
 # What the commands do if a request goes wrong, and at the edges of what they meet.
 foreach name : ['care', 'edges', 'mishaps']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
-    suite: 'unit', timeout: 120)
+    suite: 'unit', timeout: 120, priority: 1)
 endforeach
