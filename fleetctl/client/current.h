@@ -9,6 +9,7 @@
 /* Does a unit lack its current state? None does if the server is of an earlier version. */
 bool current_is_missing(const Page *units);
 
-/* Complete those units from `states`, a list made with current=true, whose strings it takes. It sorts
- * the units, of which there must be some. Returns 0, -ENOMEM, or -EPROTO with a message if a state lacks what was asked for. */
+/* Complete those units, of which there must be some, and sort the list. `states` was read with
+ * current=true, and loses strings to the units. Returns 0, -ENOMEM, or -EPROTO with a message if a
+ * state lacks its currentState. */
 int current_fill_in(Page *units, Page *states, Diag *diag);

@@ -69,7 +69,8 @@ int task_generate(const Task *task, Diag *diag);
  * there is nothing to pull, or if only systemd can tell what. Pure. */
 int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words);
 
-/* What to add to the reason of a failed pull, which the service itself might have managed; or "". Static. */
+/* A hint for the reason of a failed pull, if the service itself might have succeeded; else "".
+ * Static. */
 const char *pull_advice(const Source *source);
 
 /* Pull the images that are missing. */
