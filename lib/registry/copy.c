@@ -151,7 +151,7 @@ static int refuse_full(const CopySide *to, Diag *diag) {
         return diag_set(
                 diag, -EEXIST,
                 "%s is closed (%s): a copy into it broke off, or its records were moved away; "
-                "--replace removes its records and starts over",
+                "--replace removes what is there and starts over",
                 to->name, to->why_closed);
 }
 
