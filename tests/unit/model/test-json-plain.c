@@ -24,7 +24,7 @@ START_TEST(test_plain_texts_give_janssons_tree) {
                 "{\"a\":999999999999999999}",
                 "{\"a\":1,\"b\":2,\"a\":3}",
                 "{\"a\":[],\"b\":[{\"c\":[{\"d\":10},{}]},\"e\"]}",
-                "{\"" KEY_63 "\":1}",
+                ("{\"" KEY_63 "\":1}"),
         };
 
         for (size_t i = 0; i < ELEMENTSOF(texts); i++) {
