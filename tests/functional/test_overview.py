@@ -28,7 +28,7 @@ class Watching(ClusterTest):
     def background(self, name, *command):
         """Run a command until the test ends. Return a function that reads its output."""
         home = self.machines[0]
-        home.exec("systemd-run", "--collect", f"--unit={name}", "-p", f"StandardOutput=truncate:/run/{name}.out", *command).ok()
+        home.exec("systemd-run", "--collect", "--service-type=exec", f"--unit={name}", "-p", f"StandardOutput=truncate:/run/{name}.out", *command).ok()
         self.addCleanup(home.exec, "systemctl", "stop", name)
         return (home.root / f"run/{name}.out").read_text
 
