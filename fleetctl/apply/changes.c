@@ -15,12 +15,12 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 
-void cluster_done(Cluster *cluster) {
+void snapshot_done(Snapshot *cluster) {
         page_done(&cluster->units);
         page_done(&cluster->states);
 }
 
-const Unit *cluster_unit_named(const Cluster *cluster, const char *name) {
+const Unit *snapshot_unit(const Snapshot *cluster, const char *name) {
         const Unit key = { .name = name };
 
         if (cluster->units.n_units == 0)
@@ -36,7 +36,7 @@ void changes_done(Changes *changes) {
 
 /* The comparison in progress. */
 typedef struct Comparison {
-        const Cluster *cluster;        /* borrowed */
+        const Snapshot *cluster;       /* borrowed */
         const ChangesOptions *options; /* borrowed */
         Changes *changes;              /* borrowed */
         StrList *faults;               /* borrowed */
@@ -309,7 +309,7 @@ static int walk(Comparison *comparison, const Folder *folder) {
         return r;
 }
 
-int changes_find(const Folder *folder, const Cluster *cluster, const ChangesOptions *options,
+int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
                  Changes *ret_changes, StrList *ret_faults) {
         Comparison comparison = {
                 .cluster = cluster, .options = options, .changes = ret_changes, .faults = ret_faults

@@ -17,16 +17,16 @@ enum {
 };
 
 /* What is known of the cluster. */
-typedef struct Cluster {
+typedef struct Snapshot {
         Page units;  /* sorted (order_units()) */
         Page states; /* sorted (order_states()) */
-} Cluster;
+} Snapshot;
 
 /* Free both lists. */
-void cluster_done(Cluster *cluster);
+void snapshot_done(Snapshot *cluster);
 
 /* The unit of this name, or NULL. */
-const Unit *cluster_unit_named(const Cluster *cluster, const char *name);
+const Unit *snapshot_unit(const Snapshot *cluster, const char *name);
 
 /* What happens to a unit. */
 typedef enum ChangeKind {
@@ -90,5 +90,5 @@ void changes_done(Changes *changes);
 /* Compare a folder with a cluster, which must both outlive the result. Returns 0, -ENOMEM, or
  * CHANGES_E_FAULTS with everything that speaks against it appended to `ret_faults`. The caller calls
  * changes_done(), even after an error. */
-int changes_find(const Folder *folder, const Cluster *cluster, const ChangesOptions *options,
+int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
                  Changes *ret_changes, StrList *ret_faults);

@@ -21,7 +21,7 @@ enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };
 
 void intent_done(Intent *intent) {
         changes_done(&intent->changes);
-        cluster_done(&intent->cluster);
+        snapshot_done(&intent->cluster);
         folder_done(&intent->folder);
         page_done(&intent->kept);
         strlist_done(&intent->gone);
@@ -30,7 +30,7 @@ void intent_done(Intent *intent) {
 
 /* --- the cluster --- */
 
-int intent_read_cluster(Client *client, const StrList *names, Cluster *ret_cluster, Diag *diag) {
+int intent_read_cluster(Client *client, const StrList *names, Snapshot *ret_cluster, Diag *diag) {
         Page *units = &ret_cluster->units, *states = &ret_cluster->states;
         int r;
 

@@ -25,9 +25,9 @@ static bool is_adopted(const Unit *instance, const Unit *template, const UnitFil
 }
 
 /* `wanted` is passed by value, because the folder's array grows. */
-static int adopt_instances(Folder *folder, FolderUnit wanted, const Cluster *cluster,
+static int adopt_instances(Folder *folder, FolderUnit wanted, const Snapshot *cluster,
                            const char *set) {
-        const Unit *template = cluster_unit_named(cluster, wanted.name);
+        const Unit *template = snapshot_unit(cluster, wanted.name);
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
@@ -44,7 +44,7 @@ static int adopt_instances(Folder *folder, FolderUnit wanted, const Cluster *clu
         return r;
 }
 
-int scaled_adopt(Folder *folder, const Cluster *cluster, const char *set) {
+int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set) {
         int r = 0;
 
         for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++) {
@@ -58,7 +58,7 @@ int scaled_adopt(Folder *folder, const Cluster *cluster, const char *set) {
         return r;
 }
 
-int scaled_print(const Folder *folder, const Cluster *cluster, const char *source, Buf *out) {
+int scaled_print(const Folder *folder, const Snapshot *cluster, const char *source, Buf *out) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < folder->counted.n_items; i++) {
@@ -67,7 +67,7 @@ int scaled_print(const Folder *folder, const Cluster *cluster, const char *sourc
 
                 for (size_t k = 0; k < cluster->units.n_units; k++)
                         n += instances_number(template, cluster->units.units[k].name) > 0;
-                if (n != n_wanted && cluster_unit_named(cluster, template))
+                if (n != n_wanted && snapshot_unit(cluster, template))
                         r = buf_printf(out, "%s is scaled to %zu, and %s says %zu.\n", template, n,
                                        source, n_wanted);
         }

@@ -297,7 +297,7 @@ static int api_wait_units(Client *client, const WaitRequest *request, ClientWait
                           Diag *diag) {
         ApiClient *api = api_client(client);
 
-        return api_wait(api->http, request, api->resume_ms, waiter, diag);
+        return api_read_wait(api->http, request, api->resume_ms, waiter, diag);
 }
 
 static int api_list(Client *client, ListKind kind, const ListScope *scope, Page *ret_page,

@@ -24,8 +24,8 @@ int api_reply_check(const HttpRequest *request, Diag *diag);
 
 /* Wait as client_wait_units() describes. If the reply breaks off, the request is sent again for the
  * units that are still pending, until that has failed for `resume_ms`. */
-int api_wait(Http *http, const WaitRequest *request, uint64_t resume_ms, ClientWaiter *waiter,
-             Diag *diag);
+int api_read_wait(Http *http, const WaitRequest *request, uint64_t resume_ms, ClientWaiter *waiter,
+                  Diag *diag);
 
 /* Read events, as client_read_events() describes. */
 int api_read_events(Http *http, const EventsQuery *query, ClientListener *listener, Diag *diag);

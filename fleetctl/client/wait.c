@@ -174,8 +174,8 @@ static int wait_pause(ApiWait *wait) {
         return wait->waiter->on_tick(wait->waiter);
 }
 
-int api_wait(Http *http, const WaitRequest *request, uint64_t resume_ms, ClientWaiter *waiter,
-             Diag *diag) {
+int api_read_wait(Http *http, const WaitRequest *request, uint64_t resume_ms, ClientWaiter *waiter,
+                  Diag *diag) {
         Diag local = { 0 };
         ApiWait wait = {
                 .stream = { wait_on_bytes, wait_on_tick },

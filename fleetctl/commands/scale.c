@@ -71,7 +71,7 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
 
 /* An instance that exists keeps its content. */
 static int want_instances(Intent *intent, const char *name, size_t count, Diag *diag) {
-        const Unit *template = cluster_unit_named(&intent->cluster, name);
+        const Unit *template = snapshot_unit(&intent->cluster, name);
         _cleanup_(strlist_done) StrList names = { 0 };
         int r;
 
@@ -81,7 +81,7 @@ static int want_instances(Intent *intent, const char *name, size_t count, Diag *
 
         r = instances_up_to(name, count, &names, diag);
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
-                const Unit *unit = cluster_unit_named(&intent->cluster, names.items[i]);
+                const Unit *unit = snapshot_unit(&intent->cluster, names.items[i]);
 
                 r = folder_add(&intent->folder, names.items[i], name,
                                unit && unit->options ? unit->options : template->options,

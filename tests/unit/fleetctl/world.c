@@ -72,7 +72,7 @@ const Change *world_find(const World *world, const char *name) {
 void world_done(World *world) {
         changes_done(&world->changes);
         folder_done(&world->folder);
-        cluster_done(&world->cluster);
+        snapshot_done(&world->cluster);
         strlist_done(&world->faults);
         *world = (World){ 0 };
 }

@@ -25,7 +25,7 @@ typedef struct Present {
 /* Both, and what differs. A zeroed one is empty. */
 typedef struct World {
         Folder folder;
-        Cluster cluster;
+        Snapshot cluster;
         Changes changes;
         StrList faults;
 } World;
