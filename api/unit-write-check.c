@@ -217,6 +217,22 @@ static int check_replaced(const UnitChange *change, const UnitRecord *stored, Di
         return 409;
 }
 
+/* Note how the request is to be carried out. `stored` is NULL for a new unit. */
+static void decide_manner(UnitChange *change, const UnitRecord *stored) {
+        const Unit *asked = &change->asked;
+        UnitRecord *record = &change->record;
+
+        if (change->is_no_request)
+                return;
+        record->healthy_ms = record->desired != JOB_STATE_INACTIVE ? asked->healthy_ms : 0;
+        record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
+        record->keeps = 0;
+        /* A unit that is launched only now has nothing to keep. */
+        if (asked->keeps_running && stored && record->desired <= stored->desired &&
+            !asked->restart && !record->starts_once)
+                record->keeps = stored->keeps > 0 ? stored->keeps : stored->generation;
+}
+
 /* Change a unit that has a valid record. Returns 0 or an HTTP status. */
 static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *diag) {
         bool has_content = change->text.n_bytes > 0;
@@ -276,14 +292,18 @@ int unit_change_decide(UnitChange *change, const Record *record, int64_t revisio
                 r = check_restart(&change->asked, stored, diag);
         if (r != 0)
                 return r;
-        if (!stored)
-                return decide_creation(change, record, revision, diag);
+        if (!stored) {
+                r = decide_creation(change, record, revision, diag);
+                decide_manner(change, NULL);
+                return r;
+        }
 
         r = unit_record_copy(stored, &change->record);
         if (r < 0)
                 return r;
         change->record.generation = unit_record_last_generation(stored) + 1;
         r = decide_update(change, stored, diag);
+        decide_manner(change, stored);
         if (r == 0 && change->asked.restart)
                 r = decide_restart(change, stored);
         return r == 0 ? unit_rollout_decide(change, stored) : r;

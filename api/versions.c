@@ -81,7 +81,8 @@ static int versions_take(VersionsCall *versions, VersionsRecord *record) {
                 UnitVersion *version = &versions->answer.versions[i];
 
                 *version = (UnitVersion){ .by = TAKE(record->versions[i].by),
-                                          .at_s = record->versions[i].at_s };
+                                          .at_s = record->versions[i].at_s,
+                                          .has_failed = record->versions[i].has_failed };
                 memcpy(version->hash, record->versions[i].file, sizeof(version->hash));
         }
         versions->answer.set = TAKE(record->set);

@@ -12,6 +12,7 @@ static const struct {
         size_t offset;
 } members[] = {
         { "currentState", offsetof(UnitState, current) },
+        { "fell", offsetof(UnitState, fell) },
         { "hash", offsetof(UnitState, hash) },
         { "machineID", offsetof(UnitState, machine_id) },
         { "name", offsetof(UnitState, name) },

@@ -49,7 +49,11 @@ void unit_write(const Unit *unit, JsonOut *out) {
         json_out_string(out, "by", unit->by);
         json_out_string(out, "currentState", unit->current_state);
         json_out_string(out, "desiredState", unit->desired_state);
+        json_out_true(out, "failed", unit->has_failed);
         json_out_string(out, "former", unit->former);
+        if (unit->healthy_ms > 0)
+                json_out_number(out, "healthyMs", unit->healthy_ms);
+        json_out_true(out, "keepRunning", unit->keeps_running);
         json_out_string(out, "machineID", unit->machine_id);
         json_out_string(out, "name", unit->name);
         if (unit->options && unit->options->n_options > 0)
@@ -58,6 +62,7 @@ void unit_write(const Unit *unit, JsonOut *out) {
         json_out_true(out, "restart", unit->restart);
         if (unit->set)
                 json_out_any_string(out, "set", unit->set);
+        json_out_true(out, "startOnce", unit->starts_once);
         json_out_string(out, "upto", unit->upto);
         json_out_string(out, "why", unit->why);
         json_out_close(out, '}');
@@ -128,6 +133,18 @@ static int unit_read_origin(const json_t *object, Unit *unit, Diag *diag) {
         return r;
 }
 
+static int unit_read_update(const json_t *object, Unit *unit, Diag *diag) {
+        int r = json_in_get_bool(object, "failed", &unit->has_failed, diag);
+
+        if (r == 0)
+                r = json_in_get_healthy_ms(object, &unit->healthy_ms, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "keepRunning", &unit->keeps_running, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "startOnce", &unit->starts_once, diag);
+        return r;
+}
+
 int unit_read(const json_t *object, Unit *unit, Diag *diag) {
         int r;
 
@@ -147,6 +164,8 @@ int unit_read(const json_t *object, Unit *unit, Diag *diag) {
                 r = json_in_get_bool(object, "restart", &unit->restart, diag);
         if (r == 0)
                 r = json_in_get_string(object, "why", &unit->why, diag);
+        if (r == 0)
+                r = unit_read_update(object, unit, diag);
         return r == 0 ? unit_read_origin(object, unit, diag) : r;
 }
 

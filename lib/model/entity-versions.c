@@ -27,6 +27,7 @@ static void version_write(const UnitVersion *version, JsonOut *out) {
         if (version->at_s > 0)
                 json_out_number(out, "at", version->at_s);
         json_out_string(out, "by", version->by);
+        json_out_true(out, "failed", version->has_failed);
         json_out_string(out, "hash", version->hash);
         if (version->options)
                 unit_options_write(version->options, out);
@@ -59,6 +60,8 @@ static int version_read(const json_t *object, UnitVersion *version, Diag *diag) 
         r = json_in_get_number(object, "at", &version->at_s, diag);
         if (r == 0)
                 r = json_in_get_string(object, "by", &version->by, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "failed", &version->has_failed, diag);
         if (r == 0)
                 r = json_in_get_hash(object, "hash", version->hash, diag);
         if (r == 0)
@@ -109,4 +112,30 @@ int unit_versions_decode(const char *json, size_t n_bytes, UnitVersions *ret_ver
         *ret_versions = versions;
         versions = (UnitVersions){ 0 };
         return 0;
+}
+
+int version_verdict_encode(const VersionVerdict *verdict, Buf *out) {
+        JsonOut json = json_out_begin(out);
+
+        json_out_open(&json, '{');
+        json_out_true(&json, "failed", verdict->has_failed);
+        json_out_string(&json, "hash", verdict->hash);
+        json_out_close(&json, '}');
+        return json_out_end(&json);
+}
+
+int version_verdict_decode(const char *json, size_t n_bytes, VersionVerdict *ret_verdict,
+                           Diag *diag) {
+        VersionVerdict verdict = { 0 };
+        json_auto_t *root = NULL;
+        int r;
+
+        r = json_in_parse(json, n_bytes, JSON_OBJECT, &root, diag);
+        if (r == 0)
+                r = json_in_require_hash(root, "hash", verdict.hash, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "failed", &verdict.has_failed, diag);
+        if (r == 0)
+                *ret_verdict = verdict;
+        return r;
 }

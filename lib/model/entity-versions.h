@@ -16,6 +16,7 @@ typedef struct UnitVersion {
         char hash[UNIT_HASH_BYTES];
         const char *by;    /* who brought it, or NULL */
         uint64_t at_s;     /* when, in seconds since the epoch; 0 = not known */
+        bool has_failed;   /* an update to it has failed */
         UnitFile *options; /* or NULL: the store does not have it any more */
 } UnitVersion;
 
@@ -33,3 +34,14 @@ typedef struct UnitVersions {
 void unit_versions_done(UnitVersions *versions);
 int unit_versions_encode(const UnitVersions *versions, Buf *out);
 int unit_versions_decode(const char *json, size_t n_bytes, UnitVersions *ret_versions, Diag *diag);
+
+/* The body of PUT versions/NAME: how an update to one content has ended. */
+typedef struct VersionVerdict {
+        char hash[UNIT_HASH_BYTES];
+        bool has_failed;
+} VersionVerdict;
+
+/* Append as JSON; read from JSON. As described in entity.h. */
+int version_verdict_encode(const VersionVerdict *verdict, Buf *out);
+int version_verdict_decode(const char *json, size_t n_bytes, VersionVerdict *ret_verdict,
+                           Diag *diag);

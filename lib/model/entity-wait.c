@@ -34,7 +34,10 @@ int wait_request_encode(const WaitRequest *request, Buf *out) {
                 json_out_open(&json, '[');
                 for (size_t i = 0; i < request->n_units; i++) {
                         json_out_open(&json, '{');
+                        if (request->units[i].healthy_ms > 0)
+                                json_out_number(&json, "healthyMs", request->units[i].healthy_ms);
                         json_out_string(&json, "machineID", request->units[i].machine_id);
+                        json_out_true(&json, "mustRun", request->units[i].must_run);
                         json_out_string(&json, "name", request->units[i].name);
                         json_out_close(&json, '}');
                 }
@@ -59,6 +62,10 @@ static int wait_unit_read(const json_t *object, Unit *unit, Diag *diag) {
         r = json_in_require_string(object, "name", &unit->name, diag);
         if (r == 0)
                 r = json_in_get_string(object, "machineID", &unit->machine_id, diag);
+        if (r == 0)
+                r = json_in_get_healthy_ms(object, &unit->healthy_ms, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "mustRun", &unit->must_run, diag);
         return r;
 }
 

@@ -49,6 +49,14 @@ typedef struct Unit {
          * with the hash `former`. Or NULL. */
         const char *former;
         const char *upto;
+
+        /* Our additions for updates (docs/api.md). */
+        uint32_t
+                healthy_ms; /* "healthyMs": how long the request is watched; in replies, until its verdict */
+        bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
+        bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */
+        bool has_failed;    /* "failed", in replies: the last update to this content has failed */
+        bool must_run;      /* "mustRun", in waits: it has failed if it ends */
 } Unit;
 
 /* Free the members and zero them; append as JSON; read from JSON. As described above. */
@@ -88,6 +96,7 @@ typedef struct UnitState {
         const char *active;  /* systemdActiveState */
         const char *sub;     /* systemdSubState */
         const char *why;     /* our addition ("why"): why the last request failed there, or NULL */
+        const char *fell;    /* our addition ("fell"): as in StateRecord */
         const char *current; /* our addition ("currentState"), on request: as in a Unit */
 } UnitState;
 
@@ -153,7 +162,7 @@ typedef struct WaitRequest {
         uint64_t healthy_ms; /* for "launched": how long a unit must then keep running */
         bool wants_machines; /* report where global units shall be, instead of waiting for them */
         Unit *units; /* name is set; machine_id is a hint for "gone": the machine that had the unit;
-                        current_state is unused */
+                        healthy_ms, if set, replaces the request's; must_run */
         size_t n_units;
 } WaitRequest;
 

@@ -23,6 +23,7 @@
 
 #include "lib/base/arena.h"
 #include "lib/model/json-plain.h"
+#include "lib/unit/update.h"
 
 static Arena trees;
 static size_t n_pieces; /* that jansson has not released */
@@ -177,6 +178,15 @@ int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_numb
 
         *ret_number = (uint64_t)json_integer_value(value);
         return 0;
+}
+
+int json_in_get_healthy_ms(const json_t *object, uint32_t *ret_ms, Diag *diag) {
+        uint64_t ms;
+        int r = json_in_get_number(object, "healthyMs", &ms, diag);
+
+        if (r == 0)
+                *ret_ms = ms < UPDATE_HEALTHY_MAX_MS ? (uint32_t)ms : UPDATE_HEALTHY_MAX_MS;
+        return r;
 }
 
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],

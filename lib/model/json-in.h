@@ -48,6 +48,9 @@ int json_in_get_bool(const json_t *object, const char *key, bool *ret_value, Dia
 /* Get the member's number, a non-negative integer; 0 if absent or null. */
 int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_number, Diag *diag);
 
+/* Get the member "healthyMs", cut to UPDATE_HEALTHY_MAX_MS; 0 if absent or null. */
+int json_in_get_healthy_ms(const json_t *object, uint32_t *ret_ms, Diag *diag);
+
 /* Get the member's hash (40 lower-case hex digits); empty if absent, null or empty. */
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],
                      Diag *diag);

@@ -43,12 +43,18 @@ int schedule_record_encode(const ScheduleRecord *record, char **ret_json) {
                 json_out_number(&out, "exclusive", record->exclusive_s);
         json_out_string(&out, "file", record->file);
         json_out_number(&out, "generation", record->generation);
+        if (record->healthy_ms > 0)
+                json_out_number(&out, "healthyMs", record->healthy_ms);
+        if (record->keeps > 0)
+                json_out_number(&out, "keeps", record->keeps);
         json_out_true(&out, "leaving", record->is_leaving);
         if (record->memory_mib > 0)
                 json_out_number(&out, "memory", record->memory_mib);
+        json_out_true(&out, "outgoing", record->is_outgoing);
         if (record->restart > 0)
                 json_out_number(&out, "restart", record->restart);
         json_out_true(&out, "short", record->is_short);
+        json_out_true(&out, "startOnce", record->starts_once);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
@@ -72,6 +78,19 @@ static int get_machines(const json_t *root, const char *name, StrList *ret_machi
         return is_sound ? 0
                         : diag_set(diag, -EBADMSG, "\"%s\" must hold at most %d machine IDs", name,
                                    SCHEDULE_AFTER_MAX);
+}
+
+/* Reads what a row has during an update. */
+static int get_update(const json_t *root, ScheduleRecord *record, Diag *diag) {
+        int r = json_in_get_healthy_ms(root, &record->healthy_ms, diag);
+
+        if (r == 0)
+                r = json_in_get_number(root, "keeps", &record->keeps, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "outgoing", &record->is_outgoing, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "startOnce", &record->starts_once, diag);
+        return r;
 }
 
 int schedule_record_decode(const char *json, size_t n_bytes, ScheduleRecord *ret_record,
@@ -101,6 +120,8 @@ int schedule_record_decode(const char *json, size_t n_bytes, ScheduleRecord *ret
                 r = json_in_get_number(root, "memory", &record.memory_mib, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "short", &record.is_short, diag);
+        if (r == 0)
+                r = get_update(root, &record, diag);
         if (r < 0)
                 return r;
 
@@ -226,6 +247,7 @@ int state_record_encode(const StateRecord *record, char **ret_json) {
         json_out_number(&out, "generation", record->generation);
         json_out_string(&out, "hash", record->hash);
         json_out_string(&out, "load", record->load);
+        json_out_true(&out, "provisional", record->is_provisional);
         json_out_string(&out, "state", job_state_to_string(record->state));
         json_out_true(&out, "stuck", record->is_stuck);
         json_out_string(&out, "sub", record->sub);
@@ -257,6 +279,8 @@ static int state_record_read(const json_t *root, StateRecord *record, Diag *diag
                 r = json_in_get_string(root, "why", &record->why, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "stuck", &record->is_stuck, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "provisional", &record->is_provisional, diag);
         return r;
 }
 

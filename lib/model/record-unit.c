@@ -105,7 +105,8 @@ bool unit_record_equals(const UnitRecord *a, const UnitRecord *b) {
         if (a->desired != b->desired || !streq(a->file, b->file) ||
             a->generation != b->generation || a->restart != b->restart ||
             a->restarts.n_entries != b->restarts.n_entries || a->scope != b->scope ||
-            !rollout_equals(a->rollout, b->rollout))
+            a->healthy_ms != b->healthy_ms || a->keeps != b->keeps ||
+            a->starts_once != b->starts_once || !rollout_equals(a->rollout, b->rollout))
                 return false;
 
         for (size_t i = 0; i < a->restarts.n_entries; i++)
@@ -130,12 +131,17 @@ int unit_record_encode(const UnitRecord *record, char **ret_json) {
         json_out_number(&out, "generation", record->generation);
         if (record->scope != UNIT_SCOPE_UNKNOWN)
                 json_out_bool(&out, "global", record->scope == UNIT_SCOPE_GLOBAL);
+        if (record->healthy_ms > 0)
+                json_out_number(&out, "healthyMs", record->healthy_ms);
+        if (record->keeps > 0)
+                json_out_number(&out, "keeps", record->keeps);
         if (record->restart > 0)
                 json_out_number(&out, "restart", record->restart);
         if (record->restarts.n_entries > 0) {
                 json_out_key(&out, "restarts");
                 json_out_restarts(&out, &record->restarts);
         }
+        json_out_true(&out, "startOnce", record->starts_once);
         if (record->rollout)
                 json_out_string(&out, "upto", record->rollout->upto);
         json_out_close(&out, '}');
@@ -170,6 +176,19 @@ static int get_rollout(const json_t *root, UnitRollout **ret_rollout, Diag *diag
         return *ret_rollout ? 0 : -ENOMEM;
 }
 
+/* Reads how the last request is to be carried out. */
+static int get_manner(const json_t *root, UnitRecord *record, Diag *diag) {
+        bool starts_once = false;
+        int r = json_in_get_healthy_ms(root, &record->healthy_ms, diag);
+
+        if (r == 0)
+                r = json_in_get_number(root, "keeps", &record->keeps, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "startOnce", &starts_once, diag);
+        record->starts_once = starts_once;
+        return r;
+}
+
 int unit_record_decode(const char *json, size_t n_bytes, UnitRecord *ret_record, Diag *diag) {
         _cleanup_(unit_record_done) UnitRecord record = { 0 };
         json_auto_t *root = NULL;
@@ -192,6 +211,8 @@ int unit_record_decode(const char *json, size_t n_bytes, UnitRecord *ret_record,
                 r = json_in_get_string(root, "by", &record.by, diag);
         if (r == 0)
                 r = get_rollout(root, &record.rollout, diag);
+        if (r == 0)
+                r = get_manner(root, &record, diag);
         if (r < 0)
                 return r;
 

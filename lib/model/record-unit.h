@@ -38,7 +38,11 @@ bool unit_rollout_reaches(const UnitRollout *rollout, const char *machine);
 typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
         UnitScope scope : 8;
+        bool starts_once : 1; /* it is loaded, but the last request starts it; until the verdict */
         JobState desired;     /* what the user asked for */
+        uint32_t healthy_ms;  /* how long the last request is watched; 0 = not, or no longer */
+        uint64_t keeps; /* if the last request only brings content: generation of the last one that
+                                 did more; else 0 */
         uint64_t generation;  /* increases with every user request, even if it repeats a start */
         uint64_t restart;     /* generation of the last restart on all machines; 0 = never */
         Restarts restarts;    /* restarts of a global unit on single machines; these do not change

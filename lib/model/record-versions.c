@@ -39,6 +39,7 @@ int versions_record_encode(const VersionsRecord *record, char **ret_json) {
                 json_out_open(&out, '{');
                 json_out_number(&out, "at", version->at_s);
                 json_out_string(&out, "by", version->by);
+                json_out_true(&out, "failed", version->has_failed);
                 json_out_string(&out, "file", version->file);
                 if (version->files.n_items > 0)
                         json_out_strings(&out, "files", &version->files);
@@ -62,6 +63,8 @@ static int version_read(const json_t *object, Version *version, Diag *diag) {
                 r = json_in_get_number(object, "at", &version->at_s, diag);
         if (r == 0)
                 r = json_in_get_string(object, "by", &version->by, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "failed", &version->has_failed, diag);
         if (r == 0)
                 r = json_in_get_strings(object, "files", &version->files, diag);
         return r;
@@ -126,7 +129,9 @@ int versions_record_copy(const VersionsRecord *record, VersionsRecord *ret_copy)
 
 int versions_record_add(VersionsRecord *record, const Version *version) {
         Version *versions = calloc(VERSIONS_MAX, sizeof(Version));
-        Version copy = { .by = version->by ? strdup(version->by) : NULL, .at_s = version->at_s };
+        Version copy = { .by = version->by ? strdup(version->by) : NULL,
+                         .at_s = version->at_s,
+                         .has_failed = version->has_failed };
         size_t n = 1;
 
         if (!versions || (version->by && !copy.by) ||

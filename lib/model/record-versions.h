@@ -24,6 +24,7 @@ typedef struct Version {
         StrList files;              /* hashes of the files that it brings along (File=) */
         const char *by;             /* who brought it, or NULL */
         uint64_t at_s;              /* when, in seconds since the epoch; 0 = not known */
+        bool has_failed;            /* an update to it has failed */
 } Version;
 
 /* versions/<unit>: the set that a unit belongs to, and its latest contents. Written by the API, in

@@ -82,7 +82,12 @@ typedef struct ScheduleRecord {
                                  hold */
         bool is_leaving;      /* the machine is leaving, and the unit has no other place */
         bool is_short;        /* the unit asked for more memory while the machine was away */
-        uint64_t memory_mib;  /* set aside for it there */
+        bool starts_once;     /* as in UnitRecord */
+        bool is_outgoing; /* a global unit's new content excludes this machine: it keeps the former
+                                 one until all others have the new one */
+        uint32_t healthy_ms; /* the state is provisional until the unit has been up for so long */
+        uint64_t keeps;      /* as in UnitRecord */
+        uint64_t memory_mib; /* set aside for it there */
 } ScheduleRecord;
 
 /* Copy. Returns 0 or -ENOMEM. */
@@ -139,6 +144,7 @@ typedef struct StateRecord {
         const char *waits;   /* what the request waits for on that machine, or NULL */
         const char *why;     /* why the request failed (e.g. systemd's error), or NULL */
         bool is_stuck;       /* it is to leave the machine, and cannot be stopped: `why` says why */
+        bool is_provisional; /* it has not been up for its row's `healthy_ms` yet: a report follows */
         const char *fell;    /* how it fell by itself since then, even if it is up again; or NULL */
 } StateRecord;
 

@@ -52,7 +52,8 @@ typedef enum Kind {
         KIND_SPREAD,
         KIND_DATA, /* lib/unit/data.h */
         KIND_MEMORY,
-        KIND_FILE, /* lib/unit/attached.h */
+        KIND_FILE,   /* lib/unit/attached.h */
+        KIND_UPDATE, /* lib/unit/update.h */
 } Kind;
 
 /* One spelling of a key. */
@@ -80,6 +81,9 @@ static const Key keys[] = {
         { "Memory", KIND_MEMORY, 0 },
         { "File", KIND_FILE, 0 },
         { "Data", KIND_DATA, 0 },
+        { "HealthyFor", KIND_UPDATE, 0 },
+        { "UpdateTimeout", KIND_UPDATE, 0 },
+        { "UpdateParallel", KIND_UPDATE, 0 },
 };
 
 /* The state of reading the section. */
@@ -204,6 +208,7 @@ static int read_part(Reader *reader, const Key *key, const char *part) {
                 return strlist_add(&reader->requirements->replaces, part);
         case KIND_DATA:
         case KIND_FILE:
+        case KIND_UPDATE:
                 return 0;
         }
         return 0;
@@ -512,9 +517,10 @@ int requirements_unknown_keys(const UnitFile *file, StrList *ret_keys) {
 bool requirements_key_is_single(const char *name) {
         const Key *key = key_find(name);
 
-        return key && (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
-                       key->kind == KIND_EXCLUSIVE || key->kind == KIND_TRY_ELSEWHERE ||
-                       key->kind == KIND_MEMORY || key->kind == KIND_DATA);
+        return key &&
+               (key->kind == KIND_MACHINE_ID || key->kind == KIND_GLOBAL ||
+                key->kind == KIND_EXCLUSIVE || key->kind == KIND_TRY_ELSEWHERE ||
+                key->kind == KIND_MEMORY || key->kind == KIND_DATA || key->kind == KIND_UPDATE);
 }
 
 const char *requirements_key(size_t number) {

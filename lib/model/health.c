@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/health.h"
+
+#include "lib/unit/active-state.h"
+
+static bool is_watched(Expectation expectation) {
+        return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING;
+}
+
+static HealthVerdict judge_inactive(Expectation expectation) {
+        switch (expectation) {
+        case EXPECT_NOTHING:
+                return (HealthVerdict){ HEALTH_IDLE };
+        case EXPECT_FINISH:
+                return (HealthVerdict){ HEALTH_FINISHED };
+        case EXPECT_RUNNING:
+                return (HealthVerdict){ HEALTH_FAILED, "it must keep running, but it has ended, or "
+                                                       "a Condition...= does not hold there" };
+        default:
+                return (HealthVerdict){ HEALTH_ENDED,
+                                        "it ended by itself, or somebody stopped it there" };
+        }
+}
+
+HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
+        const char *active = state->active ? state->active : "";
+
+        if (state->why)
+                return (HealthVerdict){ HEALTH_FAILED, state->why };
+        if (state->fell && is_watched(expectation))
+                return (HealthVerdict){ HEALTH_FAILED, state->fell };
+        if (streq(active, "failed"))
+                return (HealthVerdict){ HEALTH_FAILED,
+                                        "it was started and has failed; see: fleetctl journal" };
+        /* systemd 254 adds "auto-restart-queued". */
+        if (state->sub && begins_with(state->sub, "auto-restart"))
+                return (HealthVerdict){ is_watched(expectation) ? HEALTH_FAILED : HEALTH_RESTARTING,
+                                        "it has ended, and systemd will start it again" };
+
+        /* A copy that waits for its successor is still up. */
+        if (active_state_is_up(active) && state->fell)
+                return (HealthVerdict){ HEALTH_RECOVERED, state->fell };
+        if (active_state_is_up(active))
+                return (HealthVerdict){ state->is_provisional ? HEALTH_PROVISIONAL : HEALTH_UP };
+        if (state->waits)
+                return (HealthVerdict){ HEALTH_WAITING, state->waits };
+        if (streq(active, "inactive"))
+                return judge_inactive(expectation);
+        return (HealthVerdict){ streq(active, "deactivating") ? HEALTH_STOPPING : HEALTH_STARTING };
+}

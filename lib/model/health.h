@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Decides whether one copy of a unit is healthy. Waits, rollouts, moves, reboots, doctor, top and the
+ * metrics all ask here. Pure. */
+
+#include <stdbool.h>
+
+#include "lib/model/record.h"
+
+/* What the copy is meant to do. */
+typedef enum Expectation {
+        EXPECT_NOTHING, /* it is only loaded, and may run or not */
+        EXPECT_FINISH,  /* a job, or the service of a timer: it ends when its work is done */
+        EXPECT_START,   /* it was started; a clean end or a restart by systemd is worth a note */
+        EXPECT_STABLE,  /* it is watched: it may end cleanly, but must not need a restart */
+        EXPECT_RUNNING, /* it is watched, and replaces a copy that ran: it must not end at all */
+} Expectation;
+
+/* What it does. */
+typedef enum Health {
+        HEALTH_IDLE,     /* it does not run, and need not */
+        HEALTH_WAITING,  /* its machine waits for something before it acts */
+        HEALTH_STARTING, /* so is a job while it runs */
+        HEALTH_STOPPING,
+        HEALTH_PROVISIONAL, /* it is up; its machine has yet to confirm that it stays so */
+        HEALTH_UP,
+        HEALTH_RECOVERED,  /* it is up, but systemd had to restart it; never if it is watched */
+        HEALTH_FINISHED,   /* its work is done, or a condition skipped it */
+        HEALTH_ENDED,      /* a service has ended cleanly, or a condition skipped it */
+        HEALTH_RESTARTING, /* it has ended, and systemd will restart it; never if it is watched */
+        HEALTH_FAILED,
+} Health;
+
+/* The health, and its reason for people. */
+typedef struct HealthVerdict {
+        Health health;
+        const char *why; /* static, or borrowed from the state; never NULL for HEALTH_FAILED */
+} HealthVerdict;
+
+/* Judge a state. Only `active`, `sub`, `waits`, `why`, `fell` and `is_provisional` count, and each string
+ * may be NULL. The caller checks that the state answers the request that it has in mind. */
+HealthVerdict health_judge(const StateRecord *state, Expectation expectation);
+
+/* Does the copy run and do its work at this moment? */
+static inline bool health_is_up(Health health) {
+        return health == HEALTH_PROVISIONAL || health == HEALTH_UP || health == HEALTH_RECOVERED;
+}
+
+/* Has the copy failed, whether or not systemd tries again? */
+static inline bool health_is_failing(Health health) {
+        return health == HEALTH_RESTARTING || health == HEALTH_FAILED;
+}

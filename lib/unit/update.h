@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* How a unit file wants to be updated: HealthyFor=, UpdateTimeout= and UpdateParallel= in [X-Fleet]
+ * (fleet.unit(5)). */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/base/diag.h"
+#include "lib/unit/unit-file.h"
+
+enum {
+        UPDATE_HEALTHY_DEFAULT_MS = 2000, /* if the copy takes the place of one that runs */
+        UPDATE_HEALTHY_MAX_MS = 24 * 60 * 60 * 1000,
+        UPDATE_TIMEOUT_DEFAULT_MS = 10 * 60 * 1000,
+};
+
+/* The options, with their defaults filled in. */
+typedef struct UpdateOptions {
+        uint32_t healthy_ms; /* at most UPDATE_HEALTHY_MAX_MS */
+        bool has_healthy;    /* the file sets it */
+        uint32_t n_parallel; /* at least 1 */
+        uint64_t timeout_ms; /* for one copy to come up; 0 = no limit */
+} UpdateOptions;
+
+/* Read the options. The default timeout grows with the unit's own timeouts, and with the time that an
+ * image may take to be pulled. Returns 0, or -EINVAL with a message about the first invalid value, in
+ * place of which `ret_options` has the default. */
+int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag);
+
+/* Is this the name of one of these options of [X-Fleet]? */
+bool update_is_option(const char *name);
