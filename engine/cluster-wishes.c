@@ -44,6 +44,8 @@ static bool schedule_equals(const ScheduleRecord *a, const ScheduleRecord *b) {
                a->restart == b->restart && a->exclusive_s == b->exclusive_s &&
                a->is_leaving == b->is_leaving && streq(a->file, b->file) &&
                a->memory_mib == b->memory_mib && a->is_short == b->is_short &&
+               a->healthy_ms == b->healthy_ms && a->keeps == b->keeps &&
+               a->starts_once == b->starts_once && a->is_outgoing == b->is_outgoing &&
                strlist_equals(&a->after, &b->after);
 }
 
@@ -126,6 +128,31 @@ static int cluster_origins(const Cluster *cluster, const ClusterUnit *unit,
         return 0;
 }
 
+/* Copies how the row's request is to be carried out. The record says that only of its last request,
+ * and the verdict clears it. So a row takes it together with a generation, and keeps it. */
+static void row_set_manner(ClusterRow *row, uint64_t generation_before) {
+        const UnitRecord *record = &row->unit->record;
+        ScheduleRecord *wanted = &row->wanted;
+        bool is_concerned;
+
+        if (row->is_stored && row->stored.generation == wanted->generation) {
+                wanted->healthy_ms = row->stored.healthy_ms;
+                wanted->keeps = row->stored.keeps;
+                wanted->starts_once = row->stored.starts_once;
+                return;
+        }
+        if (generation_before == wanted->generation)
+                return;
+
+        /* A machine that joins during a rollout gets the former content, which nobody watches. */
+        is_concerned = generation_before > 0 || streq(wanted->file, record->file);
+        wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
+        wanted->starts_once = is_concerned && record->starts_once;
+        wanted->keeps = record->keeps < wanted->generation && wanted->restart != wanted->generation
+                                ? record->keeps
+                                : 0;
+}
+
 /* Copies what the unit's record says for this machine. The record drops the oldest restarts on
  * single machines when it is full; the row then keeps its own numbers, so that this does not look
  * like a new request, unless the machine gets other content. */
@@ -135,6 +162,7 @@ static void row_set_wanted(ClusterRow *row) {
         ScheduleRecord *wanted = &row->wanted;
         uint64_t generation = unit_record_generation_on(record, row->machine->id);
         uint64_t restart = unit_record_restart_on(record, row->machine->id);
+        uint64_t generation_before = wanted->generation;
         bool may_have_dropped = record->restarts.n_entries == RESTARTS_MAX &&
                                 streq(wanted->file, file);
 
@@ -145,6 +173,7 @@ static void row_set_wanted(ClusterRow *row) {
         wanted->desired = record->desired;
         wanted->is_leaving = row->machine->is_leaving;
         memcpy(wanted->file, file, sizeof(wanted->file));
+        row_set_manner(row, generation_before);
         if (row->unit->requirements)
                 wanted->exclusive_s = row->unit->requirements->exclusive ? row->unit->file->stop_s
                                                                          : 0;
