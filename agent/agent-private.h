@@ -5,7 +5,8 @@
  * step.c (doing it), after.c and handover.c (waiting for other machines before a unit starts here,
  * or stops here), wait.c (what both share), needs.c (waiting for the files of other units), job.c
  * (jobs, which run once per request), exclusive.c (units that never run twice), leave.c (leaving the
- * cluster), timer.c (persistent timers), tries.c (units that systemd gave up), state.c (reports). */
+ * cluster), timer.c (persistent timers), socket.c (sockets whose service runs), tries.c (units that
+ * systemd gave up), provisional.c (the healthy period), state.c (reports). */
 
 #include "agent/agent.h"
 #include "agent/pace.h"
@@ -23,6 +24,7 @@ typedef struct AgentNeeds AgentNeeds;
 typedef struct AgentJob AgentJob;
 typedef struct AgentTimer AgentTimer;
 typedef struct AgentTries AgentTries;
+typedef struct AgentPeriod AgentPeriod;
 
 /* What the schedule says of a unit on this machine. */
 typedef enum AgentRowState {
@@ -72,6 +74,7 @@ struct AgentUnit {
         AgentJob *job;            /* owned: the run of a job, while it is not done; or NULL */
         AgentTimer *timer;        /* owned: the runs of a persistent timer, or NULL */
         AgentTries *tries;        /* owned: while it has failed and may go elsewhere; or NULL */
+        AgentPeriod *period;      /* owned: its healthy period, while that runs; or NULL */
         char *why;                /* owned: why the last request failed, or NULL */
         LoopTimer retry;          /* while set, the next step waits */
         ListNode work_node;       /* Agent.to_work */
@@ -100,32 +103,23 @@ struct AgentUnit {
         AgentBar bar;
         AgentReport report;
         AgentJobKind job_kind;
-        bool is_listed : 1;    /* the current listing contains the row */
-        bool is_adopted : 1;   /* done_generation, reached and why come from an earlier run */
-        bool must_restart : 1; /* to get its new content: a reload is not enough */
-        bool is_prepared : 1;  /* a Quadlet unit, for the generation of its row */
-        bool lacks : 1;        /* the last load failed for lack of a resource; it is retried */
-        bool knows_runs : 1;   /* no earlier run of the daemon can have started it unnoticed */
-        bool seems_well : 1;   /* it is up although its start failed; decided on again soon */
-        bool is_stuck : 1;     /* it is to leave the machine, and cannot be stopped */
-        bool was_down : 1;     /* a pod that was not up when the host last told of it */
-        bool may_start : 1;    /* we gave up waiting for a start that may still happen */
-};
-
-/* A step in progress. */
-struct AgentOp {
-        AgentUnit *unit; /* back pointer */
-        HostRequest request;
-        AgentFile *file;              /* content being fetched, or NULL */
-        ListNode file_node;           /* AgentFile.waiters */
-        char *text;                   /* owned: the unit file, once it is there */
-        size_t n_bytes;               /* of the text */
-        size_t n_attached;            /* files that the unit brings along and that the host has */
-        struct AgentSources *sources; /* owned: what is being prepared, or NULL */
-        AgentStep step;
-        uint64_t generation; /* of the row that asked for it; 0 = none */
-        uint64_t restart;    /* of that row */
-        JobState desired;    /* of that row */
+        bool is_listed : 1;       /* the current listing contains the row */
+        bool is_adopted : 1;      /* done_generation, reached and why come from an earlier run */
+        bool must_restart : 1;    /* to get its new content: a reload is not enough */
+        bool is_prepared : 1;     /* a Quadlet unit, for the generation of its row */
+        bool lacks : 1;           /* the last load failed for lack of a resource; it is retried */
+        bool knows_runs : 1;      /* no earlier run of the daemon can have started it unnoticed */
+        bool seems_well : 1;      /* it is up although its start failed; decided on again soon */
+        bool is_stuck : 1;        /* it is to leave the machine, and cannot be stopped */
+        bool was_down : 1;        /* a pod that was not up when the host last told of it */
+        bool may_start : 1;       /* we gave up waiting for a start that may still happen */
+        bool is_kept : 1;         /* its row only brings content, and the request before is done */
+        bool has_bad_content : 1; /* `why` is only about the content that such a row brought */
+        bool was_stopped : 1;     /* for the generation of its row */
+        bool may_run_old : 1; /* a connection may have started it just before its file changed */
+        bool owes_period : 1; /* it has yet to be up for its healthy period */
+        bool has_stopped_service : 1; /* a socket, until its start has ended */
+        bool awaits_socket : 1;       /* that service, until then */
 };
 
 /* What this machine does with its units. */

@@ -26,6 +26,7 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/provisional.h"
 #include "agent/timer.h"
 #include "agent/tries.h"
 #include "agent/wait.h"
@@ -70,6 +71,7 @@ void agent_unit_free(AgentUnit *unit) {
         agent_job_free(unit);
         agent_timer_free(unit);
         agent_tries_free(unit);
+        agent_provisional_free(unit);
         timer_clear(&unit->retry);
         list_remove(&unit->work_node);
         list_remove(&unit->state_node);
@@ -115,6 +117,18 @@ static void on_reset(RegistryFollow *follow) {
         }
 }
 
+/* A loaded unit is stopped for a request that is not done, unless that is known to be a start. */
+static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *row) {
+        if (agent_request(row) != agent_request(&unit->row))
+                unit->is_kept = false;
+        else if (row->keeps > 0 && row->desired == JOB_STATE_LOADED &&
+                 agent_row_starts(&unit->row)) {
+                unit->is_kept = true;
+                if (unit->done_generation < agent_request(row))
+                        unit->done_generation = agent_request(row);
+        }
+}
+
 /* Replaces the unit's row, and resets what depended on the old one. */
 static void unit_take_row(AgentUnit *unit, ScheduleRecord row) {
         bool has_other_origins = !strlist_equals(&unit->row.after, &row.after);
@@ -131,6 +145,11 @@ static void unit_take_row(AgentUnit *unit, ScheduleRecord row) {
                 unit->restarted = unit->is_adopted && unit->done_generation > 0
                                           ? unit->done_generation
                                           : row.restart;
+        /* An earlier run may have ended between the load and the restart. */
+        if (!unit->agent->was_synced)
+                unit->may_run_old = row.starts_once && unit->done_generation != row.generation;
+        unit->was_stopped &= row.generation == unit->row.generation;
+        unit_keep_start(unit, &row);
         schedule_record_done(&unit->row);
         unit->row = row;
 }
@@ -306,6 +325,7 @@ static void on_host_unit(const HostUnit *host_unit, void *userdata) {
 
         agent_timer_notice(unit);
         agent_needs_notice(unit, host_unit);
+        agent_provisional_notice(unit);
         agent_mark_work(unit);
         agent_mark_state(unit);
 }
@@ -405,6 +425,7 @@ void agent_close_rest(Agent *agent) {
                 agent_job_close(unit);
                 agent_timer_close(unit);
                 agent_tries_close(unit);
+                agent_provisional_free(unit);
                 agent_wait_end(unit);
         }
         for (HashNode *node = hash_map_first(&agent->files); node;

@@ -41,6 +41,7 @@
 #include "agent/exclusive.h"
 #include "agent/leave.h"
 #include "lib/base/log.h"
+#include "lib/unit/requirements.h"
 
 enum {
         /* The agent's deadline is TTL / MARGIN_PART before the lease can expire, but at most
@@ -123,7 +124,24 @@ bool agent_hold_is_wanted(const AgentUnit *unit) {
                 unit->agent->n_ending > 0 || !hold_is_good(unit) || is_told_done(unit));
 }
 
+bool agent_lacks_lock(const AgentUnit *unit) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+
+        if (!row_is_exclusive(unit) || !host_unit || !agent_is_running(host_unit->active) ||
+            streq(host_unit->hash, unit->row.file))
+                return false;
+        if (!unit->hold || unit->hold->stop_s != unit->row.exclusive_s)
+                return true;
+        return host_read(unit->agent->host, unit->name, &file) < 0 ||
+               requirements_new(&requirements, file, unit->name) < 0 || !requirements->exclusive;
+}
+
 const char *agent_hold_text(const AgentUnit *unit) {
+        if (unit->row.keeps > 0 && !unit->op && agent_lacks_lock(unit))
+                return "waits for its run to end, because the new content needs another lock "
+                       "(Exclusive=)";
         if (!row_is_exclusive(unit) || is_there(unit))
                 return NULL;
         if (!agent_may_run_exclusive(unit->agent) || !agent_is_alone(unit->agent))

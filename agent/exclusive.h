@@ -9,6 +9,10 @@
  * membership is uncertain, or while the store may still report its request as done. */
 bool agent_hold_is_wanted(const AgentUnit *unit);
 
+/* Does the row bring Exclusive content for a unit that runs without the guard, or under a hold with
+ * another stop time? */
+bool agent_lacks_lock(const AgentUnit *unit);
+
 /* Take, rewrite or release the unit's hold, as its row and the host require. `must_wait_first`: the
  * unit may not start here yet for another reason. */
 void agent_hold_update(AgentUnit *unit, bool must_wait_first);

@@ -16,6 +16,10 @@
  * successor's machine is lost, the leader places the unit on another machine, or on this one again,
  * which then gets a row. While the store is unreachable, the unit keeps running.
  *
+ * In the move of an order, a copy that is up waits until its successor has answered and has been up for
+ * its healthy period. If the leader watches the move (ScheduleRecord.healthy_ms), the successor of a
+ * service must also keep running. An earlier leader would never take such a move back.
+ *
  * In the move of an order, a unit also waits for the successors of those that systemd would stop with
  * it (needs.c), unless its own successor waits for it.
  *
@@ -40,6 +44,8 @@
 #include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
+#include "lib/model/health.h"
+#include "lib/unit/quadlet.h"
 
 enum {
         COMEBACK_US = 30 * US_PER_S /* for a leader, or the next one, to notice us */
@@ -65,16 +71,17 @@ typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
-        bool is_to_run;                /* the unit's own record, if we read it, says that it is to
+        bool is_to_run;    /* the unit's own record, if we read it, says that it is to
                                           run */
-        bool is_ordered;               /* a drain or rebalancing moves it */
-        bool is_over;                  /* the wait for a new row is over */
-        bool must_end;                 /* base.machine waits for us or is not to run the unit */
-        bool is_awaited;               /* ...it waits for us */
-        bool is_loaded;                /* base.machine has the unit's file */
-        bool has_failed;               /* base.machine could not carry out its request */
-        unsigned progress;             /* of the successor, see agent_progress() */
-        uint64_t generation;           /* of the placement */
+        bool is_ordered;   /* a drain or rebalancing moves it */
+        bool is_over;      /* the wait for a new row is over */
+        bool must_end;     /* base.machine waits for us or is not to run the unit */
+        bool is_awaited;   /* ...it waits for us */
+        bool is_loaded;    /* base.machine has the unit's file */
+        bool is_watched;   /* the successor's row has a healthy period */
+        unsigned progress; /* of the successor, see agent_progress() */
+        Health health[EXPECT_RUNNING + 1]; /* of the successor, for each expectation */
+        uint64_t generation;               /* of the placement */
         uint64_t successor_generation; /* placement generation that the successor's state answers */
 } Handover;
 
@@ -116,17 +123,53 @@ static void handover_relieve(Handover *handover) {
                 handover_let_go(handover);
 }
 
-/* Has the successor carried out its request, or come as far up as the copy here? */
-static bool successor_is_there(const Handover *handover) {
+/* Is it a service that is not a oneshot? */
+static bool unit_keeps_running(const AgentUnit *unit) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        const QuadletKind kind = quadlet_kind(unit->name);
+
+        if (kind == QUADLET_NONE ? !streq_optional(strrchr(unit->name, '.'), ".service")
+                                 : quadlet_is_resource(kind))
+                return false;
+        return host_read(unit->agent->host, unit->name, &file) < 0 ||
+               !streq_optional(unit_file_get_last(file, "Service", "Type"), "oneshot");
+}
+
+/* The move of an order, while the copy here is up. */
+static AgentMove judge_ordered(const Handover *handover) {
+        const Expectation expectation = !handover->is_watched                     ? EXPECT_START
+                                        : unit_keeps_running(handover->base.unit) ? EXPECT_RUNNING
+                                                                                  : EXPECT_STABLE;
+        const Health health = handover->health[expectation];
+
+        if (handover->successor_generation < handover->generation)
+                return AGENT_MOVE_OPEN;
+        if (health == HEALTH_FAILED)
+                return AGENT_MOVE_STUCK;
+        return health == HEALTH_UP || health == HEALTH_RECOVERED || health == HEALTH_ENDED
+                       ? AGENT_MOVE_OVER
+                       : AGENT_MOVE_OPEN;
+}
+
+/* How far the successor is. Without an order, it need only carry out its request, or come as far up as
+ * the copy here. */
+static AgentMove judge_successor(const Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
         const HostUnit *here = host_find(unit->agent->host, unit->name);
-        bool is_answered = handover->successor_generation >= handover->generation;
+        const unsigned progress = here ? agent_progress(here->active) : 0;
 
+        if (handover->is_ordered && !unit->timer && progress == 2)
+                return judge_ordered(handover);
+        if (handover->progress == 0 && handover->health[EXPECT_START] == HEALTH_FAILED)
+                return AGENT_MOVE_STUCK;
         if (unit->timer)
-                return handover->is_loaded && !handover->has_failed;
+                return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
+                               ? AGENT_MOVE_OVER
+                               : AGENT_MOVE_OPEN;
         if (handover->progress > 0)
-                return !here || handover->progress >= agent_progress(here->active);
-        return is_answered && !handover->has_failed;
+                return handover->progress >= progress ? AGENT_MOVE_OVER : AGENT_MOVE_OPEN;
+        return handover->successor_generation >= handover->generation ? AGENT_MOVE_OVER
+                                                                      : AGENT_MOVE_OPEN;
 }
 
 static void handover_follow_again(Handover *handover, HandoverWatch watch) {
@@ -161,7 +204,9 @@ static void handover_explain(Handover *handover) {
         bool is_stuck = handover->base.unit->move == AGENT_MOVE_STUCK;
         const char *what = is_here(handover) ? "is to have it again"
                            : is_stuck        ? "cannot run it"
-                                             : "does not run it yet";
+                           : handover->health[EXPECT_START] == HEALTH_PROVISIONAL
+                                   ? "has not run it for its healthy period yet"
+                                   : "does not run it yet";
 
         agent_wait_say(&handover->base, "runs on: machine %.8s %s", handover->base.machine, what);
 }
@@ -177,6 +222,7 @@ static HandoverWatch handover_wanted_watch(const Handover *handover) {
 
 static void handover_check(Handover *handover) {
         HandoverWatch watch = handover_wanted_watch(handover);
+        AgentMove move = judge_successor(handover);
 
         handover->base.is_relieved = false;
         if (watch != handover->watch)
@@ -190,12 +236,10 @@ static void handover_check(Handover *handover) {
                 agent_wait_say(&handover->base,
                                "runs on: the run that the timer began has not ended");
         else if (handover->place != PLACE_MACHINE || handover->must_end ||
-                 (!is_here(handover) && successor_is_there(handover)))
+                 (!is_here(handover) && move == AGENT_MOVE_OVER))
                 handover_relieve(handover);
         else {
-                handover->base.unit->move = handover->has_failed && handover->progress == 0
-                                                    ? AGENT_MOVE_STUCK
-                                                    : AGENT_MOVE_OPEN;
+                handover->base.unit->move = move == AGENT_MOVE_STUCK ? move : AGENT_MOVE_OPEN;
                 handover_explain(handover);
         }
 }
@@ -243,6 +287,7 @@ static void on_row(Handover *handover, const Record *record) {
         handover->is_awaited = is_there &&
                                (row->exclusive_s > 0 ||
                                 strlist_has(&row->after, handover->base.unit->agent->machine));
+        handover->is_watched = is_there && row->healthy_ms > 0;
         handover->must_end = handover->is_awaited ||
                              (is_there && row->desired != JOB_STATE_LAUNCHED);
 }
@@ -254,16 +299,18 @@ static void on_state(Handover *handover, const Record *record) {
         handover->progress = is_there ? agent_progress(state->active) : 0;
         handover->is_loaded = is_there && state->hash[0] != '\0';
         handover->successor_generation = is_there ? state->generation : 0;
-        handover->has_failed = is_there && (state->why || streq(state->active, "failed"));
+        for (Expectation i = 0; i <= EXPECT_RUNNING; i++)
+                handover->health[i] = is_there ? health_judge(state, i).health : HEALTH_IDLE;
 }
 
 static void on_reset(RegistryFollow *follow) {
         Handover *handover = handover_of(follow);
 
         handover->place = PLACE_UNDECIDED;
-        handover->must_end = handover->has_failed = handover->is_to_run = false;
+        handover->must_end = handover->is_watched = handover->is_to_run = false;
         handover->is_awaited = handover->is_loaded = handover->is_ordered = false;
         handover->progress = 0;
+        memset(handover->health, 0, sizeof(handover->health));
         handover->generation = handover->successor_generation = 0;
 }
 

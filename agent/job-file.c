@@ -5,6 +5,7 @@
  *
  *   14 ended setup.service
  *   17 begun backup.service
+ *   19 failed migrate.service
  *
  * The number is the generation of the request. It also tells stores apart, because generations come
  * from revisions: see job_file_adopt() and its caller.
@@ -44,6 +45,7 @@ static bool next_entry(char **text, Entry *ret_entry) {
             n == 0)
                 return false;
         ret_entry->run.has_ended = streq(how, "ended");
+        ret_entry->run.has_failed = streq(how, "failed");
         ret_entry->unit = line + n;
         return true;
 }
@@ -76,7 +78,10 @@ static size_t count_lines(const char *text) {
 
 static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
         return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation,
-                          run->has_ended ? "ended" : "begun", unit);
+                          run->has_ended    ? "ended"
+                          : run->has_failed ? "failed"
+                                            : "begun",
+                          unit);
 }
 
 /* Rewrites the file, without what is known of `unit`, of requests above this generation, and of

@@ -20,6 +20,7 @@ typedef struct JobFile {
 typedef struct JobRun {
         uint64_t generation; /* of the request that it carries out; 0 = none is known */
         bool has_ended;      /* it ended well */
+        bool has_failed;
 } JobRun;
 
 /* Call before all else in each run of the daemon: forget the runs of requests above this generation,

@@ -86,6 +86,7 @@ static int file_ask(JobRuns *runs) {
                                             .boot_id = agent->boot_id ? strdup(agent->boot_id)
                                                                       : NULL,
                                             .generation = run.generation,
+                                            .last_us = run.has_failed, /* its time is not kept */
                                             .has_ended = run.has_ended };
                 if (!runs->record.machine || (agent->boot_id && !runs->record.boot_id))
                         return -ENOMEM;
@@ -298,7 +299,8 @@ static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
                 JobRecord record = *run;
 
                 record.machine = agent->machine;
-                record.boot_id = agent->boot_id;
+                /* With the boot, release 2.0 could take a failed run for one that ended unseen. */
+                record.boot_id = run->generation > 0 && run->last_us > 0 ? NULL : agent->boot_id;
                 registry_write_put_job(&runs->write, unit->name, &record);
         } else
                 registry_write_delete(&runs->write, key);
@@ -312,8 +314,9 @@ void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
         if (!is_global(runs))
                 record_write(runs, run, is_claim);
         else if (run)
-                file_note(runs,
-                          &(JobRun){ .generation = run->generation, .has_ended = run->has_ended });
+                file_note(runs, &(JobRun){ .generation = run->generation,
+                                           .has_ended = run->has_ended,
+                                           .has_failed = run->last_us > 0 });
         else
                 file_note(runs, NULL);
 }

@@ -14,8 +14,10 @@
  *                    CLAIMED --start--> (step) --> ENDING (write how it ended) -+
  *                       \--runs, and no step waits for it--> RUNNING --^
  *
- * A run that does not end well leaves no record, and one that is interrupted leaves a record that
- * has not ended: it begins again. The record of another machine that has not ended counts as long
+ * A row that only brings content is no new request (agent_request()). A run that fails leaves a record
+ * with the time of its end, and one that is interrupted a record that has not ended. Both begin again
+ * where the unit goes next; but not a failed one whose content has changed since, which may be that
+ * of before a rollback. The record of another machine that has not ended counts as long
  * as that machine has a state of the unit: it is leaving and lets the job finish, or was cut off.
  *
  * If the job ended while no fleetd ran here, the next run finds a record that has not ended, and
@@ -36,6 +38,7 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/step.h"
 #include "lib/base/log.h"
 #include "lib/unit/once.h"
 #include "lib/unit/requirements.h"
@@ -110,13 +113,15 @@ static void job_written(JobRuns *runs) {
 }
 
 static void job_write(AgentJob *job, JobPhase phase) {
-        const JobRecord run = { .generation = job->generation, .has_ended = phase == JOB_ENDING };
         const bool is_claim = phase == JOB_CLAIMING;
+        JobRecord run = { .generation = job->generation, .has_ended = !is_claim && job->is_well };
 
+        if (!is_claim && !job->is_well)
+                run.last_us = env_wall_us(loop_env(job->unit->agent->loop));
         job_runs_leave(&job->runs);
         job->phase = phase;
         job->unit->knows_runs = true;
-        job_runs_write(&job->runs, is_claim || job->is_well ? &run : NULL, is_claim);
+        job_runs_write(&job->runs, &run, is_claim);
 }
 
 static void job_end(AgentJob *job, bool is_well) {
@@ -130,6 +135,7 @@ typedef enum JobPast {
         PAST_HERE,      /* it began here, and nobody has seen its end */
         PAST_ELSEWHERE, /* the same on another machine */
         PAST_ENDED,     /* it ended well */
+        PAST_FAILED,
 } JobPast;
 
 static JobPast job_past(const JobRecord *record, const char *machine, uint64_t generation) {
@@ -137,6 +143,8 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
                 return PAST_NONE;
         if (record->has_ended)
                 return PAST_ENDED;
+        if (record->last_us > 0)
+                return PAST_FAILED;
         return streq(record->machine, machine) ? PAST_HERE : PAST_ELSEWHERE;
 }
 
@@ -183,7 +191,7 @@ static void job_end_again(AgentJob *job, JobPast past) {
         job_free(job);
 }
 
-/* The unit is leaving this machine. Was it started here, and its end not recorded? */
+/* The unit is leaving this machine, or is about to be stopped. Was it started here, and its end not recorded? */
 static void job_found(AgentJob *job) {
         const char *machine = job->unit->agent->machine;
         bool may_have_run = job_may_have_run(job);
@@ -199,6 +207,17 @@ static void job_found(AgentJob *job) {
         job_free(job);
 }
 
+static void job_stay_failed(AgentJob *job) {
+        AgentUnit *unit = job->unit;
+
+        job_free(job);
+        unit->reached = JOB_STATE_LAUNCHED;
+        agent_set_done(unit, agent_request(&unit->row),
+                       "its last run has failed, and new content alone does not repeat it; to run "
+                       "it: fleetctl start");
+        agent_mark_work(unit);
+}
+
 static void job_judge(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
         JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
@@ -209,7 +228,10 @@ static void job_judge(JobRuns *runs) {
                 job_await(job);
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
-        else if (past == PAST_NONE)
+        else if (past == PAST_FAILED && job->unit->row.keeps > 0 &&
+                 agent_request(&job->unit->row) == job->generation)
+                job_stay_failed(job);
+        else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
         else if (past == PAST_HERE)
                 job_resume(job);
@@ -227,7 +249,14 @@ static bool job_is_wanted(const AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
         return agent_row(unit) && unit->row.desired == JOB_STATE_LAUNCHED &&
-               unit->row.generation == job->generation && unit->done_generation != job->generation;
+               agent_request(&unit->row) == job->generation &&
+               unit->done_generation != job->generation &&
+               unit->done_generation != unit->row.generation;
+}
+
+bool agent_job_is_kept(const AgentUnit *unit) {
+        return unit->job && unit->job->phase == JOB_RUNNING && unit->row.keeps > 0 &&
+               unit->job->generation == agent_request(&unit->row);
 }
 
 void agent_job_look(AgentUnit *unit) {
@@ -288,8 +317,8 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
 
         if (is_busy || is_started)
                 return AGENT_STEP_NONE;
-        if (job->generation != job->unit->row.generation) {
-                job_begin(job, job->unit->row.generation);
+        if (job->generation != agent_request(&job->unit->row)) {
+                job_begin(job, agent_request(&job->unit->row));
                 return AGENT_STEP_NONE;
         }
         if (job->phase == JOB_ENDED) {
@@ -311,13 +340,16 @@ AgentStep agent_job_step(AgentUnit *unit, AgentStep step) {
                         return AGENT_STEP_NONE;
                 __attribute__((fallthrough));
         case AGENT_STEP_START:
-                if (unit->job_kind == AGENT_JOB_NONE)
+                if (unit->job_kind == AGENT_JOB_NONE || unit->row.starts_once)
                         return step;
                 if (job)
                         return job_step(job, step);
-                unit_begin_job(unit, unit->row.generation);
+                unit_begin_job(unit, agent_request(&unit->row));
                 return AGENT_STEP_NONE;
         case AGENT_STEP_STOP:
+                /* An earlier run of the daemon may have started it for the request that the row keeps. */
+                if (unit->row.keeps > 0 && unit_must_stay(unit))
+                        return AGENT_STEP_NONE;
                 /* It is interrupted. */
                 unit->knows_runs = true;
                 if (job && job->phase != JOB_ENDING && !job_runs_is_busy(&job->runs))

@@ -11,6 +11,9 @@ int agent_job_kind(const UnitFile *file, AgentJobKind *ret_kind);
 /* No step is in progress: take note of what the host shows of a job that was started. */
 void agent_job_look(AgentUnit *unit);
 
+/* Does the job run for the request that its row keeps? */
+bool agent_job_is_kept(const AgentUnit *unit);
+
 /* The step that agent_plan() chose, or for a job what comes before it: AGENT_STEP_NONE while the
  * record of its runs is read or written, AGENT_STEP_DONE if the request was carried out before. */
 AgentStep agent_job_step(AgentUnit *unit, AgentStep step);

@@ -149,6 +149,7 @@ static void needs_begin_again(AgentNeeds *needs) {
         needs->is_to_return = false;
         needs->unit->done_generation = 0;
         agent_mark_work(needs->unit);
+        agent_mark_state(needs->unit);
 }
 
 static bool means(const char *name, const AgentUnit *unit) {
@@ -201,7 +202,7 @@ static void agent_needs_read_all(Agent *agent) {
 void agent_needs_stop(const AgentUnit *other) {
         List *needing = &other->agent->needing;
 
-        if (!is_to_run(other))
+        if (!agent_row(other) || !agent_row_starts(&other->row))
                 return;
 
         agent_needs_read_all(other->agent);
@@ -225,8 +226,22 @@ void agent_needs_started(const AgentUnit *other) {
 
                 if (!needs->is_to_return || !unit_needs_stop_with(&needs->names, other->name))
                         continue;
-                if (is_to_run(needs->unit) && !is_up(needs->unit))
+                if (is_to_run(needs->unit) && (!is_up(needs->unit) || needs->unit->why))
                         needs_begin_again(needs);
+                needs->is_to_return = false;
+                agent_mark_state(needs->unit);
+        }
+}
+
+void agent_needs_settled(const AgentUnit *other) {
+        List *needing = &other->agent->needing;
+
+        for (ListNode *node = list_first(needing); node; node = list_next(needing, node)) {
+                AgentNeeds *needs = container_of(node, AgentNeeds, node);
+
+                if (!needs->is_to_return || !is_up(needs->unit) ||
+                    !unit_needs_stop_with(&needs->names, other->name))
+                        continue;
                 needs->is_to_return = false;
                 agent_mark_state(needs->unit);
         }

@@ -26,6 +26,9 @@ void agent_needs_stop(const AgentUnit *other);
 /* `other` was started: start those units again. */
 void agent_needs_started(const AgentUnit *other);
 
+/* The request of `other` has ended: those units that are still up have not stopped with it. */
+void agent_needs_settled(const AgentUnit *other);
+
 /* The host tells of a unit. If it is a pod that has come up, start its launched containers again. */
 void agent_needs_notice(AgentUnit *unit, const HostUnit *host_unit);
 

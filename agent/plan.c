@@ -10,13 +10,21 @@
 
 const char *agent_step_to_string(AgentStep step) {
         static const char *const names[_AGENT_STEP_MAX] = {
-                [AGENT_STEP_NONE] = "none",       [AGENT_STEP_DONE] = "done",
-                [AGENT_STEP_MEND] = "mend",       [AGENT_STEP_LOAD] = "load",
-                [AGENT_STEP_WAIT] = "wait",       [AGENT_STEP_START] = "start",
-                [AGENT_STEP_RESTART] = "restart", [AGENT_STEP_KEEP] = "keep",
-                [AGENT_STEP_STOP] = "stop",       [AGENT_STEP_UNLOAD] = "unload",
-                [AGENT_STEP_FORGET] = "forget",   [AGENT_STEP_REPLACE] = "replace",
+                [AGENT_STEP_NONE] = "none",
+                [AGENT_STEP_DONE] = "done",
+                [AGENT_STEP_MEND] = "mend",
+                [AGENT_STEP_LOAD] = "load",
+                [AGENT_STEP_WAIT] = "wait",
+                [AGENT_STEP_START] = "start",
+                [AGENT_STEP_RESTART] = "restart",
+                [AGENT_STEP_KEEP] = "keep",
+                [AGENT_STEP_STOP] = "stop",
+                [AGENT_STEP_UNLOAD] = "unload",
+                [AGENT_STEP_FORGET] = "forget",
+                [AGENT_STEP_REPLACE] = "replace",
                 [AGENT_STEP_PREPARE] = "prepare",
+                [AGENT_STEP_INSTALL] = "install",
+                [AGENT_STEP_STOP_SERVICE] = "stop the service of",
         };
 
         return names[step];
@@ -25,7 +33,18 @@ const char *agent_step_to_string(AgentStep step) {
 bool agent_step_brings(AgentStep step) {
         return step == AGENT_STEP_MEND || step == AGENT_STEP_LOAD || step == AGENT_STEP_REPLACE ||
                step == AGENT_STEP_WAIT || step == AGENT_STEP_START || step == AGENT_STEP_RESTART ||
-               step == AGENT_STEP_PREPARE;
+               step == AGENT_STEP_PREPARE || step == AGENT_STEP_INSTALL;
+}
+
+/* A restart on this machine alone is a request, too. */
+uint64_t agent_request(const ScheduleRecord *row) {
+        if (row->keeps == 0)
+                return row->generation;
+        return row->restart > row->keeps ? row->restart : row->keeps;
+}
+
+bool agent_row_starts(const ScheduleRecord *row) {
+        return row->desired == JOB_STATE_LAUNCHED || row->starts_once;
 }
 
 bool agent_is_running(const char *active) {
@@ -58,7 +77,8 @@ static AgentStep when_free(const AgentSituation *situation, AgentStep step) {
 }
 
 static AgentStep plan_launched(const AgentSituation *situation) {
-        if (situation->is_restart_due && agent_is_running(situation->active))
+        if ((situation->is_restart_due || situation->may_run_old) &&
+            agent_is_running(situation->active))
                 return AGENT_STEP_RESTART;
         /* A program that keeps failing is up now and then. The host does not take that for a start. */
         if (active_state_is_up(situation->active) && !situation->is_failed)
@@ -68,13 +88,29 @@ static AgentStep plan_launched(const AgentSituation *situation) {
 
 /* The machine has the unit with other content than desired. */
 static AgentStep plan_change(const AgentSituation *situation) {
-        if (!must_stop(situation))
+        /* Unlike a load, this leaves open that a job has ended while no daemon ran (job.c). */
+        if (!must_stop(situation) && situation->row->keeps > 0)
+                return when_free(situation, AGENT_STEP_INSTALL);
+        /* Each connection starts it again, so another stop might never be the last. */
+        if (!must_stop(situation) ||
+            (situation->row->starts_once && situation->was_stopped && !situation->lacks_lock))
                 return when_free(situation, AGENT_STEP_LOAD);
         if (situation->row->desired == JOB_STATE_LAUNCHED &&
             active_state_is_up(situation->active) && !situation->must_stop &&
             !situation->must_wait && !situation->must_restart && !situation->is_restart_due)
                 return AGENT_STEP_REPLACE;
         return AGENT_STEP_STOP;
+}
+
+/* The same, and the row only brings content. The guard cannot stop a unit that was started without it,
+ * so a new lock waits for the end of a run; a service that would never end is restarted. */
+static AgentStep plan_install(const AgentSituation *situation) {
+        if (!situation->lacks_lock)
+                return when_free(situation, AGENT_STEP_INSTALL);
+        return situation->row->desired == JOB_STATE_LAUNCHED &&
+                               active_state_is_up(situation->active)
+                       ? AGENT_STEP_STOP
+                       : AGENT_STEP_WAIT;
 }
 
 static AgentStep plan_prepared(const AgentSituation *situation) {
@@ -98,17 +134,23 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
          * from scratch. */
         if (is_done && !situation->is_lacking && *situation->active != '\0')
                 return AGENT_STEP_MEND;
+        if (is_done && !situation->is_lacking && !is_there)
+                return when_free(situation, AGENT_STEP_LOAD);
+        if (!is_same && (situation->is_kept || situation->is_under_way))
+                return plan_install(situation);
         if (!is_same)
                 return is_there ? plan_change(situation) : when_free(situation, AGENT_STEP_LOAD);
-        if (row->desired == JOB_STATE_LAUNCHED)
+        if (situation->is_kept)
+                return AGENT_STEP_DONE;
+        if (agent_row_starts(row))
                 return plan_launched(situation);
-        return must_stop(situation) ? AGENT_STEP_STOP : AGENT_STEP_DONE;
+        return must_stop(situation) && !situation->is_under_way ? AGENT_STEP_STOP : AGENT_STEP_DONE;
 }
 
 AgentStep agent_plan(const AgentSituation *situation) {
         AgentStep step = plan_prepared(situation);
         bool makes_way = step == AGENT_STEP_STOP && !situation->is_barred && situation->row &&
-                         situation->row->desired == JOB_STATE_LAUNCHED;
+                         agent_row_starts(situation->row);
 
         /* Such a start only waits for what runs already. */
         if (step == AGENT_STEP_START && agent_is_running(situation->active))

@@ -16,14 +16,16 @@ typedef enum AgentStep {
         AGENT_STEP_PREPARE, /* generate the service of a Quadlet unit, and pull its image */
         AGENT_STEP_LOAD,    /* install the desired unit file */
         AGENT_STEP_REPLACE, /* install it under the running unit, if that is enough */
+        AGENT_STEP_INSTALL, /* install it, whatever runs */
         AGENT_STEP_MEND,    /* restore the unit file, without touching the unit */
         AGENT_STEP_WAIT,    /* none yet: it may not be loaded or started here */
         AGENT_STEP_START,
         AGENT_STEP_RESTART, /* restart the running unit */
         AGENT_STEP_KEEP,    /* none yet: another machine must run it first */
         AGENT_STEP_STOP,
-        AGENT_STEP_UNLOAD, /* unload the stopped unit */
-        AGENT_STEP_FORGET, /* neither scheduled nor on the host */
+        AGENT_STEP_STOP_SERVICE, /* of a socket that is to start (socket.c) */
+        AGENT_STEP_UNLOAD,       /* unload the stopped unit */
+        AGENT_STEP_FORGET,       /* neither scheduled nor on the host */
         _AGENT_STEP_MAX,
 } AgentStep;
 
@@ -32,6 +34,12 @@ const char *agent_step_to_string(AgentStep step);
 
 /* Does the step load, restore or start the unit, or wait to do so? */
 bool agent_step_brings(AgentStep step);
+
+/* The generation of the last request that did more than bring content. A job runs once for each. */
+uint64_t agent_request(const ScheduleRecord *row);
+
+/* Does the row's request start the unit? */
+bool agent_row_starts(const ScheduleRecord *row);
 
 /* The input of a decision. */
 typedef struct AgentSituation {
@@ -53,6 +61,11 @@ typedef struct AgentSituation {
         bool is_barred;      /* it must leave the host, whatever the row says */
         bool must_stop;      /* stop it even if `active` says that it does not run, unless it is to
                                 run */
+        bool is_kept;        /* the row only brings content, and agent_request() is done */
+        bool is_under_way;   /* ...or it is not, but the job runs for it */
+        bool lacks_lock;  /* the row is Exclusive, and what runs was not started under that lock */
+        bool was_stopped; /* for this request */
+        bool may_run_old; /* what runs may have been started before the file was installed */
 } AgentSituation;
 
 /* Does this ActiveState mean that the unit may have processes, so that it must be stopped before it
@@ -67,5 +80,6 @@ unsigned agent_progress(const char *active);
  * is let go. Each request, identified by its generation, is carried out once: if the unit later
  * changes by itself or an operator changes it, that is not undone (rule 7.2 of
  * docs/compatibility.md). Changed content is loaded only after the old copy has stopped, so a stop
- * always completes before its successor starts. A Quadlet unit is prepared before that stop. */
+ * always completes before its successor starts. A Quadlet unit is prepared before that stop. A row
+ * that only brings content has it installed under whatever runs. */
 AgentStep agent_plan(const AgentSituation *situation);

@@ -22,6 +22,8 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/provisional.h"
+#include "agent/socket.h"
 #include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
@@ -88,6 +90,11 @@ static bool unit_has_state(const AgentUnit *unit, const HostUnit *host_unit) {
         return agent_row(unit) || unit->row_state == AGENT_ROW_BAD || host_unit_is_there(host_unit);
 }
 
+/* The request that the state answers; 0 while the unit is to be started again after another one. */
+static uint64_t unit_answer(const AgentUnit *unit) {
+        return agent_needs_return(unit) || agent_socket_return(unit) ? 0 : unit->done_generation;
+}
+
 /* The current state; its strings are borrowed. */
 static StateRecord unit_state(const AgentUnit *unit, const HostUnit *host_unit) {
         bool is_there = host_unit_is_there(host_unit);
@@ -98,10 +105,11 @@ static StateRecord unit_state(const AgentUnit *unit, const HostUnit *host_unit) 
                 .active = is_there && *host_unit->active ? host_unit->active : "inactive",
                 .sub = is_there && *host_unit->sub ? host_unit->sub : "dead",
                 .state = unit->reached,
-                .generation = agent_needs_return(unit) ? 0 : unit->done_generation,
+                .generation = unit_answer(unit),
                 .waits = unit_waits(unit),
                 .why = unit->why,
                 .is_stuck = unit->is_stuck,
+                .is_provisional = agent_is_provisional(unit),
                 .fell = is_there && host_unit->n_falls != unit->n_falls ? fell_text : NULL,
         };
 
@@ -139,6 +147,7 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->why);
         digest = digest_bytes(digest, &state->is_stuck, state->is_stuck);
         digest = digest_string(digest, state->fell);
+        digest = digest_bytes(digest, &state->is_provisional, sizeof(state->is_provisional));
         digest = digest_bytes(digest, &state->state, sizeof(state->state));
         digest = digest_bytes(digest, &state->generation, sizeof(state->generation));
         return digest ? digest : 1;
@@ -160,6 +169,9 @@ void agent_adopt_state(AgentUnit *unit, const Record *record) {
                 unit->is_adopted = true;
                 unit->done_generation = state->generation;
                 unit->reached = state->state;
+                unit->owes_period = state->is_provisional;
+                /* This run's host counts from 0. */
+                unit->n_falls = state->fell ? UINT32_MAX : 0;
                 free(TAKE(unit->why));
                 unit->why = state->why ? strdup(state->why) : NULL;
                 unit->lacks = state->waits && streq(state->waits, lack_text(unit));
@@ -222,6 +234,10 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         uint64_t pace_us = unit_is_unasked(unit) && !unit->agent->is_closing ? unit->pace.due_us
                                                                              : 0;
 
+        /* A rollout waits for a pod, then for its containers: their old answers must be gone by then. */
+        if (unit->generation > 0 && unit->generation == unit->row.generation &&
+            unit_answer(unit) == 0 && quadlet_kind(unit->name) == QUADLET_CONTAINER)
+                return 0;
         return middle_us > pace_us ? middle_us : pace_us;
 }
 

@@ -21,6 +21,8 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/provisional.h"
+#include "agent/socket.h"
 #include "agent/sources.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
@@ -37,14 +39,17 @@ enum {
 /* The end of a step */
 
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {
-        free(TAKE(unit->why));
+        _cleanup_(freep) char *former = TAKE(unit->why);
+
         if (why) {
-                unit->why = strdup(why);
+                unit->why = why == former ? TAKE(former) : strdup(why);
                 log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why);
         } else
                 unit->backoff_ms = 0;
         unit->done_generation = generation;
-        unit->lacks = false;
+        unit->lacks = unit->has_bad_content = false;
+        agent_needs_settled(unit);
+        agent_provisional_begin(unit);
         agent_mark_state(unit);
 }
 
@@ -72,7 +77,8 @@ static void op_end(AgentOp *op) {
 
         assert(!op->file);
 
-        if (op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_PREPARE)
+        if (op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_INSTALL ||
+            op->step == AGENT_STEP_PREPARE)
                 agent_needs_loaded(unit);
         unit->op = NULL;
         unit->agent->n_ops--;
@@ -86,7 +92,8 @@ static void op_end(AgentOp *op) {
 }
 
 static bool op_loads(const AgentOp *op) {
-        return op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_REPLACE;
+        return op->step == AGENT_STEP_LOAD || op->step == AGENT_STEP_REPLACE ||
+               op->step == AGENT_STEP_INSTALL;
 }
 
 static bool op_starts(const AgentOp *op) {
@@ -95,6 +102,8 @@ static bool op_starts(const AgentOp *op) {
 
 /* The unit was started again, successfully or not, so every restart requested before is done. */
 static void op_set_restarted(const AgentOp *op) {
+        if (op_starts(op))
+                op->unit->may_run_old = false;
         if (op_starts(op) && op->unit->restarted < op->restart)
                 op->unit->restarted = op->restart;
 }
@@ -121,6 +130,13 @@ static void op_fail_to_stop(AgentOp *op, const char *why) {
         agent_retry_later(unit);
 }
 
+static void op_fail_to_stop_service(AgentOp *op, const char *reason) {
+        char why[HOST_WHY_MAX_BYTES + 64];
+
+        (void)snprintf(why, sizeof(why), "cannot stop its service first: %s", reason);
+        agent_set_done(op->unit, op->generation, why);
+}
+
 static void op_fail(AgentOp *op, const char *why) {
         AgentUnit *unit = op->unit;
 
@@ -137,8 +153,13 @@ static void op_fail(AgentOp *op, const char *why) {
         op_set_restarted(op);
         if (op_starts(op))
                 (void)agent_job_ended(unit, false);
-        if (op_loads(op) || op_starts(op) || op->step == AGENT_STEP_PREPARE)
+        if (op_starts(op))
                 agent_set_done(unit, op->generation, why);
+        else if (op_loads(op) || op->step == AGENT_STEP_PREPARE) {
+                agent_set_done(unit, op->generation, why);
+                unit->has_bad_content = unit->is_kept;
+        } else if (op->step == AGENT_STEP_STOP_SERVICE)
+                op_fail_to_stop_service(op, why);
         else if (op->step == AGENT_STEP_STOP)
                 op_fail_to_stop(op, why);
         else {
@@ -215,27 +236,26 @@ static void unit_has_room(AgentUnit *unit) {
         if (!unit->lacks)
                 return;
         unit->lacks = false;
-        unit->done_generation = 0;
+        unit->done_generation = unit->is_kept ? agent_request(&unit->row) : 0;
         free(TAKE(unit->why));
 }
 
 static void op_succeed(AgentOp *op) {
         static const JobState reached[_AGENT_STEP_MAX] = {
                 [AGENT_STEP_LOAD] = JOB_STATE_LOADED,
-                [AGENT_STEP_START] = JOB_STATE_LAUNCHED,
-                [AGENT_STEP_RESTART] = JOB_STATE_LAUNCHED,
                 [AGENT_STEP_STOP] = JOB_STATE_LOADED,
-                [AGENT_STEP_UNLOAD] = JOB_STATE_INACTIVE,
                 [AGENT_STEP_REPLACE] = JOB_STATE_LAUNCHED,
         };
         AgentUnit *unit = op->unit;
 
         if (op->step == AGENT_STEP_PREPARE)
                 unit->is_prepared = op->generation == unit->row.generation;
-        else if (op->step != AGENT_STEP_MEND)
+        else if (op->step == AGENT_STEP_UNLOAD || reached[op->step] != JOB_STATE_INACTIVE)
                 unit->reached = reached[op->step];
-        if (op->step == AGENT_STEP_STOP)
+        if (op->step == AGENT_STEP_STOP) {
+                unit->was_stopped = op->generation == unit->row.generation;
                 unit_has_stopped(unit);
+        }
         op_set_restarted(op);
         op_note_start(op, false);
         if (op_loads(op))
@@ -243,9 +263,9 @@ static void op_succeed(AgentOp *op) {
         if (op->step == AGENT_STEP_LOAD)
                 unit->knows_runs = true;
         if (op_starts(op)) {
+                agent_needs_started(unit);
                 if (!agent_job_ended(unit, true))
                         agent_set_done(unit, op->generation, NULL);
-                agent_needs_started(unit);
         }
         op_end(op);
 }
@@ -260,6 +280,9 @@ static void op_try_again(AgentOp *op, const char *why) {
 
 static void on_host_done(HostRequest *request, int status, const char *why) {
         AgentOp *op = container_of(request, AgentOp, request);
+
+        if (status != 0 && op->step == AGENT_STEP_STOP_SERVICE)
+                op->unit->last_step = AGENT_STEP_NONE;
 
         switch (status) {
         case 0:
@@ -374,7 +397,9 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 /* Requests completed with the old content must be carried out again. */
                 if (!unit->lacks)
                         unit->done_generation = 0;
+                unit->may_run_old = unit->row.starts_once;
                 __attribute__((fallthrough));
+        case AGENT_STEP_INSTALL:
         case AGENT_STEP_PREPARE:
         case AGENT_STEP_MEND:
                 return agent_content_fetch(op, RECORD_FILE, unit->row.file);
@@ -382,14 +407,21 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
                 r = agent_exclusive_starts(unit);
                 if (r < 0)
                         return r;
-                unit->reached = JOB_STATE_LAUNCHED;
+                unit->reached = op->desired;
                 return host_unit_start(host, &op->request, unit->name, on_host_done);
         case AGENT_STEP_RESTART:
-                unit->reached = JOB_STATE_LAUNCHED;
+                unit->reached = op->desired;
                 return host_unit_restart(host, &op->request, unit->name, on_host_done);
         case AGENT_STEP_STOP:
+                /* The start that its row keeps is undone, and must be carried out again. */
+                if (unit->is_kept) {
+                        unit->is_kept = false;
+                        unit->done_generation = 0;
+                }
                 agent_needs_stop(unit);
                 return host_unit_stop(host, &op->request, unit->name, on_host_done);
+        case AGENT_STEP_STOP_SERVICE:
+                return agent_socket_stop_service(unit, &op->request, on_host_done);
         case AGENT_STEP_UNLOAD:
                 unit->is_prepared = false;
                 return host_unload(host, &op->request, unit->name, on_host_done);
@@ -408,6 +440,7 @@ void agent_begin(AgentUnit *unit, AgentStep step) {
                 *op = (AgentOp){ .unit = unit,
                                  .step = step,
                                  .generation = unit->row.generation,
+                                 .asked = agent_request(&unit->row),
                                  .restart = unit->row.restart,
                                  .desired = unit->row.desired };
                 r = op_begin(unit, op);
@@ -447,6 +480,12 @@ void agent_reconsider_op(AgentUnit *unit) {
          * not cancelled for the next one, because systemd would merge the two. */
         if (!op || !op_starts(op))
                 return;
+        /* Content alone waits for the end of the start, unless nobody waits for its outcome. */
+        if (agent_row(unit) && unit->row.keeps > 0 && agent_request(&unit->row) == op->asked) {
+                if (unit->row.desired != JOB_STATE_LAUNCHED)
+                        host_cancel(&op->request);
+                return;
+        }
         host_unit = host_find(unit->agent->host, unit->name);
         if (!agent_row(unit) || unit->row.desired != op->desired || !host_unit ||
             !streq(host_unit->hash, unit->row.file) ||

@@ -375,15 +375,25 @@ static AgentStep service_step(const AgentUnit *service, AgentStep step) {
  * after a move, or when the daemon has lost its states. But its timer has begun that run. */
 static bool is_found_running(const AgentUnit *service) {
         return !is_leaving(service) && service->done_generation == 0 && !service->may_start &&
-               !service->job && agent_timer_keeps(service) &&
-               streq(host_find(service->agent->host, service->name)->hash, service->row.file);
+               !service->job && agent_timer_keeps(service);
+}
+
+/* What becomes of the stop of such a service. */
+static AgentStep found_running_step(AgentUnit *service) {
+        if (streq(host_find(service->agent->host, service->name)->hash, service->row.file))
+                return AGENT_STEP_DONE;
+        if (service->row.keeps == 0)
+                return AGENT_STEP_STOP;
+        service->done_generation = agent_request(&service->row);
+        timer_set_in(service->agent->loop, &service->retry, 0);
+        return AGENT_STEP_NONE;
 }
 
 AgentStep agent_timer_step(AgentUnit *unit, AgentStep step) {
         AgentTimer *timer = unit->timer;
 
         if (!timer && step == AGENT_STEP_STOP && is_found_running(unit))
-                return AGENT_STEP_DONE;
+                return found_running_step(unit);
         if (!timer)
                 return is_leaving(unit) && (step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD)
                                ? service_step(unit, step)

@@ -5,9 +5,10 @@
  *   marked --agent_plan()--> WAIT:  until other machines have stopped it (after.c), or this one
  *                                   has the hold of an Exclusive unit (exclusive.c)
  *                                   START also waits for files that the unit needs (needs.c),
- *                                   and a job for the end of an earlier run (job.c)
+ *                                   and a job for the end of an earlier run (job.c);
+ *                                   a socket has its service stopped first (socket.c)
  *                            KEEP:  until another machine runs it (handover.c)
- *                            LOAD, REPLACE, MEND: fetch the unit file, pass it to the host
+ *                            LOAD, REPLACE, INSTALL, MEND: fetch the unit file, pass it to the host
  *                            PREPARE: the same, with the Quadlet files that it names
  *                            START, RESTART, STOP, UNLOAD: call the host
  *                            DONE:  the request is fulfilled
@@ -25,6 +26,8 @@
 #include "agent/job.h"
 #include "agent/leave.h"
 #include "agent/needs.h"
+#include "agent/provisional.h"
+#include "agent/socket.h"
 #include "agent/step.h"
 #include "agent/timer.h"
 #include "agent/tries.h"
@@ -38,12 +41,13 @@ enum { WORK_RECOVERED_US = 2 * US_PER_S /* a unit that runs for this long keeps 
 static bool unit_repeats_itself(const AgentUnit *unit, AgentStep step) {
         return unit->last_step == step &&
                (step == AGENT_STEP_LOAD || step == AGENT_STEP_REPLACE || step == AGENT_STEP_MEND ||
-                step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD);
+                step == AGENT_STEP_INSTALL || step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD);
 }
 
 static void unit_forget(AgentUnit *unit) {
         unit->reached = JOB_STATE_INACTIVE;
         unit->done_generation = 0;
+        unit->owes_period = false;
         free(TAKE(unit->why));
         agent_needs_free(unit);
         agent_mark_state(unit);
@@ -92,6 +96,13 @@ static void unit_check_adopted(AgentUnit *unit) {
         unit->is_adopted = false;
 }
 
+/* While the unit lacks a resource, its request counts as done whatever it was before. */
+static void unit_check_kept(AgentUnit *unit) {
+        if (!unit->lacks)
+                unit->is_kept = unit->row.keeps > 0 &&
+                                unit->done_generation >= agent_request(&unit->row);
+}
+
 static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
         bool empties = unit->agent->stay == AGENT_EMPTIES;
         const AgentSituation situation = {
@@ -111,6 +122,11 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .is_let_go = unit->move == AGENT_MOVE_OVER || unit->hold || empties,
                 .is_barred = unit->bar != AGENT_BAR_NONE,
                 .must_stop = unit->bar == AGENT_BAR_STOP || unit->may_start,
+                .is_kept = unit->is_kept,
+                .is_under_way = agent_job_is_kept(unit),
+                .lacks_lock = agent_lacks_lock(unit),
+                .was_stopped = unit->was_stopped,
+                .may_run_old = unit->may_run_old && unit->row.starts_once,
         };
         bool may_bring = unit->agent->stay == AGENT_STAYS && agent_view_is_current(unit->agent);
         AgentStep step = agent_plan(&situation);
@@ -133,16 +149,26 @@ static void unit_await(AgentUnit *unit, AgentStep step) {
                 agent_retry_later(unit);
 }
 
+/* New content does not make up for a start that has failed. */
+static void unit_finish(AgentUnit *unit) {
+        const bool stays_failed = unit->is_kept && unit->why && !unit->has_bad_content &&
+                                  unit->row.desired == JOB_STATE_LAUNCHED;
+
+        unit->reached = unit->row.desired;
+        unit->last_step = AGENT_STEP_NONE;
+        agent_set_done(unit, unit->row.generation, stays_failed ? unit->why : NULL);
+}
+
 static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep step) {
-        unit->n_falls = host_unit ? host_unit->n_falls : 0;
+        /* Restoring the file is no request. */
+        if (step != AGENT_STEP_MEND)
+                unit->n_falls = host_unit ? host_unit->n_falls : 0;
         if (step == AGENT_STEP_FORGET) {
                 unit_forget(unit);
                 return;
         }
         if (step == AGENT_STEP_DONE) {
-                unit->reached = unit->row.desired;
-                unit->last_step = AGENT_STEP_NONE;
-                agent_set_done(unit, unit->row.generation, NULL);
+                unit_finish(unit);
                 return;
         }
 
@@ -161,12 +187,14 @@ static void unit_decide(AgentUnit *unit) {
         unit_check_adopted(unit);
         unit_recover(unit, host_unit);
         agent_job_look(unit);
-        if (!agent_timer_look(unit) || !agent_tries_look(unit)) {
+        if (!agent_timer_look(unit) || !agent_tries_look(unit) || !agent_provisional_look(unit)) {
                 agent_retry_later(unit);
                 return;
         }
         agent_hold_update(unit, agent_must_wait(unit));
+        unit_check_kept(unit);
         step = unit_plan(unit, host_unit);
+        agent_socket_look(unit, step);
         if (step == AGENT_STEP_WAIT || step == AGENT_STEP_KEEP) {
                 unit_await(unit, step);
                 return;
@@ -174,7 +202,7 @@ static void unit_decide(AgentUnit *unit) {
         agent_wait_end(unit);
         if (agent_needs_wait(unit, step == AGENT_STEP_START))
                 return;
-        step = agent_job_step(unit, agent_timer_step(unit, step));
+        step = agent_job_step(unit, agent_timer_step(unit, agent_socket_step(unit, step)));
         if (step != AGENT_STEP_NONE)
                 unit_take_step(unit, host_unit, step);
 }

@@ -317,6 +317,49 @@ START_TEST(test_exclusive_successor) {
 }
 END_TEST
 
+START_TEST(test_ordered_move) {
+        static const char oneshot[] = "[Service]\nType=oneshot\nRemainAfterExit=yes\n";
+        static const struct {
+                const char *text;
+                unsigned healthy_ms;
+                const char *state;
+                const char *waits; /* NULL = the copy here stops */
+        } moves[] = {
+                { "", 2000, "\"active\":\"active\",\"generation\":3", NULL },
+                { "", 2000, "\"active\":\"active\",\"generation\":0", "does not run it yet" },
+                { "", 2000, "\"active\":\"inactive\",\"generation\":0", "does not run it yet" },
+                { "", 2000, "\"active\":\"active\",\"generation\":3,\"provisional\":true",
+                  "healthy period" },
+                { "", 2000, "\"active\":\"active\",\"generation\":3,\"fell\":\"x\"",
+                  "cannot run it" },
+                { "", 2000, "\"active\":\"inactive\",\"generation\":3", "cannot run it" },
+                { "", 0, "\"active\":\"inactive\",\"generation\":3", NULL },
+                { oneshot, 2000, "\"active\":\"inactive\",\"generation\":3", NULL },
+                { oneshot, 2000, "\"active\":\"failed\",\"generation\":3", "cannot run it" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(moves); i++) {
+                char value[256];
+                Sim sim;
+
+                set_up(&sim, moves[i].text);
+                (void)snprintf(value, sizeof(value), "{\"from\":\"%s\",%s", sim.machines[0].id,
+                               placed + 1);
+                set(&sim, "placement", NULL, value);
+                (void)snprintf(value, sizeof(value), "{\"healthyMs\":%u,%s", moves[i].healthy_ms,
+                               row + 1);
+                set(&sim, "schedule", successor, value);
+                (void)snprintf(value, sizeof(value), "{%s,\"state\":\"launched\"}", moves[i].state);
+                set(&sim, "state", successor, value);
+                lose_row(&sim);
+                ck_assert_msg(runs(&sim) == (moves[i].waits != NULL), "move %zu", i);
+                if (moves[i].waits)
+                        sim_wait_state(&sim, 0, "a.service", moves[i].waits, STEP_MS);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_situations,
@@ -328,6 +371,7 @@ int main(void) {
                 test_handover_survives_oom,
                 test_wait_for_a_row_has_an_end,
                 test_exclusive_successor,
+                test_ordered_move,
         };
 
         return tests_run("agent handover", tests, ELEMENTSOF(tests));

@@ -450,7 +450,7 @@ START_TEST(test_job_failed_run) {
         size_t i = begin(&sim, "[Service]\nType=oneshot\n[X-Fake]\nFail=yes\nStartDelayMs=2000\n");
 
         sim_wait_state(&sim, i, name, "\"why\":\"the start job failed", 5000);
-        ck_assert(!rig_has(&sim.rig, "job/job.service"));
+        ck_assert(!strstr(rig_get(&sim.rig, "job/job.service"), "\"ended\""));
         sim_power_off(&sim, i);
         (void)wait_runs(&sim, i, 60000);
         sim_done(&sim);

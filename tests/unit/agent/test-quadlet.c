@@ -95,11 +95,46 @@ START_TEST(test_launched_containers_return_with_their_pod) {
 }
 END_TEST
 
+/* Whoever has seen the pod's answer finds none of its container from before. */
+static void change_pod(Sim *sim, const char *text, uint64_t generation, const char *answer) {
+        put_row(sim, "p.pod", text, JOB_STATE_LAUNCHED, generation, "");
+        sim_wait_state(sim, 0, "p.pod", answer, STEP_MS);
+        expect_state(sim, "a.container", "\"generation\":0");
+}
+
+START_TEST(test_containers_answer_after_their_pod) {
+        static const char pod[] = "[Pod]\nPodName=p\n";
+        Sim sim;
+
+        set_up(&sim);
+        rig_set_unit(&sim.rig, "p.pod", pod, JOB_STATE_INACTIVE, 1);
+        set_row(&sim, "p.pod", pod, JOB_STATE_LAUNCHED, 1);
+        launch(&sim,
+               "[Unit]\nBindsTo=p-pod.service\n"
+               "[Container]\nImage=good\nPod=p.pod\n[X-Fake]\nStartDelayMs=400\n",
+               1);
+
+        change_pod(&sim, "[Pod]\nPodName=q\n", 2, "\"generation\":2");
+        fake_machine_fail_starts(sim.machines[0].fake, true);
+        sim_wait_state(&sim, 0, "a.container", "the start job failed", STEP_MS);
+        fake_machine_fail_starts(sim.machines[0].fake, false);
+
+        change_pod(&sim, pod, 3, "\"generation\":3");
+        rig_run_ms(&sim.rig, STEP_MS);
+        ck_assert(is_active(&sim, "a.service"));
+        expect_state(&sim, "a.container", "\"generation\":1");
+        expect_no_state(&sim, "a.container", "why");
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_failed_pull_and_the_way_back_touch_nothing,
-                                       test_next_request_ends_a_pull, test_named_files_are_awaited,
+                                       test_next_request_ends_a_pull,
+                                       test_named_files_are_awaited,
                                        test_named_files_have_a_limit_together,
-                                       test_launched_containers_return_with_their_pod };
+                                       test_launched_containers_return_with_their_pod,
+                                       test_containers_answer_after_their_pod };
 
         return tests_run("agent quadlet", tests, ELEMENTSOF(tests));
 }
