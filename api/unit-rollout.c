@@ -113,6 +113,9 @@ static int move(UnitRecord *record, const UnitRecord *stored, const Unit *asked)
         record->generation = stored->generation;
         if (!rollout)
                 return 0;
+        /* The machines that it passes have never had the request for the new content. */
+        if (record->keeps > rollout->generation)
+                record->keeps = rollout->generation;
         if (streq(asked->former, stored->file)) {
                 end_rollout(record);
                 return renumber(record, rollout->upto, NULL, next);

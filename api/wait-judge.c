@@ -10,7 +10,6 @@
  */
 
 #include "api/wait.h"
-#include "lib/unit/active-state.h"
 
 static bool is_global(const WaitUnit *unit) {
         return !unit->machine && unit->kind == WAIT_KIND_GLOBAL;
@@ -56,23 +55,30 @@ static uint64_t awaited_generation(const WaitUnit *unit, WaitTarget target) {
                        : unit->generation;
 }
 
-/* Judges a unit whose last request is done, for "launched". */
-static WaitOutcome judge_launched(const WaitUnit *unit, const WaitState *state,
-                                  const char **ret_why) {
-        const char *active = state->active ? state->active : "";
+static Expectation expectation_of(const WaitUnit *unit) {
+        if (unit->wait->target == WAIT_LOADED)
+                return EXPECT_STABLE;
+        if (unit->must_run)
+                return EXPECT_RUNNING;
+        return unit->healthy_ms > 0 ? EXPECT_STABLE : EXPECT_START;
+}
 
-        if (state->state != JOB_STATE_LAUNCHED)
-                return WAIT_PENDING;
-        if (unit->wait->healthy_us > 0 && state->fell) {
-                *ret_why = state->fell;
+/* Judges a unit that its last request has started. What it waits for concerns a later one. */
+static WaitOutcome judge_started(const WaitUnit *unit, const WaitState *state,
+                                 const char **ret_why) {
+        const StateRecord record = { .active = state->active,
+                                     .sub = state->sub,
+                                     .fell = state->fell,
+                                     .is_provisional = state->is_provisional };
+        const HealthVerdict verdict = health_judge(&record, expectation_of(unit));
+
+        if (verdict.health == HEALTH_FAILED) {
+                *ret_why = verdict.why;
                 return WAIT_FAILED;
         }
-        if (streq(active, "failed")) {
-                *ret_why = "it was started and has failed; see: fleetctl journal";
-                return WAIT_FAILED;
-        }
-        return active_state_is_up(active) || streq(active, "inactive") ? WAIT_REACHED
-                                                                       : WAIT_PENDING;
+        if (health_is_up(verdict.health))
+                return WAIT_UP;
+        return verdict.health == HEALTH_ENDED ? WAIT_REACHED : WAIT_PENDING;
 }
 
 static WaitOutcome judge_state(const WaitUnit *unit, const WaitState *state, WaitTarget target,
@@ -86,17 +92,35 @@ static WaitOutcome judge_state(const WaitUnit *unit, const WaitState *state, Wai
                 return WAIT_FAILED;
         }
 
+        if (target == WAIT_LOADED && unit->record.starts_once)
+                return judge_started(unit, state, ret_why);
         if (target == WAIT_LOADED) {
                 bool is_beyond = state->state == JOB_STATE_LAUNCHED &&
                                  unit->record.desired == JOB_STATE_LAUNCHED;
 
                 return state->state == JOB_STATE_LOADED || is_beyond ? WAIT_REACHED : WAIT_PENDING;
         }
-        return judge_launched(unit, state, ret_why);
+        return state->state == JOB_STATE_LAUNCHED ? judge_started(unit, state, ret_why)
+                                                  : WAIT_PENDING;
+}
+
+/* A placement for an earlier request may still name the machine that the unit is about to leave. */
+bool wait_misses_machine(const WaitUnit *unit) {
+        const WaitTarget target = unit->wait->target;
+
+        return (target == WAIT_LOADED || target == WAIT_LAUNCHED) && unit->exists &&
+               unit->record.healthy_ms > 0 && wait_unit_machine(unit) && !wait_unit_state(unit) &&
+               (is_global(unit) || unit->placement_generation >= unit->record.generation);
 }
 
 /* Judges a unit whose machine has reported no state of it. */
 static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
+        const WaitMachine *machine = wait_machine(unit->wait, wait_unit_machine(unit));
+
+        if (wait_misses_machine(unit) && machine && machine->is_known && !machine->is_present) {
+                *ret_why = "its machine was lost during the update";
+                return WAIT_FAILED;
+        }
         if (is_global(unit) && unit->hint && !wait_expects_copy(unit)) {
                 *ret_why = "the machine reports no state of it";
                 return WAIT_UNPLACED;
@@ -125,8 +149,12 @@ static WaitOutcome judge_arrival(const WaitUnit *unit, WaitTarget target, const 
         if (is_global(unit) && !unit->hint && !unit->wait->wants_machines)
                 return WAIT_REACHED;
         if (is_global(unit) && !unit->hint && wait_rows_are_complete(unit)) {
-                *ret_why = unit->n_rows == 0 ? unit->placement_why : NULL;
+                *ret_why = wait_why_no_rows(unit);
                 return WAIT_REACHED;
+        }
+        if (is_global(unit) && unit->hint && wait_why_left_out(unit)) {
+                *ret_why = wait_why_left_out(unit);
+                return WAIT_UNPLACED;
         }
         if (state)
                 outcome = judge_state(unit, state, target, ret_why);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* What a wait reads beside its watches: the addresses of machines, and the files of units that may
+/* What a wait reads beside its watches: the records of machines, and the files of units that may
  * be global. A read that fails is repeated by wait.c. */
 
 #include <errno.h>
@@ -8,7 +8,9 @@
 #include "api/wait.h"
 #include "lib/unit/requirements.h"
 
-/* Machines' addresses */
+enum { MACHINE_POLL_US = US_PER_S };
+
+/* Machines */
 
 void wait_want_machine(WaitCall *wait, const char *id) {
         size_t n_bytes = strlen(id) + 1;
@@ -32,6 +34,30 @@ void wait_want_machine(WaitCall *wait, const char *id) {
         loop_defer(wait_loop(wait), &wait->evaluate);
 }
 
+void wait_doubt_machine(WaitCall *wait, const char *id) {
+        HashNode *node = hash_map_get(&wait->machines, id);
+        WaitMachine *machine = node ? container_of(node, WaitMachine, node) : NULL;
+
+        if (!machine || !machine->is_known)
+                return;
+        machine->is_known = false;
+        list_append(&wait->unread, &machine->unread);
+        loop_defer(wait_loop(wait), &wait->evaluate);
+}
+
+/* A machine's states vanish with it, which the watches report. So this is needed only while it has none,
+ * and is cheaper than a watch for each machine. */
+void wait_poll_machine(WaitCall *wait, const char *id) {
+        const WaitMachine *machine = wait_machine(wait, id);
+
+        if (!machine)
+                wait_want_machine(wait, id);
+        else if (loop_now_us(wait_loop(wait)) - machine->read_us >= MACHINE_POLL_US)
+                wait_doubt_machine(wait, id);
+        else
+                wait_mark_at(wait, machine->read_us + MACHINE_POLL_US);
+}
+
 static void on_machine(ApiCall *call, const RegistryPage *page) {
         WaitCall *wait = container_of(call, WaitCall, call);
         WaitMachine *machine = container_of(list_pop(&wait->unread), WaitMachine, unread);
@@ -39,7 +65,9 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
 
         machine->is_known = true;
         machine->is_present = record != NULL;
+        machine->read_us = loop_now_us(wait_loop(wait));
         if (record && !record->is_bad && record->machine.address) {
+                free(machine->address);
                 machine->address = strdup(record->machine.address);
                 if (!machine->address)
                         wait_break(wait, -ENOMEM);

@@ -5,7 +5,10 @@
  * The engine writes a schedule row for each of these machines, with the generation of the request,
  * in one transaction unless they are more than a hundred. So once a row has the awaited generation
  * and none has an older one, the rows say where the unit shall be. Rows of lost machines stay;
- * nobody can wait for these. If there is no row, the placement says why no machine fits. */
+ * nobody can wait for these. If there is no row, the placement says why no machine fits.
+ *
+ * During a rollout only the rows up to `upto` change, and the engine writes these last. An outgoing row
+ * does not count: the machine keeps the former content until the rollout ends. */
 
 #include <errno.h>
 
@@ -47,7 +50,9 @@ static void drop_row(WaitUnit *unit, const char *machine) {
 }
 
 int wait_take_row(WaitUnit *unit, const Record *record) {
-        WaitRow row = { .generation = record->schedule.generation };
+        WaitRow row = { .generation = record->schedule.generation,
+                        .desired = record->schedule.desired,
+                        .is_outgoing = record->schedule.is_outgoing };
         WaitRow *rows;
 
         drop_row(unit, record->key.machine);
@@ -69,12 +74,40 @@ bool wait_expects_copy(const WaitUnit *unit) {
         return unit->is_hint_present && unit->n_rows > 0;
 }
 
+const char *wait_why_left_out(const WaitUnit *unit) {
+        for (size_t i = 0; unit->record.rollout && i < unit->n_rows; i++) {
+                const WaitRow *row = &unit->rows[i];
+
+                if (!streq(row->machine, unit->hint))
+                        continue;
+                if (row->is_outgoing && row->generation < unit->hint_generation)
+                        return "the new content does not fit the machine";
+                if (unit->wait->target == WAIT_LAUNCHED && row->desired < unit->record.desired &&
+                    row->generation >= unit_record_generation_on(&unit->record, unit->hint))
+                        return "the former content does not fit the machine";
+        }
+        return NULL;
+}
+
+static bool is_current(const WaitUnit *unit, const WaitRow *row) {
+        if (row->is_outgoing)
+                return unit->record.rollout;
+        return row->generation >= unit_record_generation_on(&unit->record, row->machine);
+}
+
 bool wait_rows_are_complete(const WaitUnit *unit) {
-        for (size_t i = 0; i < unit->n_rows; i++)
-                if (unit->rows[i].generation < unit->least_generation)
+        bool has_rows = false;
+
+        for (size_t i = 0; i < unit->n_rows; i++) {
+                if (!is_current(unit, &unit->rows[i]))
                         return false;
-        return unit->n_rows > 0 ||
-               (unit->placement_why && unit->placement_generation >= unit->generation);
+                has_rows |= !unit->rows[i].is_outgoing;
+        }
+        return has_rows || (unit->placement_why && unit->placement_generation >= unit->generation);
+}
+
+const char *wait_why_no_rows(const WaitUnit *unit) {
+        return unit->n_rows == 0 || unit->record.rollout ? unit->placement_why : NULL;
 }
 
 bool wait_tell_rows(WaitUnit *unit) {
@@ -88,7 +121,7 @@ bool wait_tell_rows(WaitUnit *unit) {
         }
         for (size_t i = 0; is_known && i < unit->n_rows; i++) {
                 machine = wait_machine(unit->wait, unit->rows[i].machine);
-                if (machine->is_present)
+                if (machine->is_present && !unit->rows[i].is_outgoing)
                         wait_tell(unit, machine->id, "scheduled", NULL);
         }
         return is_known;

@@ -3,6 +3,7 @@
 /* Tells the client of a wait how its units fare: a line of JSON each time (docs/api.md). */
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "api/wait.h"
 
@@ -88,7 +89,18 @@ static const char *unit_last_reason(const WaitUnit *unit) {
 }
 
 void wait_time_out(WaitUnit *unit) {
-        unit_close(unit, "timeout", unit_last_reason(unit));
+        const WaitState *state = wait_unit_state(unit);
+        const char *why = unit_last_reason(unit);
+        char doing[192];
+
+        if (!why && state && state->active && *state->active) {
+                (void)snprintf(doing, sizeof(doing), "systemd reports it as %.40s (%.40s)%s",
+                               state->active, state->sub ?: "",
+                               state->is_provisional ? ", and its healthy period is not over" : "");
+                why = doing;
+        } else if (!why && !state && unit->machine && wait_watch_is_synced(unit))
+                why = "its machine has not reported it";
+        unit_close(unit, "timeout", why);
 }
 
 /* Is it unknown, and does it matter, whether the unit is global? Then its file must be read. */
@@ -127,8 +139,11 @@ void wait_evaluate(WaitUnit *unit) {
         if (unit_needs_kind(unit))
                 wait->needs_kinds = true;
 
-        outcome = wait_judge(unit, wait->target, &why);
-        if (!wait_is_healthy(unit, outcome))
+        if (wait_misses_machine(unit))
+                wait_poll_machine(wait, wait_unit_machine(unit));
+
+        outcome = wait_time_health(unit, wait_judge(unit, wait->target, &why), &why);
+        if (outcome == WAIT_PENDING && unit->up_since_us > 0)
                 return;
         if (wait->is_overdue && outcome < WAIT_REACHED) {
                 wait_time_out(unit);

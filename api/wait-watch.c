@@ -24,11 +24,13 @@ static void unit_clear_placement(WaitUnit *unit) {
         free(TAKE(unit->placement_why));
         strlist_done(&unit->left);
         unit->placement_generation = 0;
+        unit->is_moving = false;
 }
 
 static void state_done(WaitState *state) {
         free(state->machine);
         free(state->active);
+        free(state->sub);
         free(state->waits);
         free(state->why);
         free(state->fell);
@@ -47,40 +49,42 @@ static bool copy_string(const char *from, char **ret_copy) {
         return !from || *ret_copy;
 }
 
-static void take_unit(WaitUnit *unit, const Record *record) {
+static int take_unit(WaitUnit *unit, const Record *record) {
         unit_clear_record(unit);
         if (record->is_deleted)
-                return;
+                return 0;
         unit->exists = true;
         unit->is_bad = record->is_bad;
         if (record->is_bad)
-                return;
+                return 0;
         if (record->unit.scope != UNIT_SCOPE_UNKNOWN)
                 unit->kind = record->unit.scope == UNIT_SCOPE_GLOBAL ? WAIT_KIND_GLOBAL
                                                                      : WAIT_KIND_PLAIN;
         else if (!streq(unit->record.file, record->unit.file))
                 unit->kind = WAIT_KIND_UNKNOWN;
-        unit->record = (UnitRecord){ .desired = record->unit.desired,
-                                     .generation = record->unit.generation };
-        memcpy(unit->record.file, record->unit.file, sizeof(unit->record.file));
-        unit->least_generation = record->unit.rollout ? record->unit.rollout->generation
-                                                      : record->unit.generation;
-        unit->hint_generation_last = unit->hint
-                                             ? unit_record_generation_on(&record->unit, unit->hint)
-                                             : 0;
+        unit_record_done(&unit->record);
+        return unit_record_copy(&record->unit, &unit->record);
 }
 
 static int take_placement(WaitUnit *unit, const Record *record) {
+        const WaitMachine *known;
+
         unit_clear_placement(unit);
         if (record->is_deleted || record->is_bad)
                 return 0;
         unit->placement_generation = record->placement.generation;
+        unit->is_moving = record->placement.from;
         if (!copy_string(record->placement.machine, &unit->machine) ||
             !copy_string(record->placement.why, &unit->placement_why) ||
             strlist_copy(&record->placement.left, &unit->left) < 0)
                 return -ENOMEM;
-        if (unit->machine)
-                wait_want_machine(unit->wait, unit->machine);
+        if (!unit->machine)
+                return 0;
+
+        known = wait_machine(unit->wait, unit->machine);
+        if (known && !known->is_present)
+                wait_doubt_machine(unit->wait, unit->machine);
+        wait_want_machine(unit->wait, unit->machine);
         return 0;
 }
 
@@ -97,10 +101,13 @@ static void unit_drop_state(WaitUnit *unit, const char *machine) {
 static int take_state(WaitUnit *unit, const Record *record) {
         WaitState state = { .generation = record->state.generation,
                             .state = record->state.state,
-                            .is_stuck = record->state.is_stuck };
+                            .is_stuck = record->state.is_stuck,
+                            .is_provisional = record->state.is_provisional };
         WaitState *states;
 
         unit_drop_state(unit, record->key.machine);
+        if (record->is_deleted && wait_misses_machine(unit))
+                wait_doubt_machine(unit->wait, record->key.machine);
         if (record->is_deleted)
                 return 0;
 
@@ -110,6 +117,7 @@ static int take_state(WaitUnit *unit, const Record *record) {
         unit->states = states;
         if (!copy_string(record->key.machine, &state.machine) ||
             (!record->is_bad && (!copy_string(record->state.active, &state.active) ||
+                                 !copy_string(record->state.sub, &state.sub) ||
                                  !copy_string(record->state.waits, &state.waits) ||
                                  !copy_string(record->state.why, &state.why) ||
                                  !copy_string(record->state.fell, &state.fell)))) {
@@ -132,7 +140,7 @@ static void wait_take(WaitCall *wait, const Record *record) {
         if (unit->is_done)
                 return;
         if (record->key.kind == RECORD_UNIT)
-                take_unit(unit, record);
+                r = take_unit(unit, record);
         else if (record->key.kind == RECORD_PLACEMENT)
                 r = take_placement(unit, record);
         else if (record->key.kind == RECORD_STATE)
@@ -150,7 +158,8 @@ static void unit_synced(WaitUnit *unit) {
         if (!unit->has_generation) {
                 unit->has_generation = true;
                 unit->generation = unit->exists && !unit->is_bad ? unit->record.generation : 0;
-                unit->hint_generation = unit->hint_generation_last;
+                unit->hint_generation =
+                        unit->hint ? unit_record_generation_on(&unit->record, unit->hint) : 0;
         }
         wait_mark(unit);
 }
@@ -207,6 +216,8 @@ static void on_unit_record(RegistryFollow *follow, const Record *record) {
 
         if (record->key.kind == RECORD_MACHINE) {
                 unit->is_hint_present = !record->is_deleted;
+                if (wait_misses_machine(unit))
+                        wait_doubt_machine(unit->wait, unit->hint);
                 wait_mark(unit);
         } else
                 wait_take(unit->wait, record);

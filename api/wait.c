@@ -72,6 +72,7 @@ static void wait_free(ApiCall *call) {
                 free_text(wait->units[i].name);
                 free_text(wait->units[i].hint);
                 free(wait->units[i].told);
+                unit_record_done(&wait->units[i].record);
         }
         hash_map_done(&wait->machines);
         hash_map_done(&wait->by_name);
@@ -136,7 +137,7 @@ static void on_timeout(LoopTimer *timer) {
         for (size_t i = 0; i < wait->n_units; i++) {
                 WaitUnit *unit = &wait->units[i];
 
-                if (!unit->is_done && unit->healthy_us == 0)
+                if (!unit->is_done && unit->up_since_us == 0)
                         wait_time_out(unit);
         }
         wait->is_overdue = true;
@@ -272,6 +273,8 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
                 unit->wait = wait;
                 unit->name = TAKE(request->units[i].name);
                 unit->hint = TAKE(request->units[i].machine_id);
+                unit->must_run = request->units[i].must_run;
+                wait_set_healthy(unit, request->units[i].healthy_ms ?: request->healthy_ms);
                 if (unit->hint && !*unit->hint)
                         free_text(TAKE(unit->hint));
                 if (unit_name_check(unit->name, diag) < 0)
@@ -333,7 +336,6 @@ void api_wait(Api *api, HttpExchange *exchange, const char *name) {
         api->n_waits++;
         wait->target = target_from_string(request.state);
         wait->wants_machines = request.wants_machines;
-        wait_set_healthy(wait, request.healthy_ms);
         wait->evaluate.fn = on_evaluate;
         wait->timeout.fn = on_timeout;
         wait->heartbeat.fn = on_heartbeat;

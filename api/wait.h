@@ -4,12 +4,13 @@
 /* Shared by the files of POST wait (docs/api.md): wait.c runs it, wait-watch.c keeps what is known of
  * each unit up to date, wait-read.c reads what no watch brings, wait-judge.c decides what that means,
  * wait-tell.c writes it to the client, wait-rows.c finds the machines that shall have a global unit,
- * wait-healthy.c watches over units that have been started.
+ * wait-healthy.c times the healthy period.
  */
 
 #include "api/api-private.h"
 #include "lib/base/hash-map.h"
 #include "lib/model/entity.h"
+#include "lib/model/health.h"
 #include "lib/registry/follow.h"
 
 typedef struct WaitCall WaitCall;
@@ -29,6 +30,7 @@ typedef enum WaitOutcome {
         WAIT_PENDING,  /* nothing yet */
         WAIT_UNPLACED, /* not final: it is on no machine */
         WAIT_HELD_UP,  /* not final: its machine waits for another one */
+        WAIT_UP,       /* not reported: it runs, and wait_time_health() decides */
         WAIT_REACHED,
         WAIT_FAILED,
         WAIT_UNKNOWN_UNIT,
@@ -38,18 +40,22 @@ typedef enum WaitOutcome {
 typedef struct WaitState {
         char *machine;
         char *active; /* or NULL */
+        char *sub;    /* or NULL */
         char *waits;  /* or NULL */
         char *why;    /* or NULL */
         char *fell;   /* or NULL */
         uint64_t generation;
         JobState state;
         bool is_stuck; /* it cannot be stopped there */
+        bool is_provisional;
 } WaitState;
 
 /* A machine that shall have the unit, according to its schedule. */
 typedef struct WaitRow {
         char *machine; /* owned */
         uint64_t generation;
+        JobState desired;
+        bool is_outgoing;
 } WaitRow;
 
 /* The watches of one unit of a narrow wait. */
@@ -72,12 +78,10 @@ typedef struct WaitUnit {
         ListNode dirty;
         bool exists;
         bool is_bad;       /* its record does not parse */
-        UnitRecord record; /* while it exists */
+        UnitRecord record; /* owned; while it exists */
         bool has_generation;
-        uint64_t generation;           /* of the awaited request */
-        uint64_t least_generation;     /* of the last request for any machine */
-        uint64_t hint_generation;      /* the same, on the machine in `hint` */
-        uint64_t hint_generation_last; /* as the record says now */
+        uint64_t generation;      /* of the awaited request */
+        uint64_t hint_generation; /* the same, on the machine in `hint` */
         enum {
                 WAIT_KIND_UNKNOWN,
                 WAIT_KIND_READING,
@@ -88,22 +92,28 @@ typedef struct WaitUnit {
         char *placement_why; /* or NULL */
         StrList left;        /* of its placement */
         uint64_t placement_generation;
+        bool is_moving;    /* for an order */
         WaitState *states; /* owned array */
         size_t n_states;
         WaitRow *rows; /* owned array; see wait_row_keys() */
         size_t n_rows;
-        bool is_hint_present; /* is the machine in `hint` there? */
-        char *told;           /* the reason last reported */
-        uint64_t healthy_us;  /* when it has been up for long enough; 0 = it is not up yet */
+        bool is_hint_present;      /* is the machine in `hint` there? */
+        char *told;                /* the reason last reported */
+        bool must_run;             /* it has failed if it ends */
+        uint32_t healthy_ms;       /* how long it must stay up */
+        uint64_t up_since_us;      /* 0 = it is not up, or that is not timed */
+        uint64_t up_generation;    /* of the state that is up */
+        uint32_t machine_timed_ms; /* that state was provisional, for a period of so long; or 0 */
         bool is_done;
         WaitNarrow *narrow; /* owned; NULL in a wide wait */
 } WaitUnit;
 
-/* What is known of a machine's address. */
+/* What is known of a machine. */
 typedef struct WaitMachine {
-        HashNode node;   /* key: id */
-        ListNode unread; /* linked until its record was read */
-        char *address;   /* owned, or NULL */
+        HashNode node;    /* key: id */
+        ListNode unread;  /* linked until its record was read */
+        char *address;    /* owned, or NULL */
+        uint64_t read_us; /* when that was */
         bool is_known;
         bool is_present;
         char id[];
@@ -130,10 +140,9 @@ struct WaitCall {
         bool has_started;    /* the watches have started */
         bool wants_machines; /* report where global units shall be, instead of waiting for them */
         bool needs_kinds;    /* some units may be global: their files must be read */
-        uint64_t healthy_us; /* how long a launched unit must keep running */
         bool is_overdue;     /* the timeout has passed; only units that are up are waited for */
         LoopDeferred evaluate;
-        LoopTimer healthy; /* when the first of the units that are up has been so for long enough */
+        LoopTimer healthy; /* see wait_mark_at() */
         LoopTimer timeout;
         LoopTimer heartbeat;
         LoopTimer retry; /* when to repeat a failed read */
@@ -141,6 +150,8 @@ struct WaitCall {
 
 /* What can be reported about a unit now. `ret_why` is borrowed from the unit or static, or NULL. */
 WaitOutcome wait_judge(const WaitUnit *unit, WaitTarget target, const char **ret_why);
+/* Would it fail if its machine were lost, of which it has no state? */
+bool wait_misses_machine(const WaitUnit *unit);
 /* The machine that matters: the one that the unit is placed on, or, for a global unit, the one that
  * the client asks about; or NULL. Borrowed. */
 const char *wait_unit_machine(const WaitUnit *unit);
@@ -169,25 +180,35 @@ int wait_take_row(WaitUnit *unit, const Record *record);
 void wait_clear_rows(WaitUnit *unit);
 /* Is the machine in `hint` there, and shall it have the unit? Then it will report a state. */
 bool wait_expects_copy(const WaitUnit *unit);
+/* Why the machine in `hint` will not carry out the awaited request during this rollout, or NULL. */
+const char *wait_why_left_out(const WaitUnit *unit);
 /* Has the engine carried out the awaited request: does every machine that shall have the global
  * unit have its row, or is it known why none shall? */
 bool wait_rows_are_complete(const WaitUnit *unit);
+/* Why a complete list of machines is empty, or NULL. Borrowed. */
+const char *wait_why_no_rows(const WaitUnit *unit);
 /* Report each machine that is present and shall have the unit. Returns false if it is not known yet
  * which are present; the unit is judged again when it is. */
 bool wait_tell_rows(WaitUnit *unit);
 
 /* wait-healthy.c */
 
-/* Set how long launched units must keep running. */
-void wait_set_healthy(WaitCall *wait, uint64_t healthy_ms);
-/* May this outcome be reported? Not while a unit that is up must still show that it keeps running;
- * it is judged again when that time is over. */
-bool wait_is_healthy(WaitUnit *unit, WaitOutcome outcome);
+/* Set how long the unit must stay up. */
+void wait_set_healthy(WaitUnit *unit, uint64_t healthy_ms);
+/* Call it with each outcome of wait_judge(). Returns that, but in place of WAIT_UP: WAIT_REACHED,
+ * WAIT_FAILED with `ret_why`, or WAIT_PENDING. */
+WaitOutcome wait_time_health(WaitUnit *unit, WaitOutcome outcome, const char **ret_why);
+/* Judge all units again at this time, or earlier. */
+void wait_mark_at(WaitCall *wait, uint64_t at_us);
 
 /* wait-read.c */
 
 /* Read the machine's record, if it is not known yet. */
 void wait_want_machine(WaitCall *wait, const char *id);
+/* Read it again, if it was read: the machine may have come or gone. */
+void wait_doubt_machine(WaitCall *wait, const char *id);
+/* Read it if what is known is old, and judge the units again when it will be. */
+void wait_poll_machine(WaitCall *wait, const char *id);
 /* What is known of a machine, or NULL. `id` may be NULL. */
 const WaitMachine *wait_machine(const WaitCall *wait, const char *id);
 /* Start the reads that are due. */

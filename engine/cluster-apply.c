@@ -13,6 +13,7 @@
 #include "lib/unit/memory.h"
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/update.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         _cleanup_(unit_file_freep) UnitFile *fleet = NULL;
@@ -140,6 +141,14 @@ static int cluster_set_options(Cluster *cluster, ClusterFile *file, UnitFile *fl
         return r;
 }
 
+static uint32_t healthy_ms_of(const UnitFile *file) {
+        UpdateOptions options;
+
+        /* An invalid value leaves the default. */
+        (void)update_options_read(file, &options, NULL);
+        return options.healthy_ms;
+}
+
 static int cluster_apply_file(Cluster *cluster, const Record *record) {
         _cleanup_(unit_file_freep) UnitFile *parsed = NULL, *fleet = NULL;
         ClusterFile *file = cluster_file(cluster, record->key.unit);
@@ -159,6 +168,7 @@ static int cluster_apply_file(Cluster *cluster, const Record *record) {
         /* Only a file written past the API has no valid stop time: assume the longest. */
         if (fleet && exclusive_stop_time(parsed, &file->stop_s, NULL) < 0)
                 file->stop_s = EXCLUSIVE_STOP_MAX_S;
+        file->healthy_ms = fleet ? healthy_ms_of(parsed) : 0;
         file->has_local_data = fleet && unit_data_is_local(parsed);
         file->runs_once = fleet && unit_runs_once(parsed);
         file->mod_revision = record->is_deleted ? 0 : record->mod_revision;
@@ -277,6 +287,7 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         cluster_mark_machine_dirty(cluster, machine);
         /* A machine that returns is no longer retained, even if it returns only to leave. */
         machine->is_retained &= !machine->has_record;
+        machine->is_just_lost &= !machine->has_record;
         return r;
 }
 

@@ -128,10 +128,35 @@ static int cluster_origins(const Cluster *cluster, const ClusterUnit *unit,
         return 0;
 }
 
+/* A successor must be healthy for as long as its file says, before the old copy ends. */
+static void row_watch_successor(ClusterRow *row) {
+        const ClusterFile *file = row->unit->file;
+
+        if (row->wanted.desired == JOB_STATE_LAUNCHED && !file->runs_once &&
+            file->healthy_ms > row->wanted.healthy_ms)
+                row->wanted.healthy_ms = file->healthy_ms;
+}
+
+/* The last request for the row's machine that did more than bring content; 0 if that is the row's own. */
+static uint64_t row_keeps(const ClusterRow *row, uint64_t generation_before) {
+        const ScheduleRecord *wanted = &row->wanted;
+        uint64_t keeps = row->unit->record.keeps;
+
+        if (keeps == 0)
+                return 0;
+        /* A request for another machine has made the record forget that. */
+        if (keeps == generation_before && wanted->keeps > 0)
+                keeps = wanted->keeps;
+        if (keeps < wanted->restart)
+                keeps = wanted->restart;
+        return keeps < wanted->generation ? keeps : 0;
+}
+
 /* Copies how the row's request is to be carried out. The record says that only of its last request,
  * and the verdict clears it. So a row takes it together with a generation, and keeps it. */
 static void row_set_manner(ClusterRow *row, uint64_t generation_before) {
         const UnitRecord *record = &row->unit->record;
+        const PlacementRecord *known = cluster_placement(row->unit);
         ScheduleRecord *wanted = &row->wanted;
         bool is_concerned;
 
@@ -148,17 +173,18 @@ static void row_set_manner(ClusterRow *row, uint64_t generation_before) {
         is_concerned = generation_before > 0 || streq(wanted->file, record->file);
         wanted->healthy_ms = is_concerned ? record->healthy_ms : 0;
         wanted->starts_once = is_concerned && record->starts_once;
-        wanted->keeps = record->keeps < wanted->generation && wanted->restart != wanted->generation
-                                ? record->keeps
-                                : 0;
+        wanted->keeps = row_keeps(row, generation_before);
+        if (known->from && !known->is_return && !streq(known->from, row->machine->id))
+                row_watch_successor(row);
 }
 
 /* Copies what the unit's record says for this machine. The record drops the oldest restarts on
  * single machines when it is full; the row then keeps its own numbers, so that this does not look
  * like a new request, unless the machine gets other content. */
-static void row_set_wanted(ClusterRow *row) {
+static void row_set_wanted(ClusterRow *row, RowRole role) {
         const UnitRecord *record = &row->unit->record;
-        const char *file = unit_record_file_on(record, row->machine->id);
+        const char *file = role == ROW_OUTGOING ? record->rollout->former
+                                                : unit_record_file_on(record, row->machine->id);
         ScheduleRecord *wanted = &row->wanted;
         uint64_t generation = unit_record_generation_on(record, row->machine->id);
         uint64_t restart = unit_record_restart_on(record, row->machine->id);
@@ -166,11 +192,15 @@ static void row_set_wanted(ClusterRow *row) {
         bool may_have_dropped = record->restarts.n_entries == RESTARTS_MAX &&
                                 streq(wanted->file, file);
 
+        if (role == ROW_OUTGOING)
+                generation = restart > record->rollout->generation ? restart
+                                                                   : record->rollout->generation;
         if (!may_have_dropped || generation > wanted->generation)
                 wanted->generation = generation;
         if (!may_have_dropped || restart > wanted->restart)
                 wanted->restart = restart;
-        wanted->desired = record->desired;
+        wanted->desired = role == ROW_INCOMING ? JOB_STATE_LOADED : record->desired;
+        wanted->is_outgoing = role == ROW_OUTGOING;
         wanted->is_leaving = row->machine->is_leaving;
         memcpy(wanted->file, file, sizeof(wanted->file));
         row_set_manner(row, generation_before);
@@ -196,8 +226,8 @@ static void row_set_aside(Cluster *cluster, ClusterRow *row) {
         wanted->memory_mib = unit->requirements->memory_mib;
 }
 
-int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
-                     ClusterRow *row) {
+int cluster_want_row_as(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
+                        ClusterRow *row, RowRole role) {
         _cleanup_(strlist_done) StrList origins = { 0 };
         bool is_new = !row || !row->is_wanted;
         int r;
@@ -218,12 +248,31 @@ int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machin
                 cluster_count_row(cluster, row, true);
                 cluster_mark_companions_dirty(cluster, unit);
         }
-        if (unit->requirements)
+        if (unit->requirements && role != ROW_OUTGOING)
                 row_set_aside(cluster, row);
-        row_set_wanted(row);
+        row_set_wanted(row, role);
         if (cluster_row_differs(row))
                 cluster_mark_uncommitted(cluster, unit);
         return 0;
+}
+
+int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
+                     ClusterRow *row) {
+        return cluster_want_row_as(cluster, unit, machine, row, ROW_REGULAR);
+}
+
+RowRole cluster_row_role(const ClusterRow *row) {
+        const UnitRecord *record = &row->unit->record;
+
+        if (!record->rollout)
+                return ROW_REGULAR;
+        if (row->wanted.is_outgoing)
+                return ROW_OUTGOING;
+        return row->wanted.desired < record->desired &&
+                               row->wanted.generation ==
+                                       unit_record_generation_on(record, row->machine->id)
+                       ? ROW_INCOMING
+                       : ROW_REGULAR;
 }
 
 bool cluster_row_differs(const ClusterRow *row) {
@@ -305,6 +354,21 @@ const PlacementRecord *cluster_placement(const ClusterUnit *unit) {
         return unit->has_wanted ? &unit->wanted : &unit->stored;
 }
 
+const char cluster_why_awaits_verdict[] =
+        "its machine was lost during an update; it moves when the update has ended, in 10 s at the "
+        "latest";
+
+/* A placement with another reason was made after the loss: for a later request, or because the machine
+ * left in order. */
+bool cluster_awaits_verdict(const ClusterRow *row) {
+        const ClusterUnit *unit = row->unit;
+        const PlacementRecord *known = cluster_placement(unit);
+
+        return row->machine->is_just_lost && unit->record.healthy_ms > 0 &&
+               known->generation == unit->record.generation &&
+               (!known->why || streq(known->why, cluster_why_awaits_verdict));
+}
+
 /* Does the next commit take the unit from another machine to this one? */
 static bool goes_to(const Cluster *cluster, const ClusterUnit *unit, const char *id) {
         const ClusterRow *row;
@@ -375,13 +439,17 @@ int cluster_begin_move(Cluster *cluster, ClusterRow *row, ClusterMachine *to) {
         ClusterUnit *unit = row->unit;
         _cleanup_(freep) char *from = strdup(row->machine->id);
         bool is_return = streq_optional(unit->wanted.from, to->id);
+        ClusterRow *successor;
         int r;
 
         r = from ? cluster_want_row(cluster, unit, to, cluster_find_row(unit, to)) : -ENOMEM;
         if (r < 0)
                 return r;
         /* The successor does not wait: the old agent does (agent/handover.c). */
-        strlist_remove(&cluster_find_row(unit, to)->wanted.after, from);
+        successor = cluster_find_row(unit, to);
+        strlist_remove(&successor->wanted.after, from);
+        if (!is_return)
+                row_watch_successor(successor);
         cluster_unwant_row(cluster, row);
         r = cluster_want_placement(cluster, unit, to->id, NULL);
         if (r < 0)

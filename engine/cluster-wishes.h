@@ -11,6 +11,20 @@
  * -ENOMEM. */
 int cluster_want_row(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine, ClusterRow *row);
 
+/* Which content a machine of a global unit has, and whether it runs it, during a rollout. */
+typedef enum RowRole {
+        ROW_REGULAR,  /* as the unit's record says */
+        ROW_OUTGOING, /* the new content excludes the machine: it keeps the former one */
+        ROW_INCOMING, /* the former content excludes it, and its turn has not come: only loaded */
+} RowRole;
+
+/* As cluster_want_row(), which is for ROW_REGULAR. The others need a record with a rollout. */
+int cluster_want_row_as(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine,
+                        ClusterRow *row, RowRole role);
+
+/* The role that a wanted row of a global unit has had so far; ROW_REGULAR without a rollout. */
+RowRole cluster_row_role(const ClusterRow *row);
+
 /* Stop wanting this row. May free it. */
 void cluster_unwant_row(Cluster *cluster, ClusterRow *row);
 
@@ -28,6 +42,12 @@ void cluster_end_move(Cluster *cluster, ClusterUnit *unit);
 
 /* The unit's placement: the wanted one, or the stored one if there is none. */
 const PlacementRecord *cluster_placement(const ClusterUnit *unit);
+
+/* The reason of a placement while the function below is true. */
+extern const char cluster_why_awaits_verdict[];
+
+/* Is this wanted row to stay on its machine, which was lost just now while its request was watched? */
+bool cluster_awaits_verdict(const ClusterRow *row);
 
 /* Does the stored row differ from the wanted one? */
 bool cluster_row_differs(const ClusterRow *row);

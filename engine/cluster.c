@@ -15,12 +15,17 @@
 
 /* Files and machines */
 
-ClusterFile *cluster_file(Cluster *cluster, const char *hash) {
+ClusterFile *cluster_find_file(const Cluster *cluster, const char *hash) {
         HashNode *node = hash_map_get(&cluster->files, hash);
-        ClusterFile *file;
 
-        if (node)
-                return container_of(node, ClusterFile, node);
+        return node ? container_of(node, ClusterFile, node) : NULL;
+}
+
+ClusterFile *cluster_file(Cluster *cluster, const char *hash) {
+        ClusterFile *file = cluster_find_file(cluster, hash);
+
+        if (file)
+                return file;
 
         file = calloc(1, sizeof(*file));
         if (!file)
@@ -347,11 +352,15 @@ void cluster_mark_companions_dirty(Cluster *cluster, ClusterUnit *unit) {
                                    container_of(node, ClusterFollow, peer_node)->companion);
 }
 
-/* A change of a machine concerns the units on it, the waiting units, and every global unit. */
-void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine) {
+static void mark_units_dirty(Cluster *cluster, ClusterMachine *machine) {
         for (ListNode *node = list_first(&machine->rows); node;
              node = list_next(&machine->rows, node))
                 cluster_mark_dirty(cluster, container_of(node, ClusterRow, machine_node)->unit);
+}
+
+/* A change of a machine concerns the units on it, the waiting units, and every global unit. */
+void cluster_mark_machine_dirty(Cluster *cluster, ClusterMachine *machine) {
+        mark_units_dirty(cluster, machine);
         for (ListNode *node = list_first(&cluster->globals); node;
              node = list_next(&cluster->globals, node))
                 cluster_mark_dirty(cluster, container_of(node, ClusterUnit, global_node));
@@ -365,8 +374,13 @@ void cluster_retain_machine(Cluster *cluster, const char *id, bool is_retained) 
                 return;
 
         machine->is_retained = is_retained;
-        for (ListNode *row = list_first(&machine->rows); row; row = list_next(&machine->rows, row))
-                cluster_mark_dirty(cluster, container_of(row, ClusterRow, machine_node)->unit);
+        mark_units_dirty(cluster, machine);
+}
+
+void cluster_set_just_lost(Cluster *cluster, ClusterMachine *machine, bool is_just_lost) {
+        if (machine->is_just_lost != is_just_lost)
+                mark_units_dirty(cluster, machine);
+        machine->is_just_lost = is_just_lost;
 }
 
 bool cluster_has_evictable(const ClusterMachine *machine) {

@@ -12,12 +12,18 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/env.h"
 #include "lib/base/hash-map.h"
 #include "lib/base/list.h"
 #include "lib/base/macro.h"
 #include "lib/model/record.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/requirements.h"
+
+enum {
+        CLUSTER_VERDICT_US = 10 *
+                             US_PER_S /* how long failover waits for the verdict on an update */
+};
 
 typedef struct Cluster Cluster;
 typedef struct ClusterFile ClusterFile;
@@ -34,6 +40,7 @@ struct ClusterFile {
         Requirements *shared; /* owned: of all its units; NULL if they depend on the name */
         uint32_t stop_s;      /* for Exclusive units: how long systemd may take to stop it; valid
                             while `fleet` is set */
+        uint32_t healthy_ms;  /* of a successor (lib/unit/update.h); valid while `fleet` is set */
         bool has_local_data;  /* lib/unit/data.h; valid while `fleet` is set */
         bool runs_once;       /* lib/unit/once.h; valid while `fleet` is set */
         int64_t mod_revision; /* 0 while the record is missing */
@@ -60,6 +67,7 @@ struct ClusterMachine {
         uint64_t asked_mib;     /* by their units: Requirements.memory_hint_mib */
         bool is_drained;        /* it gets no more units, except global ones */
         bool is_retained;       /* missing, but keeps its units for now (engine/brake.h) */
+        bool is_just_lost;      /* less than CLUSTER_VERDICT_US ago (engine/failover.h) */
         bool is_overdue;        /* present, but probably dead (engine/census.h) */
         uint32_t rank;          /* its index in Cluster.by_id, while present */
         bool has_record;        /* it has a machine record, so Exclusive units may run there */
@@ -190,6 +198,12 @@ void cluster_mark_waiting_dirty(Cluster *cluster);
 
 /* Say whether a missing machine keeps its units. */
 void cluster_retain_machine(Cluster *cluster, const char *id, bool is_retained);
+
+/* Say whether a machine was lost only just now. */
+void cluster_set_just_lost(Cluster *cluster, ClusterMachine *machine, bool is_just_lost);
+
+/* The file with this hash, or NULL. */
+ClusterFile *cluster_find_file(const Cluster *cluster, const char *hash);
 
 /* Does the machine have a unit that would move if the machine were lost? */
 bool cluster_has_evictable(const ClusterMachine *machine);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Filling transactions. A unit with more rows than fit in one (a global unit) takes several; its
- * placement goes with the last. */
+ * placement goes with the last. During a rollout, so do the rows up to `upto`: when a client sees that
+ * they have changed, it takes the list of machines for complete (api/wait-rows.c). */
 
 #include "engine/commit.h"
 
@@ -56,9 +57,10 @@ static int commit_row(const ClusterUnit *unit, ClusterRow *row, RegistryWrite *w
         return cluster_row_stored(row);
 }
 
-/* Returns 0 or -ENOMEM; `ret_is_complete` says whether all rows of the unit went in. */
-static int commit_rows(ClusterUnit *unit, RegistryWrite *write, CommitCounts *counts,
-                       bool *ret_is_complete) {
+/* Returns 0 or -ENOMEM; `ret_is_complete` says whether all rows went in that the unit's rollout
+ * reaches, or all others. */
+static int commit_rows(ClusterUnit *unit, bool are_reached, RegistryWrite *write,
+                       CommitCounts *counts, bool *ret_is_complete) {
         ListNode *node = list_first(&unit->rows);
         int r = 0;
 
@@ -66,7 +68,8 @@ static int commit_rows(ClusterUnit *unit, RegistryWrite *write, CommitCounts *co
                 ClusterRow *row = container_of(node, ClusterRow, unit_node);
 
                 node = list_next(&unit->rows, node);
-                if (!cluster_row_differs(row))
+                if (unit_rollout_reaches(unit->record.rollout, row->machine->id) != are_reached ||
+                    !cluster_row_differs(row))
                         continue;
                 if (!commit_has_room(write)) {
                         *ret_is_complete = false;
@@ -106,9 +109,12 @@ int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts
         while (r == 0 && !commit_is_full(write) && (node = list_first(&cluster->uncommitted))) {
                 ClusterUnit *unit = container_of(node, ClusterUnit, commit_node);
 
-                bool is_complete;
+                bool is_complete = true;
 
-                r = commit_rows(unit, write, &counts, &is_complete);
+                if (unit->record.rollout)
+                        r = commit_rows(unit, false, write, &counts, &is_complete);
+                if (r == 0 && is_complete)
+                        r = commit_rows(unit, true, write, &counts, &is_complete);
                 if (r < 0 || !is_complete)
                         break;
                 r = commit_placement(unit, write, &counts);

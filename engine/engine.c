@@ -34,6 +34,7 @@
 #include "engine/cluster.h"
 #include "engine/commit.h"
 #include "engine/election.h"
+#include "engine/failover.h"
 #include "engine/gone.h"
 #include "engine/holds.h"
 #include "engine/kept.h"
@@ -61,6 +62,7 @@ struct Engine {
         Brake brake;
         CatchUp catch_up;
         Census census;
+        Failover failover;
         Kept kept;
         Orders orders;
         RegistryFollow follow; /* the whole view, while leading */
@@ -311,6 +313,7 @@ static void on_turn(LoopHook *hook) {
 
         engine->cluster.wall_s = env_wall_us(env) / US_PER_S;
         brake_turn(&engine->brake, &engine->cluster);
+        failover_turn(&engine->failover, engine->loop, &engine->brake.roll, &engine->cluster);
         plans = !list_is_empty(&engine->cluster.dirty);
         begin_us = env_now_us(env);
         if (plans)
@@ -383,8 +386,10 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 r = orders_apply(&engine->orders, record);
         if (r == 0)
                 r = brake_on_record(&engine->brake, record);
-        if (r == 0 && record->key.kind == RECORD_MACHINE && record->is_deleted)
+        if (r == 0 && record->key.kind == RECORD_MACHINE && record->is_deleted) {
                 census_on_loss(&engine->census);
+                engine->failover.is_due = true;
+        }
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot update the view of the cluster: %s", strerror(-r));
                 engine_read_again(engine);
@@ -397,6 +402,7 @@ static void on_caught_up(CatchUp *catch_up) {
 
         engine->is_synced = true;
         engine->cluster.is_settled = true;
+        engine->failover.is_due = true;
         orders_synced(&engine->orders);
         holds_synced(&engine->holds);
         if (brake_on_synced(&engine->brake, &engine->cluster) < 0)
@@ -495,6 +501,7 @@ static void engine_end(Engine *engine) {
         timer_clear(&engine->retry);
         catch_up_stop(&engine->catch_up);
         timer_clear(&engine->mend);
+        timer_clear(&engine->failover.timer);
         registry_write_cancel(&engine->commit);
         left_stop(&engine->left);
         holds_end(&engine->holds);

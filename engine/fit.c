@@ -113,6 +113,16 @@ static bool is_stray(const ClusterRow *row) {
                !streq_optional(row->unit->stored.machine, row->machine->id);
 }
 
+/* The rules of a global unit's new content do not hold on a machine that will never get it. */
+static MisfitKind row_keeps_off(Cluster *cluster, const ClusterRow *row, const ClusterUnit *unit) {
+        static const Requirements none;
+
+        if (row->wanted.is_outgoing &&
+            !requirements_conflict(unit->name, unit->requirements, row->unit->name, &none))
+                return MISFIT_NONE;
+        return fit_keeps_off(cluster, row->unit, unit);
+}
+
 /* Finds a unit that keeps this one off the machine: any, or the first by name. */
 static Misfit find_rival(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine,
                          bool is_first_wanted) {
@@ -132,7 +142,7 @@ static Misfit find_rival(Cluster *cluster, const ClusterUnit *unit, const Cluste
                 if (!row->is_wanted || other == unit || !other->requirements ||
                     (found.other && strcmp(other->name, found.other->name) > 0))
                         continue;
-                kind = fit_keeps_off(cluster, other, unit);
+                kind = row_keeps_off(cluster, row, unit);
                 if (kind != MISFIT_NONE && !is_stray(row))
                         found = (Misfit){ .kind = kind, .other = other };
                 if (found.other && !is_first_wanted)

@@ -25,6 +25,7 @@
 
 #include <errno.h>
 
+#include "engine/cluster-wishes.h"
 #include "engine/fit.h"
 #include "engine/room.h"
 
@@ -95,7 +96,8 @@ static bool is_retained(const ClusterUnit *unit) {
         for (ListNode *node = list_first(&unit->rows); node; node = list_next(&unit->rows, node)) {
                 const ClusterRow *row = container_of(node, ClusterRow, unit_node);
 
-                if (row->is_wanted && !row->machine->is_present && row->machine->is_retained)
+                if (row->is_wanted && !row->machine->is_present &&
+                    (row->machine->is_retained || cluster_awaits_verdict(row)))
                         return true;
         }
         return false;

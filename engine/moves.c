@@ -14,37 +14,42 @@
 #include "engine/fit.h"
 #include "engine/movable.h"
 #include "lib/base/log.h"
-#include "lib/unit/active-state.h"
 
 /* Watching */
 
-static CopyState copy_state(const StateRecord *state) {
-        if (state->is_stuck)
-                return COPY_UNSTOPPABLE;
-        if (active_state_is_up(state->active))
-                return COPY_ACTIVE;
-        if (state->why || streq(state->active, "failed"))
-                return COPY_FAILED;
-        return streq(state->active, "activating") ? COPY_STARTING : COPY_IDLE;
+static void copy_clear(MoveCopy *copy) {
+        *copy = (MoveCopy){ .machine = copy->machine, .was_up = copy->was_up };
+}
+
+static void copy_take(MoveCopy *copy, const StateRecord *state) {
+        const HealthVerdict started = health_judge(state, EXPECT_START),
+                            running = health_judge(state, EXPECT_RUNNING);
+        const char *why = started.health == HEALTH_FAILED ? started.why
+                                                          : state_record_reason(state);
+
+        copy->health = started.health;
+        copy->running = running.health;
+        copy->was_up |= health_is_up(started.health);
+        copy->generation = state->generation;
+        (void)snprintf(copy->why, sizeof(copy->why), "%s", why ?: "");
+        (void)snprintf(copy->why_down, sizeof(copy->why_down), "%s", running.why ?: "");
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
         Move *move = container_of(follow, Move, follow);
-        MoveCopy *copy = streq(record->key.machine, move->from.machine->id) ? &move->from
-                                                                            : &move->to;
+        const bool is_old = streq(record->key.machine, move->from.machine->id);
+        MoveCopy *copy = is_old ? &move->from : &move->to;
 
-        *copy = (MoveCopy){ .machine = copy->machine,
-                            .state = record->is_deleted ? COPY_ABSENT : COPY_IDLE,
-                            .was_active = copy->was_active };
+        copy_clear(copy);
+        copy->has_state = !record->is_deleted;
         if (!record->is_deleted && !record->is_bad) {
-                const char *why = state_record_reason(&record->state);
+                StateRecord state = record->state;
 
-                copy->state = copy_state(&record->state);
-                copy->was_active |= copy->state == COPY_ACTIVE;
-                copy->generation = record->state.generation;
-                if (why || copy->state == COPY_FAILED)
-                        (void)snprintf(copy->why, sizeof(copy->why), "%s",
-                                       why ? why : "it has failed");
+                /* The old copy counts as long as it runs, whatever became of its last request. */
+                copy->is_stuck = state.is_stuck;
+                if (is_old && !state.is_stuck)
+                        state.why = state.waits = NULL;
+                copy_take(copy, &state);
         }
         move->moves->changed(move->moves);
 }
@@ -52,8 +57,8 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 static void on_reset(RegistryFollow *follow) {
         Move *move = container_of(follow, Move, follow);
 
-        move->from = (MoveCopy){ .machine = move->from.machine };
-        move->to = (MoveCopy){ .machine = move->to.machine };
+        copy_clear(&move->from);
+        copy_clear(&move->to);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
@@ -69,9 +74,16 @@ static void on_patience_over(LoopTimer *timer) {
         moves->changed(moves);
 }
 
+static void on_confirmation_overdue(LoopTimer *timer) {
+        Moves *moves = container_of(timer, Move, confirmation)->moves;
+
+        moves->changed(moves);
+}
+
 static void move_free(Move *move) {
         registry_follow_stop(&move->follow);
         timer_clear(&move->patience);
+        timer_clear(&move->confirmation);
         list_remove(&move->node);
         move->moves->n_moves--;
         free(move);
@@ -94,6 +106,7 @@ static int move_new(Moves *moves, const ClusterUnit *unit) {
         *move = (Move){
                 .moves = moves,
                 .patience.fn = on_patience_over,
+                .confirmation.fn = on_confirmation_overdue,
                 .from.machine = cluster_find_machine(moves->cluster, unit->wanted.from),
                 .to.machine = cluster_find_machine(moves->cluster, unit->wanted.machine),
                 .stage = MOVE_OPEN,
@@ -155,52 +168,93 @@ void moves_stop(Moves *moves) {
 
 /* Judging */
 
-static bool has_patience(Move *move) {
-        Loop *loop = registry_loop(move->moves->registry);
-
-        if (move->alone_since_us == 0) {
-                move->alone_since_us = loop_now_us(loop);
-                timer_set_in(loop, &move->patience, MOVE_PATIENCE_US);
-        }
-        return timer_is_set(&move->patience);
+static bool is_answered(const Move *move, const ClusterUnit *unit) {
+        return move->to.has_state && move->to.generation >= unit->wanted.generation;
 }
 
-/* The old copy is gone and the successor has answered. Why is the unit down that was up before? NULL if
- * it is not, or has nowhere to return to. */
-static const char *why_down(const Move *move, const ClusterUnit *unit) {
-        if (!move->from.was_active || !move->from.machine->is_present || move->is_return ||
-            !fit_is_placeable(unit) || unit->record.desired != JOB_STATE_LAUNCHED ||
-            unit->file->runs_once)
-                return NULL;
-        if (move->to.state == COPY_IDLE && !move->to.was_active)
-                return "it ended at once, or a Condition...= does not hold there";
-        return move->to.state == COPY_FAILED ? move->to.why : NULL;
+/* Starts and stops the two timers. An agent of an earlier version confirms its copy at once. */
+static void keep_time(Move *move, const ClusterUnit *unit) {
+        const bool is_alone = !move->from.has_state || !move->to.machine->has_record;
+        const ClusterRow *row = cluster_find_row(unit, move->to.machine);
+        Loop *loop = registry_loop(move->moves->registry);
+
+        if (is_alone && !move->is_alone)
+                timer_set_in(loop, &move->patience, MOVE_PATIENCE_US);
+        move->is_alone = is_alone;
+
+        /* A state that is missing does not end the period: its machine may be lost. */
+        if (!move->to.has_state || !row)
+                return;
+        if (!is_answered(move, unit))
+                move->period = PERIOD_AHEAD;
+        else if (move->to.running == HEALTH_UP)
+                move->period = PERIOD_PASSED;
+        else if (move->to.running == HEALTH_PROVISIONAL && move->period != PERIOD_RUNNING) {
+                move->period = PERIOD_RUNNING;
+                timer_set_in(loop, &move->confirmation,
+                             ((uint64_t)row->wanted.healthy_ms + HEALTH_OVERDUE_MS) * US_PER_MS);
+        }
+}
+
+static bool is_out_of_patience(const Move *move) {
+        return move->is_alone && !timer_is_set(&move->patience);
+}
+
+/* Does the successor take the place of a copy that ran, and was meant to keep running? */
+static bool must_run(const Move *move, const ClusterUnit *unit) {
+        return move->from.was_up && !move->is_return && fit_is_placeable(unit) &&
+               unit->record.desired == JOB_STATE_LAUNCHED && !unit->file->runs_once;
+}
+
+/* Why the successor is no replacement, or NULL. */
+static const char *why_failed(const Move *move, const ClusterUnit *unit) {
+        const MoveCopy *to = &move->to;
+
+        if (is_answered(move, unit) && to->health == HEALTH_FAILED)
+                return to->why;
+        /* The old agent may have missed that the period has passed, and would wait for ever. */
+        if (is_answered(move, unit) && to->running == HEALTH_FAILED && must_run(move, unit) &&
+            (move->period != PERIOD_PASSED || health_is_up(move->from.health)))
+                return to->why_down;
+        if (move->period == PERIOD_RUNNING && !timer_is_set(&move->confirmation))
+                return to->running == HEALTH_FAILED ? to->why_down : health_why_silent;
+        return !to->machine->has_record && is_out_of_patience(move) ? "that machine is lost" : NULL;
+}
+
+/* Is there more to learn of the successor? */
+static bool is_unsettled(const Move *move, const ClusterUnit *unit) {
+        const Health health = move->to.health;
+
+        if (move->period == PERIOD_RUNNING && timer_is_set(&move->confirmation) &&
+            health != HEALTH_FAILED && health != HEALTH_ENDED)
+                return true;
+        return !is_out_of_patience(move) &&
+               (!is_answered(move, unit) || health == HEALTH_STARTING ||
+                health == HEALTH_RESTARTING || health == HEALTH_STOPPING);
 }
 
 static MoveStage judge(Move *move, const ClusterUnit *unit, const char **ret_why) {
-        const bool is_answered = move->to.generation >= unit->wanted.generation;
+        const MoveCopy *from = &move->from;
+        const char *why;
 
-        *ret_why = move->from.state == COPY_UNSTOPPABLE ? move->from.why : move->to.why;
+        *ret_why = from->is_stuck ? from->why : move->to.why;
         if (!move->follow.is_synced)
                 return MOVE_OPEN;
-
-        switch (move->from.state) {
-        case COPY_ABSENT:
-                if (is_answered && why_down(move, unit)) {
-                        *ret_why = why_down(move, unit);
-                        return MOVE_FAILED;
-                }
-                return (is_answered && move->to.state != COPY_STARTING) || !has_patience(move)
-                               ? MOVE_OVER
-                               : MOVE_OPEN;
-        case COPY_UNSTOPPABLE:
+        if (from->is_stuck)
                 return MOVE_UNSTOPPABLE;
-        case COPY_ACTIVE:
-        case COPY_STARTING:
-                return is_answered && move->to.state == COPY_FAILED ? MOVE_FAILED : MOVE_OPEN;
-        default:
-                return MOVE_OPEN;
-        }
+
+        keep_time(move, unit);
+        why = why_failed(move, unit);
+        if (why)
+                *ret_why = why;
+        if (!from->has_state && why && must_run(move, unit) && from->machine->is_present)
+                return MOVE_FAILED;
+        if (!from->has_state)
+                return is_unsettled(move, unit) ? MOVE_OPEN : MOVE_OVER;
+        return why && (health_is_up(from->health) || from->health == HEALTH_STARTING ||
+                       from->health == HEALTH_RESTARTING)
+                       ? MOVE_FAILED
+                       : MOVE_OPEN;
 }
 
 /* Gives the move the stage of its group. */

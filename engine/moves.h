@@ -2,18 +2,20 @@
 #pragma once
 
 /* Sees the moves of orders through (PlacementRecord.from). The agents do the work: the new one starts
- * the unit, then the old one stops it. The leader watches the unit's two states, and ends the move, or
+ * the unit and confirms that it stays up, then the old one stops it. The leader watches the unit's two states, and ends the move, or
  * takes the unit back if its successor fails. A new leader finds the moves in the placements.
  */
 
 #include "engine/cluster.h"
+#include "lib/model/health.h"
 #include "lib/registry/follow.h"
 
 enum {
         MOVES_MAX = 256, /* no further move begins at this number */
         MOVE_WHY_BYTES = 512,
-        /* How long a move waits for a successor to come up once the old copy is gone: longer than systemd's
- * default TimeoutStartSec=. */
+        /* How long a move waits for a successor to come up once the old copy is gone, or for
+         * its machine to come back: longer than systemd's default TimeoutStartSec=. The healthy period
+         * is not part of it. */
         MOVE_PATIENCE_US = 120 * US_PER_S,
 };
 
@@ -27,24 +29,25 @@ typedef enum MoveStage {
         MOVE_FAILED,      /* the successor has failed, where the old copy did not */
 } MoveStage;
 
-/* What the state of the unit on one machine says. */
-typedef enum CopyState {
-        COPY_ABSENT,
-        COPY_IDLE,
-        COPY_STARTING,
-        COPY_ACTIVE,
-        COPY_FAILED,
-        COPY_UNSTOPPABLE,
-} CopyState;
-
 /* The unit on one of the two machines. */
 typedef struct MoveCopy {
         const ClusterMachine *machine; /* borrowed */
-        CopyState state;
-        bool was_active; /* at any time since it is watched */
+        bool has_state;
+        bool is_stuck;  /* it cannot be stopped */
+        Health health;  /* with EXPECT_START */
+        Health running; /* with EXPECT_RUNNING */
+        bool was_up;    /* at any time since it is watched */
         uint64_t generation;
-        char why[MOVE_WHY_BYTES];
+        char why[MOVE_WHY_BYTES];      /* why it fails or waits; may be empty */
+        char why_down[MOVE_WHY_BYTES]; /* why `running` is HEALTH_FAILED */
 } MoveCopy;
+
+/* How far the successor's healthy period is. */
+typedef enum MovePeriod {
+        PERIOD_AHEAD,
+        PERIOD_RUNNING, /* until Move.confirmation expires; then its machine is silent */
+        PERIOD_PASSED,
+} MovePeriod;
 
 /* One unit's move. */
 typedef struct Move {
@@ -52,7 +55,9 @@ typedef struct Move {
         Moves *moves;  /* borrowed */
         RegistryFollow follow;
         LoopTimer patience;
-        uint64_t alone_since_us; /* since when the old copy is gone; 0 = it is not */
+        bool is_alone; /* the old copy or the new machine is gone, and `patience` was set */
+        LoopTimer confirmation; /* by when the successor must no longer be provisional */
+        MovePeriod period;
         MoveCopy from, to;
         MoveStage stage;          /* of its group, as of moves_turn() */
         char why[MOVE_WHY_BYTES]; /* for that stage; may be empty */

@@ -16,7 +16,8 @@
  * there unless another machine fits. Rows of global units on lost machines stay, so that a machine
  * that was merely cut off finds its schedule unchanged. A machine that leaves the cluster counts as
  * lost here: its units run until their successors do, or until the machine is gone. A unit whose
- * record or content does not parse stays as it is.
+ * record or content does not parse stays as it is. One that is being updated leaves a lost machine
+ * only after the verdict, or a delay (engine/failover.h).
  *
  * Reasons are written at the end of the round, from its result.
  */
@@ -152,22 +153,40 @@ static int place_on(Cluster *cluster, ClusterUnit *unit, ClusterMachine *machine
 
 /* The first step: leaving */
 
-/* Stops wanting a global unit's rows on present machines that it does not fit on. */
-static void settle_global(Cluster *cluster, ClusterUnit *unit) {
-        ListNode *node = list_first(&unit->rows);
+/* Is the row of a global unit to go, at once or when the rollout ends? A lost machine is taken to be
+ * as it was. */
+static bool is_misplaced(Cluster *cluster, const ClusterRow *row) {
+        if (row->machine->is_present)
+                return !fit_holds(cluster, row->unit, row->machine);
+        return row->wanted.is_outgoing && !streq(row->wanted.file, row->unit->record.file);
+}
 
-        while (node) {
+/* Stops wanting a global unit's rows on machines that it does not fit on. While new content may still
+ * be taken back, those that have other content keep running. */
+static int settle_global(Cluster *cluster, ClusterUnit *unit) {
+        ListNode *node = list_first(&unit->rows);
+        int r = 0;
+
+        while (r == 0 && node) {
                 ClusterRow *row = container_of(node, ClusterRow, unit_node);
 
                 node = list_next(&unit->rows, node);
-                if (row->is_wanted && row->machine->is_present &&
-                    !fit_holds(cluster, unit, row->machine))
+                if (!row->is_wanted)
+                        continue;
+                if (!is_misplaced(cluster, row))
+                        row->wanted.is_outgoing = false;
+                else if (unit->record.rollout && row->is_stored && is_sound(row) &&
+                         cluster_row_role(row) != ROW_INCOMING &&
+                         !streq(row->wanted.file, unit->record.file))
+                        r = cluster_want_row_as(cluster, unit, row->machine, row, ROW_OUTGOING);
+                else
                         cluster_unwant_row(cluster, row);
         }
+        return r;
 }
 
 /* Leaves the unit on a missing machine that may come back. If a new request has arrived for the
- * unit, writes why it is not carried out; for other units nothing is written. */
+ * unit, or it only awaits a verdict, writes why; for other units nothing is written. */
 static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterRow *current) {
         const PlacementRecord *known = cluster_placement(unit);
         const char *id = current->machine->id;
@@ -180,8 +199,10 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterRow *curren
 
         cluster_set_waiting(cluster, unit, false);
         list_remove(&unit->unplaced_node);
+        if (!current->machine->is_retained)
+                return cluster_want_placement(cluster, unit, id, cluster_why_awaits_verdict);
         if (known->generation == unit->record.generation && known->machine &&
-            streq(known->machine, id))
+            streq(known->machine, id) && !streq_optional(known->why, cluster_why_awaits_verdict))
                 return cluster_want_placement(cluster, unit, id, known->why);
         (void)snprintf(why, sizeof(why),
                        "machine %.8s is missing, and keeps its units until it is back or given up "
@@ -196,7 +217,8 @@ static int settle_single(Cluster *cluster, ClusterUnit *unit) {
         ClusterRow *current = current_row(unit);
 
         unit->is_pending = false;
-        if (current && !current->machine->is_present && current->machine->is_retained)
+        if (current && !current->machine->is_present &&
+            (current->machine->is_retained || cluster_awaits_verdict(current)))
                 return keep_retained(cluster, unit, current);
 
         unit->is_pending = true;
@@ -234,9 +256,8 @@ static int settle(Cluster *cluster, ClusterUnit *unit) {
 
         if (!unit->requirements->global)
                 return settle_single(cluster, unit);
-        settle_global(cluster, unit);
         unit->is_pending = true;
-        return 0;
+        return settle_global(cluster, unit);
 }
 
 /* The second step: finding places */
@@ -257,9 +278,31 @@ static void mark_rows(ClusterUnit *unit, bool is_on) {
         }
 }
 
+/* Gets what the former content of a rollout requires; NULL if there is none, or it is not known. */
+static int former_requirements(const Cluster *cluster, const ClusterUnit *unit,
+                               Requirements **ret_requirements) {
+        const UnitRollout *rollout = unit->record.rollout;
+        const ClusterFile *file = rollout ? cluster_find_file(cluster, rollout->former) : NULL;
+
+        return file && file->fleet ? requirements_new(ret_requirements, file->fleet, unit->name)
+                                   : 0;
+}
+
+/* The role of a machine that the new content fits on. */
+static RowRole role_on(const ClusterUnit *unit, const ClusterMachine *machine,
+                       const Requirements *former) {
+        if (!former || unit_rollout_reaches(unit->record.rollout, machine->id))
+                return ROW_REGULAR;
+        return requirements_allow_machine(former, machine->id) &&
+                               !metadata_unmet_key(&machine->merged, former)
+                       ? ROW_REGULAR
+                       : ROW_INCOMING;
+}
+
 static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_n_rows,
                                bool *ret_is_short) {
-        int r = 0;
+        _cleanup_(requirements_freep) Requirements *former = NULL;
+        int r = former_requirements(cluster, unit, &former);
 
         /* In order of IDs, so that the order of the records makes no difference. */
         cluster_sort_machines(cluster);
@@ -269,11 +312,13 @@ static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_
                 ClusterRow *row = machine->mark;
 
                 machine->mark = NULL;
-                if (!(row && row->is_wanted) && !fit_holds(cluster, unit, machine)) {
+                if (row && row->is_wanted ? row->wanted.is_outgoing
+                                          : !fit_holds(cluster, unit, machine)) {
                         *ret_is_short = true;
                         continue;
                 }
-                r = cluster_want_row(cluster, unit, machine, row);
+                r = cluster_want_row_as(cluster, unit, machine, row,
+                                        role_on(unit, machine, former));
                 mark_pushed(cluster, unit, machine);
                 (*ret_n_rows)++;
         }
@@ -284,7 +329,8 @@ static int place_global_on_all(Cluster *cluster, ClusterUnit *unit, size_t *ret_
                 ClusterRow *row = container_of(node, ClusterRow, unit_node);
 
                 if (row->is_wanted && !row->machine->is_present)
-                        r = cluster_want_row(cluster, unit, row->machine, row);
+                        r = cluster_want_row_as(cluster, unit, row->machine, row,
+                                                cluster_row_role(row));
         }
         return r;
 }

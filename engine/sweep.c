@@ -3,10 +3,10 @@
 #include "engine/sweep.h"
 
 static void spare(const Cluster *cluster, const char *hash) {
-        HashNode *node = hash_map_get(&cluster->files, hash);
+        ClusterFile *file = cluster_find_file(cluster, hash);
 
-        if (node)
-                list_remove(&container_of(node, ClusterFile, node)->unused_node);
+        if (file)
+                list_remove(&file->unused_node);
 }
 
 /* A machine may still have a content that the unit's record no longer names. */

@@ -4,6 +4,8 @@
 
 #include "lib/unit/active-state.h"
 
+const char health_why_silent[] = "it was started, but its machine has not answered since";
+
 static bool is_watched(Expectation expectation) {
         return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING;
 }

@@ -8,6 +8,11 @@
 
 #include "lib/model/record.h"
 
+enum { HEALTH_OVERDUE_MS = 5000 }; /* a copy has failed if it is provisional for so much too long */
+
+/* The reason then. */
+extern const char health_why_silent[];
+
 /* What the copy is meant to do. */
 typedef enum Expectation {
         EXPECT_NOTHING, /* it is only loaded, and may run or not */

@@ -78,7 +78,7 @@ START_TEST(test_a_drain_keeps_its_pace_under_a_new_leader) {
         rig_set(&sim.rig, "order" DRAIN, "{\"parallel\":3}");
         rig_run_ms(&sim.rig, 1000);
         engine_set_disabled(sim.machines[0].engine, true);
-        seen = watch_drain(&sim, 4, 10000);
+        seen = watch_drain(&sim, 4, 14000);
         ck_assert_uint_eq(seen.n_down_most, 0);
         ck_assert_uint_eq(seen.n_twice_most, 3);
         ck_assert_uint_eq(count_on(&sim, 0), 0);
@@ -93,7 +93,7 @@ START_TEST(test_a_drain_moves_exclusive_units_one_by_one) {
 
         set_up(&sim, "[Service]\nTimeoutStopSec=3\n[X-Fleet]\nExclusive=true\n" SLOW, 3);
         rig_set(&sim.rig, "order" DRAIN, "{}");
-        seen = watch_drain(&sim, 3, 20000);
+        seen = watch_drain(&sim, 3, 26000);
         ck_assert_uint_eq(seen.n_down_most, 1);
         ck_assert_uint_eq(seen.n_twice_most, 0);
         ck_assert_uint_eq(count_on(&sim, 1), 3);
