@@ -10,7 +10,7 @@ build_packages=(gcc libc6-dev meson ninja-build pkg-config libsystemd-dev libeve
 deb_packages=(build-essential debhelper)
 tar_packages=(cmake dpkg-dev)
 lab_packages=(etcd-server etcd-client systemd dbus iproute2 python3 openssh-client openssh-server)
-test_packages=(check openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck chromium prometheus haproxy tmux)
+test_packages=(check openssl curl groff-base clang clang-format clang-tidy libclang-rt-14-dev universal-ctags shellcheck flake8 chromium prometheus haproxy tmux)
 package_test_packages=(debootstrap lintian)
 
 say() { echo "== $*"; }

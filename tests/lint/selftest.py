@@ -52,6 +52,10 @@ PLANTED = [
     ("mutations", "tests/mutations/loop.py", MUTATIONS.replace('"a promise"', ""), "a row has 6 cells"),
     ("mutations", "tests/mutations/base.py", MUTATIONS, "belongs to tests/mutations/loop.py"),
     ("format", "lib/unit/x.c", "int  x;\n", "clang-format"),
+    ("flake8", "tests/functional/x.py", "import os\n", "F401"),
+    ("flake8", "scripts/x", "#!/usr/bin/env python3\nimport os\n", "F401"),
+    ("flake8", "tests/lint/run", "#!/usr/bin/python3\nimport os\n", "F401"),
+    ("flake8", "tests/functional/x.py", f"X = '{'x' * 155}'\n", "E501"),
 ]
 
 # code that a check must accept
@@ -67,6 +71,9 @@ INNOCENT = [
     ("comments", "lib/unit/x.h", "typedef enum A {\n        A, /* says */\n\n        B, /* says */\n} A;\n"),
     ("comments", "lib/unit/x.h", "/* Says. */\nstatic inline int f(void) {\n        return 0;\n}\n"),
     ("mutations", "tests/mutations/loop.py", MUTATIONS),
+    ("flake8", "tests/functional/harness.py", "import os\n"),
+    ("flake8", "scripts/x", "#!/bin/sh\nexec python3 x.py\n"),
+    ("flake8", "tests/functional/x.py", f"X = '{'x' * 154}'\n"),
 ]
 
 
