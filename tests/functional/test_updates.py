@@ -1,0 +1,424 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An update never takes a service down: each command meets a bad version, and the processes on the machines are counted."""
+
+from harness import service, wait_for
+from updates import (CUTS_ITS_MACHINE_OFF, EXITS_0, EXITS_1, EXITS_1_SOON, FOLDER, SCRATCH, UpdateTest, if_marked, job, replicas, server,
+                     unit_file)
+
+
+def web(version, fault="true", n=3, fleet=(), **sections):
+    return {"web@.service": server(version, fault, fleet=[f"Instances={n}", *fleet], **sections)}
+
+
+class BadVersions(UpdateTest):
+    def deploy_three(self, fault="true"):
+        self.deploy(web(1, fault))
+        return self.assert_alive(replicas(1, 1, 1))
+
+    def test_apply_reverts_a_version_that_exits_0(self):
+        before = self.deploy_three()
+        for n_applies in 1, 2:
+            self.apply(web(2, EXITS_0), code=1)
+            self.assert_alive(replicas(1, 1, 1))
+            self.assert_untouched(before[1:])
+            self.assertEqual(self.started_with(2), ["web@1"] * n_applies)
+
+    def test_apply_tries_a_version_on_the_replica_that_is_down(self):
+        before = self.deploy_three()
+        self.kill(before[2])
+        self.apply(web(2, EXITS_1), code=1)
+        self.assertEqual(self.started_with(2), ["web@3"])
+        self.assert_untouched(before[:2])
+
+        self.apply(web(3), "--healthy-for=1")
+        self.assert_alive(replicas(3, 3, 3))
+
+    def test_apply_notices_the_death_of_a_replica_that_had_passed(self):
+        """The first replica of the new version dies when the second one starts."""
+        before = self.deploy_three()
+        fault = f"if test %i = 1; then until test -e {SCRATCH}/second; do sleep 0.1; done; exit 1; fi; touch {SCRATCH}/second"
+        self.apply(web(2, fault), code=1)
+        self.assert_alive(replicas(1, 1, 1))
+        self.assert_untouched(before[2:])
+        self.assertEqual(self.starts()[3:], [("web@1", 2), ("web@2", 2), ("web@1", 1), ("web@2", 1)])
+
+    def test_apply_gives_up_on_a_version_that_never_becomes_ready(self):
+        before = self.deploy_three()
+        silent = unit_file(2, "exec sleep 1d", service=["Type=notify", "TimeoutStartSec=infinity"], fleet=["Instances=3", "UpdateTimeout=3s"])
+        self.apply({"web@.service": silent}, code=1)
+        self.assert_alive(replicas(1, 1, 1))
+        self.assert_untouched(before[1:])
+        self.assertEqual(self.started_with(2), ["web@1"])
+
+    def test_a_failed_apply_fails_again_while_its_unit_does(self):
+        restarts = {"unit": ["StartLimitIntervalSec=0"], "service": ["Restart=always"]}
+        for name, sections in ("dies", {}), ("loops", restarts):
+            with self.subTest(name):
+                self.deploy({f"{name}.service": server(1, **sections)})
+                for _ in range(2):
+                    self.apply({f"{name}.service": server(2, EXITS_1_SOON, **sections)}, "--no-revert", code=1)
+                self.assertEqual(self.stored_version(name), 2)
+                self.assert_alive([])
+
+    def test_start_replace_tries_a_missing_program_on_the_replica_that_is_down(self):
+        before = self.deploy_three()
+        self.kill(before[2])
+        self.desk.put_unit("web@.service", service("/no/such/program"))
+        self.addCleanup((self.desk.root / "root/units/web@.service").unlink)
+        self.fleetctl("start", "--replace", "web@{1..3}", code=1)
+        self.assertEqual(self.processes(), before[:2])
+        self.assertIn("/no/such/program", self.fleetctl("cat", "web@3"))
+
+    def test_restart_stops_at_a_replica_that_exits_0(self):
+        before = self.deploy_three(if_marked("bad-setting", EXITS_0))
+        self.mark("bad-setting")
+        self.fleetctl("restart", "web@*", code=1)
+        self.assertEqual(self.processes(), before[1:])
+
+    def test_rollback_reverts_a_former_version_that_no_longer_works(self):
+        self.deploy_three(if_marked("new-schema", EXITS_1_SOON))
+        self.deploy(web(2))
+        before = self.assert_alive(replicas(2, 2, 2))
+        self.mark("new-schema")
+        self.fleetctl("rollback", "web@*", code=1)
+        self.assert_alive(replicas(2, 2, 2))
+        self.assert_untouched(before[1:])
+
+    def test_scale_destroys_no_replica_while_one_that_stays_is_down(self):
+        before = self.deploy_three(if_marked("bad-setting", EXITS_1_SOON))
+        self.mark("bad-setting")
+        self.kill(before[0])
+        self.fleetctl("scale", "web@.service=2", code=1)
+        self.assertEqual(self.processes(), before[1:])
+
+        self.unmark("bad-setting")
+        self.fleetctl("scale", "web@.service=2")
+        self.assert_alive(replicas(1, 1))
+        self.assert_untouched(before[1:2])
+
+
+class PaceAndHistory(UpdateTest):
+    def test_the_unit_file_sets_the_pace_unless_flags_do(self):
+        pace = ["HealthyFor=4s", "UpdateParallel=2"]
+        self.deploy(web(1, n=4))
+        before = self.assert_alive(replicas(1, 1, 1, 1))
+        self.apply(web(1, n=4, fleet=pace))
+        self.assertEqual(self.processes(), before)
+
+        self.apply(web(2, n=4, fleet=pace))
+        self.assert_alive(replicas(2, 2, 2, 2))
+        times = sorted(int(self.desk.show(f"web@{number}.service", "ActiveEnterTimestampMonotonic")) / 1e6 for number in (1, 2, 3, 4))
+        self.assertLess(times[1] - times[0], 2, times)
+        self.assertGreaterEqual(times[2] - times[0], 4, times)
+
+        self.apply(web(3, n=4, fleet=["HealthyFor=1h"]), "--healthy-for=0")
+        self.assert_alive(replicas(3, 3, 3, 3))
+
+    def test_the_next_apply_finishes_what_a_canary_began(self):
+        self.deploy({**web(1), "old.service": server(1)})
+        before = self.assert_alive([("old", 1), *replicas(1, 1, 1)])
+        self.apply(web(2), "--canary=1", "--prune", "--healthy-for=1")
+        canary = self.assert_alive([("old", 1), *replicas(2, 1, 1)])[1]
+        self.assert_untouched([before[0], *before[2:]])
+        self.assertEqual(self.stored_version("web@"), 1)
+
+        self.apply(web(2), "--prune", "--healthy-for=1")
+        self.assert_alive(replicas(2, 2, 2))
+        self.assert_untouched([canary])
+        self.assertEqual(self.stored_version("web@"), 2)
+
+    def test_rollback_after_a_canary_leaves_the_other_replicas_running(self):
+        for version in 1, 2:
+            self.deploy(web(version))
+        before = self.assert_alive(replicas(2, 2, 2))
+        self.apply(web(3), "--canary=1", "--healthy-for=1")
+        self.assert_alive(replicas(3, 2, 2))
+
+        self.fleetctl("rollback", "--healthy-for=1", "web@*")
+        self.assert_alive(replicas(2, 2, 2))
+        self.assert_untouched(before[1:])
+        self.assertEqual(self.stored_version("web@"), 2)
+
+    def test_rollback_never_runs_the_version_that_history_marks(self):
+        for version in 1, 2:
+            self.deploy(web(version, n=2))
+        self.apply(web(3, EXITS_1, n=2), code=1)
+        rows = [row for row in self.fleetctl("history", "web@1").splitlines() if row[:1].isdigit()]
+        failed = [row.split()[0] for row in rows if "failed" in row]
+        self.assertEqual(len(failed), 1, rows)
+        self.assertIn("VERSION=3", self.fleetctl("diff", f"--to={failed[0]}", "web@1"))
+
+        self.fleetctl("rollback", "--healthy-for=1", "web@*")
+        self.assert_alive(replicas(1, 1))
+        self.assertEqual(self.started_with(3), ["web@1"])
+
+    def test_rollback_of_a_set_undoes_its_last_apply_and_runs_no_job(self):
+        self.deploy({**web(1, n=2), "db.service": server(1), "gone.service": server(1), "migrate.service": job(1)})
+        self.deploy({**web(1, n=2), "db.service": server(2), "gone.service": server(1), "migrate.service": job(1)})
+        last = {**web(3, n=2), "db.service": server(2), "added.service": server(3), "migrate.service": job(3)}
+        for _ in range(2):  # the second one changes nothing
+            self.apply(last, "--prune", "--healthy-for=0")
+        before = self.assert_alive([("added", 3), ("db", 2), *replicas(3, 3)])
+
+        said = self.fleetctl("rollback", "--set=site", "--healthy-for=1")
+        self.assert_alive([("added", 3), ("db", 2), *replicas(1, 1)])
+        self.assert_untouched(before[:2])
+        self.assertEqual(self.runs_of("migrate"), [1, 3])
+        self.assertIn("added.service", said)
+        self.assertIn("gone.service", said)
+
+    def test_replicas_that_scale_added_get_the_next_version(self):
+        self.deploy(web(1, n=2))
+        self.fleetctl("scale", "--healthy-for=0", "web@.service=3")
+        self.apply(web(2, n=2), "--prune", "--healthy-for=0")
+        self.assert_alive(replicas(2, 2, 2))
+
+
+class ActivatedUnits(UpdateTest):
+    ANSWER = "import os, socket\nlistener = socket.socket(fileno=3)\nwhile True:\n    listener.accept()[0].sendall(os.environb[b'VERSION'])\n"
+
+    def setUp(self):
+        super().setUp()
+        (self.desk.root / SCRATCH[1:] / "answer.py").write_text(self.ANSWER)
+
+    @staticmethod
+    def api(version, fault="true", ports="800%i", n=3):
+        """Each instance answers with its version."""
+        return {
+            "api@.socket": f"[Socket]\nListenStream=127.0.0.1:{ports}\n[X-Fleet]\nInstances={n}\n",
+            "api@.service": server(version, f"{fault}; (python3 {SCRATCH}/answer.py &)", fleet=["MachineOf=api@%i.socket"]),
+        }
+
+    def ask(self, *ports):
+        return [int(self.desk.exec("bash", "-c", f"cat </dev/tcp/127.0.0.1/{port}", timeout_s=20).ok()) for port in ports]
+
+    def activate_three(self):
+        self.deploy(self.api(1))
+        self.assertEqual(self.ask(8001, 8002, 8003), [1, 1, 1])
+        self.cluster.wait_active("api@1.service", "api@2.service", "api@3.service")
+        return self.assert_alive(replicas(1, 1, 1, name="api"))
+
+    def test_apply_reverts_a_broken_service_behind_a_socket(self):
+        before = self.activate_three()
+        self.apply(self.api(2, EXITS_1_SOON), code=1)
+        self.assert_alive(replicas(1, 1, 1, name="api"))
+        self.assert_untouched(before[1:])
+        self.assertEqual(self.ask(8001, 8002, 8003), [1, 1, 1])
+
+    def test_load_replace_stops_at_a_broken_service_behind_a_socket(self):
+        before = self.activate_three()
+        self.put_folder(self.api(2, EXITS_1_SOON))
+        self.fleetctl("load", "--replace", *(f"{FOLDER}/api@{number}.service" for number in (1, 2, 3)), code=1)
+        self.assertEqual(self.processes(), before[1:])
+        self.assertEqual(self.started_with(2), ["api@1"])
+
+    def test_apply_starts_only_those_behind_sockets_that_ran(self):
+        self.deploy(self.api(1, n=2))
+        self.ask(8002)
+        self.cluster.wait_active("api@2.service")
+        self.apply(self.api(2, n=2), "--healthy-for=1")
+        self.assert_alive(replicas(None, 2, name="api"))
+        self.assertEqual(self.runs_of("api@1"), [])
+        self.assertEqual(self.cluster.units()["api@2.service"]["desiredState"], "loaded")
+        self.assertEqual(self.ask(8001, 8002), [2, 2])
+
+    def test_a_socket_moves_to_another_port_while_its_service_runs(self):
+        self.deploy(self.api(1, n=1))
+        self.ask(8001)
+        self.cluster.wait_active("api@1.service")
+        self.apply(self.api(1, ports="900%i", n=1), "--healthy-for=1")
+        self.assertEqual(self.ask(9001), [1])
+        self.assertNotIn(":8001", self.desk.exec("ss", "-ltn").ok())
+
+    @staticmethod
+    def backup(version, description="Backup", kind="oneshot"):
+        """The timer fires once. A run lasts until the mark "finish"."""
+        work = f"until test -e {SCRATCH}/finish; do sleep 0.1; done; echo finished {version} >>{SCRATCH}/starts"
+        return {
+            "backup.timer": "[Timer]\nOnActiveSec=1\nAccuracySec=100ms\n",
+            "backup.service": job(version, work, unit=[f"Description={description}"], service=[f"Type={kind}"], fleet=["MachineOf=backup.timer"]),
+        }
+
+    def begin_backup(self, **how):
+        self.deploy(self.backup(1, **how))
+        wait_for(lambda: self.runs_of("backup"), what="the timer fires")
+
+    def check_that_the_run_survives_apply(self, kind):
+        self.begin_backup(kind=kind)
+        self.apply(self.backup(1, "Nightly backup", kind))
+        self.apply(self.backup(2, "Nightly backup", kind))
+        self.mark("finish")
+        wait_for(lambda: self.desk.show("backup.service", "ActiveState") == "inactive", what="the run ends")
+        self.assertEqual(self.starts(), [("backup", 1), ("finished", 1)])
+
+        wait_for(lambda: "VERSION=2" in self.desk.show("backup.service", "Environment"), what="systemd has the new content")
+        self.desk.exec("systemctl", "start", "--wait", "backup.service").ok()
+        self.assertEqual(self.starts()[2:], [("backup", 2), ("finished", 2)])
+
+    def test_a_oneshot_that_a_timer_began_survives_apply(self):
+        self.check_that_the_run_survives_apply("oneshot")
+
+    def test_a_simple_service_that_a_timer_began_survives_apply(self):
+        self.check_that_the_run_survives_apply("simple")
+
+    def test_load_replace_ends_the_run_of_a_timer_and_begins_none(self):
+        self.begin_backup()
+        self.put_folder(self.backup(2))
+        self.fleetctl("load", "--replace", f"{FOLDER}/backup.service")
+        self.assertEqual(self.desk.main_pid("backup.service"), 0)
+        self.assertEqual(self.starts(), [("backup", 1)])
+        self.assertEqual(self.stored_version("backup"), 2)
+
+
+class Pruning(UpdateTest):
+    OTHER = {"other.service": server(1)}  # --prune refuses to destroy more than half of a set
+
+    def test_a_service_stays_until_its_successors_have_passed(self):
+        self.deploy({**self.OTHER, "web.service": server(1)})
+        before = self.assert_alive([("other", 1), ("web", 1)])
+        self.apply({**self.OTHER, **web(2, EXITS_1_SOON, n=2)}, "--prune", code=1)
+        self.assertEqual(self.processes(), before)
+
+        self.apply({**self.OTHER, **web(3, n=2)}, "--prune")
+        self.assert_alive([("other", 1), *replicas(3, 3)])
+
+    def test_a_service_that_the_folder_still_names_keeps_running(self):
+        for sections in {"fleet": ["MachineOf=db.service"]}, {"unit": ["Requires=db.service"]}:
+            with self.subTest(sections):
+                self.deploy({**self.OTHER, "db.service": server(1), "app.service": server(1, **sections)})
+                before = self.assert_alive([("app", 1), ("db", 1), ("other", 1)])
+                said = self.apply({"other.service": server(2), "store.service": server(2), "app.service": server(1, **sections)}, "--prune", code=1)
+                self.assertIn("db.service", said)
+                self.assertEqual(self.processes(), before)
+                self.assertEqual(self.started_with(2), [])
+
+    def balancer(self, name, version, fault="true"):
+        return {**self.OTHER, f"lb-{name}.service": server(version, fault, fleet=["Conflicts=lb-*"])}
+
+    def test_a_renamed_service_takes_the_place_of_the_one_it_conflicts_with(self):
+        self.deploy(self.balancer("old", 1))
+        self.put_folder(self.balancer("new", 2))
+        self.assertRegex(self.fleetctl("plan", "--prune", FOLDER), "lb-new.*lb-old|lb-old.*lb-new")
+        self.fleetctl("apply", "--prune", FOLDER)
+        self.assert_alive([("lb-new", 2), ("other", 1)])
+        self.assertEqual(sorted(self.cluster.units()), ["lb-new.service", "other.service"])
+
+    def test_the_predecessor_runs_again_after_a_failed_swap(self):
+        self.deploy(self.balancer("old", 1))
+        self.apply(self.balancer("new", 2, EXITS_1_SOON), "--prune", code=1)
+        self.assertEqual(self.started_with(2), ["lb-new"])
+        self.assert_alive([("lb-old", 1), ("other", 1)])
+
+        self.apply(self.balancer("new", 3), "--prune")
+        self.assert_alive([("lb-new", 3), ("other", 1)])
+
+    def test_plan_says_what_the_engine_will_not_place(self):
+        self.put_folder(self.OTHER)
+        self.assertNotIn("fits on no machine", self.fleetctl("plan", FOLDER))
+        self.put_folder({**self.OTHER, "picky.service": server(1, fleet=["MachineMetadata=disk=ssd"])})
+        said = self.fleetctl("plan", FOLDER)
+        self.assertEqual(said.count("fits on no machine"), 1, said)
+        self.assertIn("disk=ssd", said)
+        self.assertEqual(self.cluster.units(), {})
+
+        self.fleetctl("apply", FOLDER, code=1)
+        self.assert_alive([("other", 1)])
+
+
+class AcrossMachines(UpdateTest):
+    n_machines = 3
+    NOT_ON_THE_DESK = "MachineMetadata=hostname!=m1"
+
+    def boot(self, machine):
+        machine.power_on()
+        machine.exec("systemctl", "start", "fleet.socket", "fleet.service").ok()
+
+    def apply_what_cuts_off(self, files):
+        """Return the one machine that is lost, once the cluster has noticed, and the others."""
+        self.addCleanup(lambda: [machine.power_off() for machine in self.cluster.running() if any(version == 2 for _, version in self.starts([machine]))])
+        self.apply(files, code=1)
+        lost = [machine for machine in self.machines if not machine.exec("ip", "link", "show", "eth0", "up").ok()]
+        self.assertEqual(len(lost), 1, lost)
+        others = [machine for machine in self.machines if machine not in lost]
+        self.cluster.wait_for_machines(others)
+        return lost[0], others
+
+    def test_a_global_version_that_cuts_its_machine_off_reaches_no_other(self):
+        fleet = ["Global=true", self.NOT_ON_THE_DESK]
+        self.deploy({"filter.service": server(1, fleet=fleet)})
+        before = self.assert_alive([("filter", 1)] * 2)
+        lost, _ = self.apply_what_cuts_off({"filter.service": server(2, CUTS_ITS_MACHINE_OFF, fleet=fleet)})
+        self.assert_untouched(process for process in before if process.machine != lost.name)
+
+        lost.power_off()
+        self.boot(lost)
+        self.assert_alive([("filter", 1)] * 2, timeout_s=10)
+        self.assertEqual(self.started_with(2), ["filter"])
+
+    def test_failover_does_not_carry_a_version_that_cut_its_machine_off(self):
+        self.deploy(web(1, n=2, fleet=[self.NOT_ON_THE_DESK]))
+        before = self.assert_alive(replicas(1, 1))
+        _, others = self.apply_what_cuts_off(web(2, CUTS_ITS_MACHINE_OFF, n=2, fleet=[self.NOT_ON_THE_DESK]))
+        self.assert_alive(replicas(1, 1), others, timeout_s=15)
+        self.assert_untouched(before[1:])
+        self.assertEqual(self.started_with(2), ["web@1"])
+
+    def test_a_global_service_leaves_one_machine_and_gains_another(self):
+        self.deploy({"agent.service": server(1, fleet=["Global=true", "MachineMetadata=hostname!=m3"])})
+        self.apply({"agent.service": server(2, fleet=["Global=true", self.NOT_ON_THE_DESK])}, "--healthy-for=1")
+        self.assertEqual([process.machine for process in self.assert_alive([("agent", 2)] * 2)], ["m2", "m3"])
+
+    def test_a_global_copy_that_had_failed_holds_up_no_other(self):
+        fault = if_marked("bad-disk", EXITS_1)
+        self.deploy({"agent.service": server(1, fault, fleet=["Global=true"])})
+        self.assert_alive([("agent", 1)] * 3)
+        first = min(self.machines, key=lambda machine: machine.id)
+        self.mark("bad-disk", [first])
+        self.kill(*self.processes([first]))
+        self.apply({"agent.service": server(2, fault, fleet=["Global=true"])}, "--healthy-for=1", code=1)
+        self.assert_alive([("agent", 2)] * 2)
+
+    def test_a_replica_without_a_machine_holds_up_no_other(self):
+        self.deploy(web(1, fleet=["Conflicts=web@*"]))
+        homeless = next(process for process in self.assert_alive(replicas(1, 1, 1)) if process.machine != self.desk.name)
+        lost = next(machine for machine in self.machines if machine.name == homeless.machine)
+        lost.power_off()
+        wait_for(lambda: not self.cluster.units()[f"{homeless.unit}.service"].get("machineID"), what="the replica has no machine")
+
+        said = self.apply(web(2, fleet=["Conflicts=web@*"]), "--healthy-for=1", code=1)
+        self.assertIn(homeless.unit, said)
+        self.assert_alive([replica for replica in replicas(2, 2, 2) if replica[0] != homeless.unit])
+        self.boot(lost)
+        self.assert_alive(replicas(2, 2, 2), timeout_s=10)
+
+    def test_a_failed_job_holds_back_other_machines_until_it_succeeds(self):
+        def release(version):
+            migrate = job(version, if_marked("locked", EXITS_1), fleet=["MachineMetadata=hostname=m1"])
+            return {"migrate.service": migrate, **web(version, n=2, unit=["After=migrate.service"], fleet=[self.NOT_ON_THE_DESK])}
+
+        self.deploy(release(1))
+        before = self.assert_alive(replicas(1, 1))
+        self.mark("locked")
+        self.apply(release(2), code=1)
+        self.assertEqual((self.processes(), self.runs_of("migrate")), (before, [1, 2]))
+        self.assertEqual([self.stored_version(unit) for unit in ("web@1", "web@2")], [1, 1])
+
+        later = {**release(2), "worker.service": server(2, unit=["After=migrate.service"], fleet=[self.NOT_ON_THE_DESK])}
+        self.apply(later, code=1)
+        self.assertEqual((self.processes(), self.runs_of("migrate")), (before, [1, 2, 2]))
+
+        self.unmark("locked")
+        for _ in range(2):
+            self.apply(later, "--healthy-for=0")
+            self.assert_alive([*replicas(2, 2), ("worker", 2)])
+            self.assertEqual(self.runs_of("migrate"), [1, 2, 2, 2])
+
+    def test_reboot_keeps_the_replicas_whose_successors_die(self):
+        self.deploy(web(1, if_marked("bad-setting", EXITS_1_SOON), n=4, fleet=[self.NOT_ON_THE_DESK]))
+        before = self.assert_alive(replicas(1, 1, 1, 1))
+        boots = [machine.count_boots() for machine in self.machines]
+        self.mark("bad-setting")
+        self.addCleanup(self.desk.fleetctl, "undrain", "m2", "m3")
+        self.fleetctl("reboot", "m2", "m3", code=1)
+        self.assertEqual(self.processes(), before)
+        self.assertEqual([machine.count_boots() for machine in self.machines], boots)
