@@ -145,6 +145,7 @@ class OnThisHost(unittest.TestCase):
         done = subprocess.run(words, env=environment, capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"== all of them are active elsewhere after \d+\.\d s")
+        self.assertIn("== the site survived: apply failed, 2 of 3 replicas never stopped", done.stdout)
         [shown] = [example.text for example in examples.find("text") if "power cut" in example.text]
         for line in shown.splitlines():
             if line.startswith("$ "):
