@@ -18,6 +18,7 @@
 
 typedef struct ApiCall ApiCall;
 typedef struct ApiFetchSlot ApiFetchSlot;
+typedef struct LevelCheck LevelCheck;
 
 enum {
         API_FETCH_MAX = 16,         /* reads that one call may have in flight */
@@ -138,6 +139,7 @@ struct ApiCall {
         RegistryRead read;
         ApiReadStep read_then;
         ApiFetch fetch;
+        LevelCheck *level_check; /* owned, or NULL (level-check.h) */
         RegistryWrite write;
         ApiWriteStep write_then;
         int64_t revision; /* of the last write's commit; 0 unless that succeeded */
@@ -243,4 +245,5 @@ void api_unit_delete(Api *api, HttpExchange *exchange, const char *name);
 void api_states_list(Api *api, HttpExchange *exchange, const char *name);
 void api_state_get(Api *api, HttpExchange *exchange, const char *name);
 void api_versions_get(Api *api, HttpExchange *exchange, const char *name);
+void api_versions_put(Api *api, HttpExchange *exchange, const char *name);
 void api_wait(Api *api, HttpExchange *exchange, const char *name);

@@ -164,6 +164,7 @@ void api_call_end(ApiCall *call) {
         api_call_audit(call, false);
         list_remove(&call->node);
         free(call->fetch.slots);
+        free(call->level_check);
         registry_write_clear(&call->write);
         call->vtable->free(call);
 }

@@ -235,7 +235,7 @@ int checkup_judge(CheckupView *view, CheckupOutcome *ret_outcome) {
         judge_leader(&judge, view);
         judge_machines(&judge, view, machines, answers);
         judge_clocks(&judge, view, answers);
-        judge_versions(&judge, view, answers);
+        judge_versions(&judge, view, machines, answers);
         judge_access(&judge, view, answers);
         judge_units(&judge, view, units);
         judge_records(&judge, view);

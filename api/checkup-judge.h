@@ -41,4 +41,5 @@ void judge_store(Judge *judge, const CheckupView *view);
 void judge_machines(Judge *judge, const CheckupView *view, HashNode *const *machines,
                     HashNode *const *answers);
 void judge_clocks(Judge *judge, const CheckupView *view, HashNode *const *answers);
-void judge_versions(Judge *judge, const CheckupView *view, HashNode *const *answers);
+void judge_versions(Judge *judge, const CheckupView *view, HashNode *const *machines,
+                    HashNode *const *answers);

@@ -206,8 +206,52 @@ static void judge_program(Judge *judge, const CheckupView *view, HashNode *const
                            program, n_first, first, n_other, other);
 }
 
-void judge_versions(Judge *judge, const CheckupView *view, HashNode *const *answers) {
+static FeatureLevel level_needed(const CheckupView *view) {
+        FeatureLevel needed = LEVEL_BASE;
+
+        for (HashNode *node = hash_map_first(&view->units); node;
+             node = hash_map_next(&view->units, node)) {
+                FeatureLevel level = level_needed_by_unit(
+                        container_of(node, CheckupUnit, node)->name);
+
+                needed = level > needed ? level : needed;
+        }
+        return needed;
+}
+
+static void judge_levels(Judge *judge, const CheckupView *view, HashNode *const *machines) {
+        FeatureLevel needed = level_needed(view), highest = LEVEL_BASE;
+
+        for (size_t i = 0; i < view->machines.n_nodes; i++) {
+                FeatureLevel level = container_of(machines[i], CheckupMachine, node)->record.level;
+
+                highest = level > highest ? level : highest;
+        }
+        for (size_t i = 0; i < view->machines.n_nodes; i++) {
+                const CheckupMachine *machine = container_of(machines[i], CheckupMachine, node);
+                const MachineRecord *record = &machine->record;
+                char label[256];
+
+                if (!machine->is_present || machine->is_bad)
+                        continue;
+                (void)judge_label(record->hostname, record->address, label);
+                if (record->level < needed)
+                        judge_find(judge, machine->id, "upgrade fleet there",
+                                   "fleetd on %s knows no %s, which the cluster has: it cannot run "
+                                   "these units, and removes their contents if it comes to lead",
+                                   label, level_feature(needed));
+                else if (record->level < highest)
+                        judge_find(judge, machine->id, NULL,
+                                   "fleetd on %s has feature level %u, and others have %u: newer "
+                                   "features are refused or ignored until it is upgraded",
+                                   label, record->level, highest);
+        }
+}
+
+void judge_versions(Judge *judge, const CheckupView *view, HashNode *const *machines,
+                    HashNode *const *answers) {
         judge_begin(judge, "versions");
+        judge_levels(judge, view, machines);
         judge_program(judge, view, answers, "fleetd", offsetof(ReportRecord, version));
         judge_program(judge, view, answers, "etcd", offsetof(ReportRecord, store_version));
         judge_end(judge, "fleetd of %zu machines, and what serves them the store",

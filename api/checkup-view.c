@@ -216,6 +216,7 @@ static int apply_machine(CheckupView *view, const Record *record) {
         if (record->is_bad)
                 return view_bad(view, "machine", record);
         machine->record.is_leaving = from->is_leaving;
+        machine->record.level = from->level;
         r = copy_text(&machine->record.hostname, from->hostname);
         if (r == 0)
                 r = copy_text(&machine->record.address, from->address);

@@ -99,6 +99,9 @@ static void on_record(RegistryChanges *changes, const Record *record) {
         EventsCall *events = container_of(changes, EventsCall, changes);
         Event event = event_of_record(record);
 
+        /* A verdict writes the unit again, but the request is the one that was sent before. */
+        if (event.kind == EVENT_REQUESTED && record->unit.is_judged)
+                return;
         if (record->mod_revision > events->asked_at)
                 event.at_ms = env_wall_us(loop_env(events_loop(events))) / US_PER_MS;
         events_add(events, &event);

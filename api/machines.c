@@ -97,6 +97,8 @@ static void on_metadata(ApiCall *call, const RegistryPage *page) {
 }
 
 static int add_facts(Machine *machine, const MachineRecord *record) {
+        machine->level = record->level;
+        machine->has_level = true;
         machine->api = record->api ? strdup(record->api) : NULL;
         machine->version = record->version ? strdup(record->version) : NULL;
         if ((record->api && !machine->api) || (record->version && !machine->version))

@@ -71,6 +71,8 @@ static int item_to_unit(const UnitsCall *units, const UnitsItem *item, Unit *ret
                 .desired_state = job_state_to_string(item->desired),
                 .why = item->why,
                 .set = item->set,
+                .healthy_ms = item->healthy_ms,
+                .has_failed = item->has_failed,
                 .former = item->rollout ? item->rollout->former : NULL,
                 .upto = item->rollout ? item->rollout->upto : NULL,
         };
@@ -247,9 +249,16 @@ static int placement_take(UnitsItem *item, const Record *record) {
 
 /* One that is older than the unit belonged to a destroyed unit of that name. */
 static int versions_take(UnitsItem *item, const Record *record) {
-        if (record->is_bad || !record->versions.set || record->mod_revision < item->create_revision)
+        const VersionsRecord *versions = &record->versions;
+
+        if (record->is_bad || record->mod_revision < item->create_revision)
                 return 0;
-        item->set = strdup(record->versions.set);
+        /* If the content is not the first, an earlier daemon has brought it again, which ends its mark. */
+        item->has_failed = versions->n_versions > 0 && versions->versions->has_failed &&
+                           streq(versions->versions->file, item->hash);
+        if (!versions->set)
+                return 0;
+        item->set = strdup(versions->set);
         return item->set ? 0 : -ENOMEM;
 }
 
@@ -336,6 +345,7 @@ int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record) {
         int r;
 
         item->desired = record->unit.desired;
+        item->healthy_ms = units->wants_sets ? record->unit.healthy_ms : 0;
         item->create_revision = record->create_revision;
         memcpy(item->hash, record->unit.file, sizeof(item->hash));
         r = item_set_rollout(item, record->unit.rollout);

@@ -27,6 +27,8 @@ typedef struct UnitsItem {
         char *why;            /* or NULL */
         char *set;            /* or NULL */
         JobState current;
+        uint32_t healthy_ms; /* only with wants_sets, like `set` and `has_failed` */
+        bool has_failed;
 } UnitsItem;
 
 /* GET units, GET units/NAME */

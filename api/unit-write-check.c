@@ -226,6 +226,7 @@ static void decide_manner(UnitChange *change, const UnitRecord *stored) {
                 return;
         record->healthy_ms = record->desired != JOB_STATE_INACTIVE ? asked->healthy_ms : 0;
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
+        record->is_judged = false;
         record->keeps = 0;
         /* A unit that is launched only now has nothing to keep. */
         if (asked->keeps_running && stored && record->desired <= stored->desired &&

@@ -21,7 +21,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
-#include "api/unit-elders.h"
+#include "api/level-check.h"
 #include "api/unit-twins.h"
 #include "api/unit-versions.h"
 #include "lib/unit/unit-name.h"
@@ -40,7 +40,6 @@ typedef struct WriteCall {
         UnitChange *changes; /* owned, in byte order of the names */
         size_t n_changes;
         VersionsRead versions;
-        Elders elders;
         Twins twins;
         bool reads_twins; /* comparing them is not enough (unit-twins.h) */
         bool is_batch;
@@ -65,7 +64,6 @@ typedef struct WriteCall {
 static void write_free(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
 
-        free(write->elders.machine);
         free(write->twins.items);
         versions_read_done(&write->versions);
         unit_changes_free(write->changes, write->n_changes);
@@ -362,7 +360,8 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return versions_read_take(&container_of(call, WriteCall, call)->versions, i, page);
 }
 
-static void write_read_versions(WriteCall *write) {
+static void write_read_versions(ApiCall *call) {
+        WriteCall *write = container_of(call, WriteCall, call);
         int r = versions_read_plan(&write->versions, write->changes, write->n_changes);
 
         if (r < 0) {
@@ -384,19 +383,23 @@ static void write_forbid(WriteCall *write) {
         api_call_end(&write->call);
 }
 
-static void on_elders(ApiCall *call, const RegistryPage *page) {
-        WriteCall *write = container_of(call, WriteCall, call);
-        Diag diag = { 0 };
-        int r = elders_take(&write->elders, page, &diag);
+/* A leader below a unit's level does not see the unit: it does not place it, and removes its content
+ * as unused. So none is created while such a machine could come to lead, and none is changed while
+ * one does. */
+static LevelNeed write_level_need(const WriteCall *write) {
+        LevelNeed need = { LEVEL_BASE };
 
-        if (r < 0)
-                api_call_fail(call, r);
-        else if (r == 0)
-                write_read_versions(write);
-        else if (r == ELDERS_MORE)
-                api_call_read(call, &write->elders.range, on_elders);
-        else
-                write_refuse(write, r, write->elders.change->asked.name, diag.message);
+        for (size_t i = 0; i < write->n_changes; i++) {
+                const UnitChange *change = &write->changes[i];
+                FeatureLevel level = level_needed_by_unit(change->asked.name);
+
+                if (level > need.level || (level == need.level && need.scope != LEVEL_OF_ALL))
+                        need = (LevelNeed){ level,
+                                            change->mod_revision == 0 ? LEVEL_OF_ALL
+                                                                      : LEVEL_OF_LEADER,
+                                            write->is_batch ? change->asked.name : NULL };
+        }
+        return need;
 }
 
 static void on_checked(ApiCall *call) {
@@ -409,10 +412,8 @@ static void on_checked(ApiCall *call) {
         else if (write->refusal != 0)
                 write_refuse(write, write->refusal, write->changes[write->i_refused].asked.name,
                              write->refusal_diag.message);
-        else if (elders_begin(&write->elders, write->changes, write->n_changes))
-                api_call_read(call, &write->elders.range, on_elders);
         else
-                write_read_versions(write);
+                api_call_require_level(call, write_level_need(write), write_read_versions);
 }
 
 static void write_refuse_twin(WriteCall *write, size_t i) {

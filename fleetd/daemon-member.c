@@ -82,7 +82,7 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .facts = daemon->identity->facts,
                 .refused = *agent_refused(daemon->agent),
                 .is_leaving = daemon->leave >= LEAVE_HANDS_OVER,
-                .knows_quadlet = true,
+                .level = LEVEL_CURRENT,
         };
 }
 

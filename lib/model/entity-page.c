@@ -36,6 +36,8 @@ static void machine_write(const Machine *machine, JsonOut *out) {
         json_out_some_metadata(out, "facts", &machine->facts);
         json_out_string(out, "id", machine->id);
         json_out_true(out, "leaving", machine->is_leaving);
+        if (machine->has_level)
+                json_out_number(out, "level", machine->level);
         json_out_some_metadata(out, "metadata", &machine->metadata);
         if (machine->missing_since_s > 0)
                 json_out_number(out, "missingSince", machine->missing_since_s);
@@ -50,7 +52,10 @@ static int machine_read(const json_t *object, Machine *machine, Diag *diag) {
         if (!json_is_object(object))
                 return diag_set(diag, -EBADMSG, "a machine must be an object");
 
+        machine->has_level = json_in_get(object, "level");
         r = json_in_require_string(object, "id", &machine->id, diag);
+        if (r == 0)
+                r = json_in_get_level(object, &machine->level, diag);
         if (r == 0)
                 r = json_in_get_metadata(object, "facts", &machine->facts, diag);
         if (r == 0)

@@ -24,6 +24,7 @@
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
 #include "lib/model/job-state.h"
+#include "lib/model/level.h"
 #include "lib/model/metadata.h"
 #include "lib/unit/unit-file.h"
 
@@ -76,6 +77,8 @@ typedef struct Machine {
         const char *version;    /* our addition ("version"): of its fleetd, or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): metadata that nobody had to set */
+        FeatureLevel level;     /* our addition ("level"), with the facts: that of its fleetd... */
+        bool has_level;         /* ...which servers before 2.1.0 do not report */
         bool is_drained; /* our addition ("drained"): its units move away, and no new ones come */
         bool is_leaving; /* our addition ("leaving"): it is leaving the cluster and handing over
                               its units */

@@ -189,6 +189,15 @@ int json_in_get_healthy_ms(const json_t *object, uint32_t *ret_ms, Diag *diag) {
         return r;
 }
 
+int json_in_get_level(const json_t *object, FeatureLevel *ret_level, Diag *diag) {
+        uint64_t level;
+        int r = json_in_get_number(object, "level", &level, diag);
+
+        if (r == 0)
+                *ret_level = level < UINT32_MAX ? (FeatureLevel)level : UINT32_MAX;
+        return r;
+}
+
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],
                      Diag *diag) {
         const char *string = NULL;

@@ -17,6 +17,7 @@
 #include "lib/base/diag.h"
 #include "lib/base/strlist.h"
 #include "lib/model/job-state.h"
+#include "lib/model/level.h"
 #include "lib/model/metadata.h"
 #include "lib/model/restarts.h"
 #include "lib/unit/unit-file.h"
@@ -50,6 +51,9 @@ int json_in_get_number(const json_t *object, const char *key, uint64_t *ret_numb
 
 /* Get the member "healthyMs", cut to UPDATE_HEALTHY_MAX_MS; 0 if absent or null. */
 int json_in_get_healthy_ms(const json_t *object, uint32_t *ret_ms, Diag *diag);
+
+/* Get the member "level", cut to what the type holds; LEVEL_BASE if absent or null. */
+int json_in_get_level(const json_t *object, FeatureLevel *ret_level, Diag *diag);
 
 /* Get the member's hash (40 lower-case hex digits); empty if absent, null or empty. */
 int json_in_get_hash(const json_t *object, const char *key, char ret_hash[UNIT_HASH_BYTES],

@@ -34,7 +34,7 @@ static bool copy_text(const char *text, const char **ret_copy) {
 int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
         _cleanup_(machine_record_done) MachineRecord copy = {
                 .is_leaving = record->is_leaving,
-                .knows_quadlet = record->knows_quadlet,
+                .level = record->level,
         };
 
         if (!copy_text(record->address, &copy.address) || !copy_text(record->api, &copy.api) ||
@@ -112,12 +112,26 @@ int machine_record_encode(const MachineRecord *record, char **ret_json) {
         json_out_some_metadata(&out, "facts", &record->facts);
         json_out_string(&out, "hostname", record->hostname);
         json_out_true(&out, "leaving", record->is_leaving);
+        if (record->level > LEVEL_BASE)
+                json_out_number(&out, "level", record->level);
         json_out_some_metadata(&out, "metadata", &record->metadata);
-        json_out_true(&out, "quadlet", record->knows_quadlet);
+        json_out_true(&out, "quadlet", record->level >= LEVEL_QUADLET);
         refusals_write(&record->refused, &out);
         json_out_string(&out, "version", record->version);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
+}
+
+/* Daemons before 2.1.0 neither write nor read "level"; "quadlet" is all they have. */
+static int level_read(const json_t *root, FeatureLevel *level, Diag *diag) {
+        bool has_quadlet = false;
+        int r = json_in_get_level(root, level, diag);
+
+        if (r == 0)
+                r = json_in_get_bool(root, "quadlet", &has_quadlet, diag);
+        if (has_quadlet && *level == LEVEL_BASE)
+                *level = LEVEL_QUADLET;
+        return r;
 }
 
 static int machine_record_read(const json_t *root, MachineRecord *record, Diag *diag) {
@@ -137,7 +151,7 @@ static int machine_record_read(const json_t *root, MachineRecord *record, Diag *
         if (r == 0)
                 r = json_in_get_metadata(root, "metadata", &record->metadata, diag);
         if (r == 0)
-                r = json_in_get_bool(root, "quadlet", &record->knows_quadlet, diag);
+                r = level_read(root, &record->level, diag);
         if (r == 0)
                 r = refusals_read(root, &record->refused, diag);
         if (r == 0)

@@ -133,6 +133,7 @@ int unit_record_encode(const UnitRecord *record, char **ret_json) {
                 json_out_bool(&out, "global", record->scope == UNIT_SCOPE_GLOBAL);
         if (record->healthy_ms > 0)
                 json_out_number(&out, "healthyMs", record->healthy_ms);
+        json_out_true(&out, "judged", record->is_judged);
         if (record->keeps > 0)
                 json_out_number(&out, "keeps", record->keeps);
         if (record->restart > 0)
@@ -178,13 +179,16 @@ static int get_rollout(const json_t *root, UnitRollout **ret_rollout, Diag *diag
 
 /* Reads how the last request is to be carried out. */
 static int get_manner(const json_t *root, UnitRecord *record, Diag *diag) {
-        bool starts_once = false;
+        bool is_judged = false, starts_once = false;
         int r = json_in_get_healthy_ms(root, &record->healthy_ms, diag);
 
         if (r == 0)
                 r = json_in_get_number(root, "keeps", &record->keeps, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "startOnce", &starts_once, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "judged", &is_judged, diag);
+        record->is_judged = is_judged;
         record->starts_once = starts_once;
         return r;
 }

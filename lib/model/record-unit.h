@@ -39,6 +39,7 @@ typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
         UnitScope scope : 8;
         bool starts_once : 1; /* it is loaded, but the last request starts it; until the verdict */
+        bool is_judged : 1;   /* the record was last written by that verdict, not by a request */
         JobState desired;     /* what the user asked for */
         uint32_t healthy_ms;  /* how long the last request is watched; 0 = not, or no longer */
         uint64_t keeps; /* if the last request only brings content: generation of the last one that

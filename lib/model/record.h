@@ -21,6 +21,7 @@
 #include "lib/base/strlist.h"
 #include "lib/model/entity.h"
 #include "lib/model/job-state.h"
+#include "lib/model/level.h"
 #include "lib/model/metadata.h"
 #include "lib/model/record-unit.h"
 #include "lib/model/refusals.h"
@@ -44,7 +45,7 @@ typedef struct MachineRecord {
         Metadata facts;       /* what it has found out about itself: arch, cores, memory */
         Refusals refused;     /* units that it cannot run */
         bool is_leaving;      /* it is leaving the cluster and handing over its units */
-        bool knows_quadlet;   /* its fleetd takes Quadlet files for units, with or without podman */
+        FeatureLevel level;   /* what its fleetd understands */
 } MachineRecord;
 
 /* The command that gives a machine made from a copied image an ID of its own. D-Bus may keep the

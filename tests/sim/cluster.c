@@ -63,6 +63,7 @@ static MachineRecord machine_record(SimMachine *machine) {
         MachineRecord record = { .address = machine->address,
                                  .hostname = machine->hostname,
                                  .version = version,
+                                 .level = LEVEL_CURRENT,
                                  .refused = *agent_refused(machine->agent),
                                  .is_leaving = machine->is_leaving };
 

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/*   LEVEL_OF_ALL:      all machines, page by page
+ *   LEVEL_OF_LEADER:   the leader ─> its machine
+ */
+
+#include "api/level-check.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum {
+        PAGE_MACHINES = 100,
+        NAMED_MAX = 5,
+        NAMES_BYTES = 256, /* so that fleetctl has room for the whole message */
+};
+
+struct LevelCheck {
+        LevelNeed need;
+        ApiStep then;
+        size_t n_older;          /* machines below the level */
+        size_t n_named;          /* those of them that are in `names` */
+        char names[NAMES_BYTES]; /* "0c1f2a3b (web1), 1d2e3f4a (web2)" */
+};
+
+static void note_older(LevelCheck *check, const Record *record) {
+        size_t n_used = strlen(check->names), n_free = sizeof(check->names) - n_used;
+
+        check->n_older++;
+        if (check->n_named == NAMED_MAX)
+                return;
+        if ((size_t)snprintf(check->names + n_used, n_free, "%s%.8s (%.64s)", n_used ? ", " : "",
+                             record->key.machine, record->machine.hostname ?: "no name") < n_free)
+                check->n_named++;
+        else
+                check->names[n_used] = '\0';
+}
+
+static void refuse(ApiCall *call) {
+        const LevelCheck *check = call->level_check;
+        const LevelNeed *need = &check->need;
+        char more[48] = "";
+
+        if (check->n_older > check->n_named)
+                (void)snprintf(more, sizeof(more), " and %zu more",
+                               check->n_older - check->n_named);
+        api_call_error(call, 409,
+                       "%s%sfleetd on machine%s %s%s %s the cluster, and is of an earlier version, "
+                       "which knows no %s: upgrade it first",
+                       need->subject ?: "", need->subject ? ": " : "",
+                       check->n_older > 1 ? "s" : "", check->names, more,
+                       need->scope == LEVEL_OF_LEADER ? "leads" : "is in",
+                       level_feature(need->level));
+}
+
+static void on_machines(ApiCall *call, const RegistryPage *page) {
+        LevelCheck *check = call->level_check;
+        RegistryRange next = { .key.kind = RECORD_MACHINE, .limit = PAGE_MACHINES };
+
+        for (size_t i = 0; i < page->n_records; i++) {
+                const Record *record = &page->records[i];
+
+                if (!record->is_bad && record->machine.level < check->need.level)
+                        note_older(check, record);
+                next.after = record->key.machine;
+        }
+
+        if (page->more && next.after)
+                api_call_read(call, &next, on_machines);
+        else if (check->n_older > 0)
+                refuse(call);
+        else
+                check->then(call);
+}
+
+static void on_leader(ApiCall *call, const RegistryPage *page) {
+        RegistryRange range = { .key.kind = RECORD_MACHINE };
+
+        if (page->n_records == 0 || page->records->is_bad) {
+                call->level_check->then(call);
+                return;
+        }
+        range.key.machine = page->records->leader.machine;
+        api_call_read(call, &range, on_machines);
+}
+
+void api_call_require_level(ApiCall *call, LevelNeed need, ApiStep then) {
+        static const RegistryRange leader = { .key.kind = RECORD_LEADER };
+        static const RegistryRange all = { .key.kind = RECORD_MACHINE, .limit = PAGE_MACHINES };
+
+        if (need.level == LEVEL_BASE) {
+                then(call);
+                return;
+        }
+        if (!call->level_check && !(call->level_check = malloc(sizeof(LevelCheck)))) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+
+        *call->level_check = (LevelCheck){ .need = need, .then = then };
+        if (need.scope == LEVEL_OF_LEADER)
+                api_call_read(call, &leader, on_leader);
+        else
+                api_call_read(call, &all, on_machines);
+}
