@@ -57,7 +57,7 @@ if get_option('daemon')
   directories = ['lib/base', 'lib/loop', 'lib/tls', 'lib/unit', 'lib/model', 'lib/store', 'lib/grpc', 'lib/etcd', 'lib/builtin', 'lib/serve',
                  'lib/registry', 'lib/host', 'lib/http', 'agent', 'engine', 'api', 'fleetd', 'fleetctl', 'units', 'docs']
 else
-  directories = ['lib/base', 'lib/loop', 'lib/unit', 'lib/model', 'lib/http', 'fleetctl', 'docs']
+  directories = ['lib/base', 'lib/loop', 'lib/unit', 'lib/model', 'lib/http', 'engine', 'fleetctl', 'docs']
 endif
 foreach directory : directories
   subdir(directory)

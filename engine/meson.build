@@ -1,6 +1,19 @@
-engine = static_library('engine', 'brake.c', 'candidates.c', 'catch-up.c', 'census.c', 'cluster.c', 'cluster-apply.c', 'cluster-present.c', 'cluster-wishes.c', 'commit.c', 'election.c', 'engine.c', 'evict.c', 'failover.c', 'fit.c', 'gone.c', 'holds.c', 'home.c', 'kept.c', 'layout.c', 'left.c', 'placement.c', 'pulse.c', 'ranking.c', 'roll.c', 'sweep.c', 'why.c',
-  'balance.c', 'movable.c', 'moves.c', 'order.c', 'orders.c', 'room.c', 'target.c',
-  # For speed, not size: only the leader has these pages in memory.
-  override_options: get_option('optimization') == 's' ? ['optimization=2'] : [],
-  link_with: [base, loop, unit, model, store, registry],
+# For speed, not size: only the leader has these pages in memory.
+engine_options = get_option('optimization') == 's' ? ['optimization=2'] : []
+
+# What decides where units run. It does no I/O, and fleetctl predicts placement with it.
+placement = static_library('placement', 'candidates.c', 'cluster.c', 'cluster-apply.c', 'cluster-present.c', 'cluster-wishes.c',
+  'fit.c', 'home.c', 'layout.c', 'placement.c', 'ranking.c', 'room.c', 'why.c',
+  override_options: engine_options,
+  link_with: [base, unit, model],
+  include_directories: root)
+
+if not get_option('daemon')
+  subdir_done()
+endif
+
+engine = static_library('engine', 'balance.c', 'brake.c', 'catch-up.c', 'census.c', 'commit.c', 'election.c', 'engine.c', 'evict.c', 'failover.c', 'gone.c',
+  'holds.c', 'kept.c', 'left.c', 'movable.c', 'moves.c', 'order.c', 'orders.c', 'pulse.c', 'roll.c', 'sweep.c', 'target.c',
+  override_options: engine_options,
+  link_with: [placement, base, loop, unit, model, store, registry],
   include_directories: root)

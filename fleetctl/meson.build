@@ -17,6 +17,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'reach/entry-format.c', 'reach/fan.c', 'reach/journals.c', 'reach/merge.c', 'reach/place.c', 'reach/remote.c', 'reach/tail.c', 'reach/way.c',
   'apply/carry-out.c', 'apply/changes.c', 'apply/difference.c', 'apply/how.c', 'apply/intent.c', 'apply/kept.c', 'apply/names.c', 'apply/order.c',
   'apply/outcome.c', 'apply/plan-json.c', 'apply/rivals.c', 'apply/scaled.c', 'apply/show.c', 'apply/versions.c',
+  'predict/predict.c', 'predict/simulation.c',
   'care/care.c', 'care/moves.c', 'care/reboot.c', 'care/well.c',
   'live/feed.c', 'live/live.c', 'live/news.c', 'live/overview.c', 'live/picture.c', 'live/verdict.c',
   'top/frame.c', 'top/terminal.c', 'top/view.c',
@@ -27,7 +28,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/diff.c', 'commands/events.c', 'commands/history.c', 'commands/top.c', 'commands/ui.c',
   'commands/load.c', 'commands/plan.c', 'commands/restart.c', 'commands/rollback.c', 'commands/ssh.c', 'commands/ssh-all.c', 'commands/start.c', 'commands/status.c', 'commands/status-json.c',
   'commands/scale.c', 'commands/stop.c', 'commands/submit.c', 'commands/unload.c', 'commands/verify.c', 'commands/verify-folder.c', 'commands/version.c',
-  include_directories: root, link_with: http, dependencies: libcurl)
+  include_directories: root, link_with: [http, placement], dependencies: libcurl)
 
 fleetctl = executable('fleetctl', 'main.c', include_directories: root,
   link_with: [fleetctl_parts, model, unit, base], dependencies: [libcurl, jansson], install: true)

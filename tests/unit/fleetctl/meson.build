@@ -34,3 +34,9 @@ foreach name : ['care', 'edges', 'mishaps']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
     suite: 'unit', timeout: 120, priority: 1)
 endforeach
+
+# Predictions, against the engine. Of fleetctl, only what is tested: the rest has names that the daemon has, too.
+test('fleetctl predict',
+  executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
+    objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c'), link_with: [view, placement]),
+  suite: 'unit', env: ['CK_FORK=no'])
