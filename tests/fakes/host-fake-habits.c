@@ -30,8 +30,21 @@ static bool habit_is_on(const UnitFile *file, const char *name) {
         return value && streq(value, "yes");
 }
 
-static FakeHabits habits_of(const UnitFile *file) {
+static FakeRole role_of(const char *name) {
+        const char *suffix = strrchr(name, '.') ?: "";
+
+        if (streq(suffix, ".socket"))
+                return FAKE_ROLE_SOCKET;
+        if (streq(suffix, ".timer"))
+                return FAKE_ROLE_TIMER;
+        return streq(suffix, ".pod") ? FAKE_ROLE_POD : FAKE_ROLE_NONE;
+}
+
+static FakeHabits habits_of(const UnitFile *file, const char *name) {
         return (FakeHabits){
+                .program = (unsigned)strtoul(unit_file_get(file, "X-Fake", "Program") ?: "0", NULL,
+                                             10),
+                .role = role_of(name),
                 .queue_us = unit_file_get(file, "X-Fake", "QueueMs")
                                     ? habit_delay_us(file, "QueueMs")
                                     : 0,
@@ -62,7 +75,7 @@ int host_fake_habits_read(const char *name, const char *text, size_t n_bytes,
                 return 0;
         }
 
-        *ret_habits = habits_of(file);
+        *ret_habits = habits_of(file, name);
         r = requirements_new(&requirements, file, NULL);
         if (r == 0)
                 ret_habits->is_exclusive = requirements->exclusive;

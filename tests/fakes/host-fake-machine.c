@@ -67,6 +67,8 @@ void fake_machine_reboot(FakeMachine *machine) {
         for (; node; node = hash_map_next(&machine->units, node)) {
                 FakeUnit *unit = container_of(node, FakeUnit, node);
 
+                if (!host_fake_unit_is_dead(unit))
+                        host_fake_process_tell(unit, FAKE_LOST);
                 if (host_fake_unit_is_active(unit) && machine->observer)
                         machine->observer(unit->name, false, machine->observer_userdata);
         }

@@ -2,7 +2,7 @@
 #pragma once
 
 /* What the files of the fake service manager share: host-fake.c is the host, host-fake-unit.c has
- * the units and their jobs, host-fake-habits.c reads how a unit behaves, and host-fake-machine.c is
+ * the units and their jobs, host-fake-process.c their programs, host-fake-habits.c reads how a unit behaves, and host-fake-machine.c is
  * for tests. */
 
 #include "lib/host/backend.h"
@@ -11,12 +11,22 @@
 
 typedef struct FakeHost FakeHost;
 
+/* What a unit is to others. */
+typedef enum FakeRole {
+        FAKE_ROLE_NONE,
+        FAKE_ROLE_SOCKET,
+        FAKE_ROLE_TIMER,
+        FAKE_ROLE_POD,
+} FakeRole;
+
 /* The behaviour that the content of a unit asks for. */
 typedef struct FakeHabits {
         uint64_t queue_us;
         uint64_t start_us;
         uint64_t stop_us;
         uint64_t period_us; /* of a persistent timer; 0 = it is none */
+        unsigned program;   /* 0 = none */
+        FakeRole role;
         bool fails, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
 } FakeHabits;
 
@@ -34,19 +44,23 @@ typedef struct FakeUnit {
         FakeMachine *machine; /* borrowed */
         char *name;           /* owned */
         char hash[UNIT_HASH_BYTES];
-        FakeHabits habits;
+        FakeHabits habits;               /* of its file */
+        FakeHabits started;              /* those of its last start, and of the program then */
+        FakeProgram program;             /* of its last start */
         UnitNeeds needs;                 /* units that it cannot start without */
         char *text;                      /* owned; its file, if has_file */
         size_t n_bytes;                  /* of `text` */
         const char *load, *active, *sub; /* static */
         FakeJob job;
         LoopTimer timer;   /* the job's end */
+        LoopTimer course;  /* the next thing that its program does */
         LoopTimer elapse;  /* of a persistent timer */
         uint64_t fired_us; /* wall time from which that counts */
         unsigned n_starts;
         unsigned n_deaths; /* since the last start job */
         bool has_file;
-        bool is_queued; /* the job is a start that has not begun */
+        bool is_queued;  /* the job is a start that has not begun */
+        bool awaits_pod; /* the same, until its pod is active */
 } FakeUnit;
 
 /* The stamp of a persistent timer. */
@@ -74,6 +88,10 @@ struct FakeMachine {
         void *observer_userdata;
         void (*run_observer)(const char *name, bool has_ended, void *userdata);
         void *run_observer_userdata;
+        FakeProcessObserver process_observer;
+        void *process_observer_userdata;
+        const FakeProgram *programs; /* borrowed */
+        size_t n_programs;
 };
 
 /* One run of the daemon. */
@@ -123,6 +141,16 @@ int host_fake_habits_read(const char *name, const char *text, size_t n_bytes,
  * started has ended. */
 void host_fake_timer_start(FakeUnit *unit);
 void host_fake_timers_go_on(const FakeUnit *service);
+
+/* host-fake-process.c: a start begins, which settles `started` and `program`; the unit is about to
+ * get this ActiveState; tell the observer. */
+void host_fake_process_begin(FakeUnit *unit);
+void host_fake_process_follow(FakeUnit *unit, const char *active);
+void host_fake_process_tell(const FakeUnit *unit, FakeEvent event);
+
+/* The service that a socket or timer starts, and the pod of a container; NULL if there is none. */
+FakeUnit *host_fake_unit_service(const FakeUnit *unit);
+FakeUnit *host_fake_unit_pod(const FakeUnit *unit);
 
 /* See HostVtable. */
 uint64_t host_fake_stamp_us(const Host *base, const char *name);

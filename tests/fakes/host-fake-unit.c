@@ -45,10 +45,13 @@ void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {
         host_entry_set_states(&machine->host->base, entry, unit->load, unit->active, unit->sub);
 }
 
+static void pod_lead_containers(const FakeUnit *pod);
+
 void host_fake_unit_set_state(FakeUnit *unit, const char *active, const char *sub) {
         FakeMachine *machine = unit->machine;
         bool was_active = host_fake_unit_is_active(unit), is_active = streq(active, "active");
 
+        host_fake_process_follow(unit, active);
         unit->active = active;
         unit->sub = sub;
         if (was_active != is_active && machine->observer)
@@ -58,6 +61,8 @@ void host_fake_unit_set_state(FakeUnit *unit, const char *active, const char *su
                 timer_clear(&unit->elapse);
         if (host_fake_unit_is_dead(unit))
                 host_fake_timers_go_on(unit);
+        if (unit->habits.role == FAKE_ROLE_POD)
+                pod_lead_containers(unit);
 }
 
 static void unit_end_job(FakeUnit *unit, int status, const char *why) {
@@ -66,7 +71,7 @@ static void unit_end_job(FakeUnit *unit, int status, const char *why) {
         FakeOp *op = base_op ? container_of(base_op, FakeOp, base) : NULL;
 
         unit->job = FAKE_JOB_NONE;
-        unit->is_queued = false;
+        unit->is_queued = unit->awaits_pod = false;
         timer_clear(&unit->timer);
         if (!op || !op->is_waiting_for_job)
                 return;
@@ -86,13 +91,42 @@ static void unit_tell_run(const FakeUnit *unit, bool has_ended) {
 }
 
 static void unit_run_start(FakeUnit *unit) {
-        unit_tell_run(unit, false);
+        FakeUnit *pod = host_fake_unit_pod(unit);
+
         unit->job = FAKE_JOB_START;
+        unit->awaits_pod = pod && !host_fake_unit_is_active(pod);
+        if (unit->awaits_pod) {
+                if (pod->job == FAKE_JOB_NONE)
+                        host_fake_unit_begin_job(pod, FAKE_JOB_START);
+                return;
+        }
+
+        unit_tell_run(unit, false);
+        host_fake_process_begin(unit);
         unit->n_starts++;
         unit->n_deaths = 0;
         host_fake_unit_set_state(unit, "activating", "start");
-        if (!unit->habits.hangs)
-                timer_set_in(unit->machine->loop, &unit->timer, unit->habits.start_us);
+        if (!unit->started.hangs)
+                timer_set_in(unit->machine->loop, &unit->timer, unit->started.start_us);
+}
+
+/* Containers have BindsTo= and After= for their pod. */
+static void pod_lead_containers(const FakeUnit *pod) {
+        const bool has_ended = host_fake_unit_is_dead(pod) && pod->job != FAKE_JOB_RESTART;
+
+        for (HashNode *node = hash_map_first(&pod->machine->units); node;
+             node = hash_map_next(&pod->machine->units, node)) {
+                FakeUnit *unit = container_of(node, FakeUnit, node);
+
+                if (host_fake_unit_pod(unit) != pod)
+                        continue;
+                if (unit->awaits_pod && host_fake_unit_is_active(pod))
+                        unit_run_start(unit);
+                else if (unit->awaits_pod && has_ended)
+                        unit_end_job(unit, HOST_E_JOB, "the start job failed: dependency");
+                else if (has_ended && !host_fake_unit_is_dead(unit) && unit->job != FAKE_JOB_STOP)
+                        host_fake_unit_begin_job(unit, FAKE_JOB_STOP);
+        }
 }
 
 /* The unit does not change until the service manager starts the job. */
@@ -127,12 +161,20 @@ static void unit_live_and_die(FakeUnit *unit) {
                 return;
         }
 
-        returns = unit->habits.returns && ++unit->n_deaths < FAKE_STARTS;
+        returns = unit->started.returns && ++unit->n_deaths < FAKE_STARTS;
         host_fake_unit_set_state(unit, returns ? "activating" : "failed",
                                  returns ? "auto-restart" : "failed");
         unit_end_job(unit, HOST_E_JOB, why_failed);
         if (returns)
                 timer_set_in(unit->machine->loop, &unit->timer, FAKE_AGAIN_US);
+}
+
+/* "Socket service already active, refusing." */
+static bool unit_is_refused(const FakeUnit *unit) {
+        const FakeUnit *service = host_fake_unit_service(unit);
+
+        return unit->habits.role == FAKE_ROLE_SOCKET && service &&
+               host_fake_unit_is_active(service);
 }
 
 static void unit_on_timer(LoopTimer *timer) {
@@ -146,12 +188,16 @@ static void unit_on_timer(LoopTimer *timer) {
         } else if (unit->habits.period_us > 0) {
                 host_fake_timer_start(unit);
                 unit_end_job(unit, 0, NULL);
-        } else if (unit->habits.dies) {
+        } else if (unit_is_refused(unit)) {
+                host_fake_unit_set_state(unit, "inactive", "dead");
+                unit_end_job(unit, HOST_E_JOB,
+                             "the start job failed: its service is already active");
+        } else if (unit->started.dies) {
                 unit_live_and_die(unit);
-        } else if (unit->habits.fails || unit->machine->fails_starts) {
+        } else if (unit->started.fails || unit->machine->fails_starts) {
                 host_fake_unit_set_state(unit, "failed", "failed");
                 unit_end_job(unit, HOST_E_JOB, why_failed);
-        } else if (unit->habits.is_oneshot) {
+        } else if (unit->started.is_oneshot) {
                 unit_tell_run(unit, true);
                 host_fake_unit_set_state(unit, "inactive", "dead");
                 unit_end_job(unit, 0, NULL);
@@ -168,7 +214,8 @@ static void unit_take_along(const FakeUnit *unit, FakeJob job) {
                 FakeUnit *other = container_of(node, FakeUnit, node);
 
                 if (host_fake_unit_is_active(other) && other->job == FAKE_JOB_NONE &&
-                    other->habits.period_us == 0 && unit_needs_stop_with(&other->needs, unit->name))
+                    host_fake_unit_service(other) != unit &&
+                    unit_needs_stop_with(&other->needs, unit->name))
                         host_fake_unit_begin_job(other, job);
         }
 }
@@ -190,6 +237,7 @@ static FakeUnit *unit_free(FakeUnit *unit) {
         if (unit) {
                 timer_clear(&unit->timer);
                 timer_clear(&unit->elapse);
+                timer_clear(&unit->course);
                 unit_needs_done(&unit->needs);
                 free(unit->text);
                 free(unit->name);

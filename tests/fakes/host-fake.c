@@ -23,6 +23,7 @@
 #include <errno.h>
 
 #include "lib/host/origin.h"
+#include "lib/unit/quadlet.h"
 #include "tests/fakes/host-fake-private.h"
 
 enum {
@@ -56,7 +57,8 @@ static int load_unit(FakeOp *op, FakeUnit **ret_unit) {
         FakeUnit *unit;
         int r;
 
-        r = host_fake_habits_read(name, op->base.text, op->base.n_bytes, &habits, &needs);
+        r = host_fake_habits_read(op->base.origin ?: name, op->base.text, op->base.n_bytes, &habits,
+                                  &needs);
         if (r >= 0)
                 r = fake_machine_add(machine, name, &unit);
         if (r < 0) {
@@ -120,8 +122,9 @@ static void do_job(FakeOp *op, FakeUnit *unit, FakeJob job) {
 
 static const char *unit_find_missing(const FakeUnit *unit) {
         for (size_t i = 0; i < unit->needs.to_start.n_items; i++) {
-                const FakeUnit *other = fake_machine_find(unit->machine,
-                                                          unit->needs.to_start.items[i]);
+                QuadletName room;
+                const FakeUnit *other = fake_machine_find(
+                        unit->machine, quadlet_service(unit->needs.to_start.items[i], &room));
 
                 if (!other || !other->has_file)
                         return unit->needs.to_start.items[i];
@@ -131,7 +134,7 @@ static const char *unit_find_missing(const FakeUnit *unit) {
 
 /* The start of a unit that is up is done, unless its program is about to fail. */
 static void do_start_active(FakeOp *op, FakeUnit *unit) {
-        op->is_waiting_for_job = unit->habits.dies && timer_is_set(&unit->timer);
+        op->is_waiting_for_job = unit->started.dies && timer_is_set(&unit->timer);
         if (op->is_waiting_for_job)
                 unit->job = FAKE_JOB_START;
         else

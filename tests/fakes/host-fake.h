@@ -14,12 +14,47 @@
  * PeriodMs=N is due whenever the wall clock is a multiple of that.
  *
  * A Quadlet file is its own service, and no later host adopts it. The pull of Image=missing fails, and
- * that of Image=endless never ends.
+ * that of Image=endless never ends. A container starts after its pod, and stops when that ends.
+ *
+ * Program=N makes a unit run one of the machine's programs (FakeProgram). In a pod it is the program of
+ * the containers. A socket does not start while its service runs.
  */
 
 #include "lib/host/host.h"
 
 typedef struct FakeMachine FakeMachine;
+
+/* What a program does once it is started. */
+typedef enum FakeCourse {
+        FAKE_RUNS,        /* until it is stopped; in a oneshot service, as FAKE_EXITS_0 */
+        FAKE_IS_MISSING,  /* as Dies=yes */
+        FAKE_EXITS_0,     /* after `after_ms` */
+        FAKE_EXITS_1,     /* the same */
+        FAKE_NEVER_READY, /* as Hang=yes */
+        FAKE_CUTS_OFF,    /* as FAKE_RUNS, with FAKE_CUT after `after_ms` */
+} FakeCourse;
+
+/* A program. A process keeps the one that it was started with. */
+typedef struct FakeProgram {
+        FakeCourse course;
+        unsigned ready_ms; /* until a service that is no oneshot is active... */
+        unsigned after_ms; /* ...and from then on; in a oneshot service, from its start */
+} FakeProgram;
+
+/* What happens to the process of a unit. */
+typedef enum FakeEvent {
+        FAKE_BEGAN,
+        FAKE_READY,    /* its unit is active */
+        FAKE_FINISHED, /* it has exited with 0 */
+        FAKE_FAILED,
+        FAKE_STOPPED, /* by a job of the service manager */
+        FAKE_LOST,    /* with the machine's power */
+        FAKE_CUT,     /* it takes the network down; that is for the observer to do */
+} FakeEvent;
+
+/* Learns of an event. `program` is Program= of the content that the process was started with, or 0. */
+typedef void (*FakeProcessObserver)(const char *name, FakeEvent event, unsigned program,
+                                    void *userdata);
 
 /* Make a machine: its units with their states and files. It survives any number of hosts, as a real
  * machine survives restarts of its daemon. Returns 0 or -ENOMEM. */
@@ -92,6 +127,21 @@ void fake_machine_set_observer(FakeMachine *machine,
 void fake_machine_set_run_observer(FakeMachine *machine,
                                    void (*fn)(const char *name, bool has_ended, void *userdata),
                                    void *userdata);
+
+/* Give the machine the programs that Program= numbers, from 1. They are borrowed, and may change. */
+void fake_machine_set_programs(FakeMachine *machine, const FakeProgram *programs,
+                               size_t n_programs);
+
+/* Call `fn` at each event of a process, before anything else learns of it: for invariants. */
+void fake_machine_set_process_observer(FakeMachine *machine, FakeProcessObserver fn,
+                                       void *userdata);
+
+/* Program= in the unit's file on this machine; 0 if there is no file, or no such option. */
+unsigned fake_machine_unit_program(const FakeMachine *machine, const char *name);
+
+/* Let a socket get a connection, or a timer elapse. Returns whether that starts its service: the
+ * unit must be active, and the service loaded and not running. */
+bool fake_machine_trigger(FakeMachine *machine, const char *name);
 
 /* Make a host on the machine, as one run of the daemon has. Only one may exist at a time. Returns 0
  * or -ENOMEM. */

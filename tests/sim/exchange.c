@@ -12,13 +12,15 @@ enum { REPLY_MAX_BYTES = 16 * 1024 * 1024 };
 struct HttpExchange {
         ListNode node; /* in ExchangeServer.open */
         HttpMethod method;
-        char *path; /* owned */
-        char *body; /* owned */
+        char *path;        /* owned */
+        const char *query; /* in the memory of `path`, or NULL */
+        char *body;        /* owned */
         unsigned tag;
         int status; /* of a reply sent in pieces */
         Buf reply;
         void (*closed)(HttpExchange *exchange, void *userdata);
         void *closed_userdata;
+        ExchangeClient *client; /* borrowed; NULL = `done` gets the reply, if it is set */
         ExchangeDone done;
         void *done_userdata;
 };
@@ -36,23 +38,45 @@ static HttpMethod method_of(const char *name) {
         return HTTP_OTHER;
 }
 
-void exchange_send(ExchangeServer *server, const char *method, const char *path, const char *body,
-                   ExchangeDone done, void *userdata) {
+static HttpExchange *exchange_new(ExchangeServer *server, const char *method, const char *target,
+                                  const char *body) {
         HttpExchange *exchange = calloc(1, sizeof(*exchange));
+        char *mark;
 
         ck_assert_ptr_nonnull(exchange);
         exchange->method = method_of(method);
-        exchange->path = strdup(path);
+        exchange->path = strdup(target);
         exchange->body = strdup(body ? body : "");
         exchange->reply = buf_make(REPLY_MAX_BYTES);
+        mark = strchr(exchange->path, '?');
+        if (mark) {
+                *mark = '\0';
+                exchange->query = mark + 1;
+        }
+        list_append(&server->open, &exchange->node);
+        return exchange;
+}
+
+void exchange_send(ExchangeServer *server, const char *method, const char *path, const char *body,
+                   ExchangeDone done, void *userdata) {
+        HttpExchange *exchange = exchange_new(server, method, path, body);
+
         exchange->done = done;
         exchange->done_userdata = userdata;
-        list_append(&server->open, &exchange->node);
         api_handle(exchange, server->api);
+}
+
+void exchange_open(ExchangeServer *server, ExchangeClient *client, const char *method,
+                   const char *target, const char *body) {
+        client->has_retry_after = false;
+        client->exchange = exchange_new(server, method, target, body);
+        client->exchange->client = client;
+        api_handle(client->exchange, server->api);
 }
 
 /* Ends a request; it is freed before its sender is notified. */
 static void exchange_end(HttpExchange *exchange, int status) {
+        ExchangeClient *client = exchange->client;
         ExchangeDone done = exchange->done;
         void *userdata = exchange->done_userdata;
         Buf reply = exchange->reply;
@@ -61,20 +85,36 @@ static void exchange_end(HttpExchange *exchange, int status) {
         free(exchange->path);
         free(exchange->body);
         free(exchange);
-        done(status, &reply, userdata);
+        if (client) {
+                client->exchange = NULL;
+                client->on_end(client, status != 0);
+        } else if (done) {
+                done(status, &reply, userdata);
+        }
         buf_done(&reply);
+}
+
+static void exchange_break(HttpExchange *exchange) {
+        if (exchange->closed)
+                exchange->closed(exchange, exchange->closed_userdata);
+        exchange_end(exchange, 0);
+}
+
+void exchange_hang_up(ExchangeClient *client) {
+        HttpExchange *exchange = TAKE(client->exchange);
+
+        if (!exchange)
+                return;
+        exchange->client = NULL;
+        if (exchange->closed)
+                exchange_break(exchange);
 }
 
 void exchange_break_all(ExchangeServer *server) {
         ListNode *node;
 
-        while ((node = list_first(&server->open))) {
-                HttpExchange *exchange = container_of(node, HttpExchange, node);
-
-                if (exchange->closed)
-                        exchange->closed(exchange, exchange->closed_userdata);
-                exchange_end(exchange, 0);
-        }
+        while ((node = list_first(&server->open)))
+                exchange_break(container_of(node, HttpExchange, node));
 }
 
 /* The functions of lib/http that the API calls. */
@@ -95,8 +135,7 @@ const char *http_exchange_path(const HttpExchange *exchange) {
 }
 
 const char *http_exchange_query(const HttpExchange *exchange) {
-        (void)exchange;
-        return NULL;
+        return exchange->query;
 }
 
 const char *http_exchange_header(const HttpExchange *exchange, const char *name) {
@@ -114,16 +153,16 @@ const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes
 }
 
 void http_reply(HttpExchange *exchange, int status, const char *content_type, const Buf *body) {
-        (void)content_type;
+        http_reply_begin(exchange, status, content_type);
         if (body)
-                ck_assert_int_eq(buf_append(&exchange->reply, body->data, body->n_bytes), 0);
+                ck_assert_int_eq(http_reply_piece(exchange, body->data, body->n_bytes), 0);
         exchange_end(exchange, status);
 }
 
 int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *value) {
-        (void)exchange;
-        (void)name;
         (void)value;
+        if (exchange->client && streq(name, "Retry-After"))
+                exchange->client->has_retry_after = true;
         return 0;
 }
 
@@ -134,10 +173,15 @@ void http_exchange_hide_server(HttpExchange *exchange) {
 void http_reply_begin(HttpExchange *exchange, int status, const char *content_type) {
         (void)content_type;
         exchange->status = status;
+        if (exchange->client)
+                exchange->client->on_bytes(exchange->client, status, "", 0);
 }
 
 int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes) {
-        return buf_append(&exchange->reply, bytes, n_bytes);
+        if (!exchange->client)
+                return buf_append(&exchange->reply, bytes, n_bytes);
+        exchange->client->on_bytes(exchange->client, exchange->status, bytes, n_bytes);
+        return 0;
 }
 
 /* Only readers of the journal wait for this, and simulated machines have none. */

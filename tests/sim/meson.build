@@ -52,6 +52,24 @@ foreach name : ['mirror', 'checks', 'story-check']
     suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
 endforeach
 
+# The real fleetctl in a simulated cluster. ctl-http.c replaces its transport, and ctl.c what it asks of the system.
+fleetctl_main = static_library('fleetctl_main', '../../fleetctl/main.c',
+  c_args: ['-Dmain=fleetctl_main', '-Wno-missing-prototypes'], include_directories: root)
+sim_ctl = declare_dependency(
+  link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'site.c', dependencies: check, include_directories: root),
+  link_with: [sim_cluster, fleetctl_main, fleetctl_parts],
+  link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv'],
+  dependencies: check)
+
+test('sim update-table',
+  executable('test-update-table', 'test-update-table.c', dependencies: [unit_test, sim_ctl], include_directories: root),
+  suite: 'sim', env: ['CK_FORK=no'], timeout: 240)
+
+# Plays stories of updates; see `simulate-updates --help`.
+simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-story.c', 'update-check.c',
+  dependencies: sim_ctl, include_directories: root)
+test('sim update stories', simulate_updates, args: ['--seeds', '200'], suite: 'sim', timeout: 240)
+
 # What a cluster writes in a few scenes, line by line.
 test('sim transcripts',
   executable('transcripts', 'transcripts.c', 'transcript-scenes.c', '../unit/expected.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
