@@ -47,6 +47,7 @@ typedef enum ApiClass {
         API_CLASS_METRICS,
         API_CLASS_ORDERS,
         API_CLASS_READOUT,
+        API_CLASS_SETS,
         API_CLASS_STATE,
         API_CLASS_STATES,
         API_CLASS_UNIT,
@@ -242,6 +243,7 @@ void api_units_post(Api *api, HttpExchange *exchange, const char *name);
 void api_unit_get(Api *api, HttpExchange *exchange, const char *name);
 void api_unit_put(Api *api, HttpExchange *exchange, const char *name);
 void api_unit_delete(Api *api, HttpExchange *exchange, const char *name);
+void api_set(Api *api, HttpExchange *exchange, const char *name);
 void api_states_list(Api *api, HttpExchange *exchange, const char *name);
 void api_state_get(Api *api, HttpExchange *exchange, const char *name);
 void api_versions_get(Api *api, HttpExchange *exchange, const char *name);

@@ -434,6 +434,10 @@ static int apply_metadata(CheckupView *view, const Record *record) {
         return record->is_bad ? view_bad(view, "metadata", record) : 0;
 }
 
+static int apply_set(CheckupView *view, const Record *record) {
+        return record->is_bad ? view_bad(view, "set", record) : 0;
+}
+
 /* One whose unit does not exist is harmless: a new unit begins with a higher generation. */
 static int apply_job(CheckupView *view, const Record *record) {
         HashNode *node = hash_map_get(&view->units, record->key.unit);
@@ -454,6 +458,7 @@ int checkup_view_apply(CheckupView *view, const Record *record) {
                 [RECORD_ORDER] = apply_order,     [RECORD_PLACEMENT] = apply_placement,
                 [RECORD_REBOOT] = apply_order,    [RECORD_SCHEDULE] = apply_row,
                 [RECORD_STATE] = apply_state,     [RECORD_UNIT] = apply_unit,
+                [RECORD_SET] = apply_set,
         };
 
         return apply[record->key.kind] ? apply[record->key.kind](view, record) : 0;

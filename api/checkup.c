@@ -32,7 +32,7 @@ typedef struct CheckupCall {
 static const RecordKind kinds[] = {
         RECORD_LEADER, RECORD_MACHINE,   RECORD_BRAKE,    RECORD_METADATA, RECORD_UNIT,
         RECORD_FILE,   RECORD_PLACEMENT, RECORD_SCHEDULE, RECORD_STATE,    RECORD_HOLD,
-        RECORD_HELD,   RECORD_JOB,       RECORD_ORDER,    RECORD_REBOOT,
+        RECORD_HELD,   RECORD_JOB,       RECORD_ORDER,    RECORD_REBOOT,   RECORD_SET,
 };
 
 static CheckupCall *checkup_of(ApiCall *call) {

@@ -7,6 +7,7 @@
 
 #include "api/gate.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 #include "lib/unit/unit-name.h"
@@ -77,6 +78,16 @@ void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit,
 }
 
 /* Changes */
+
+int api_call_name_author(const ApiCall *call, const char **by) {
+        if (call->api->options.access->is_open ||
+            (*by && http_exchange_peer(call->exchange)->kind == HTTP_PEER_OWNER))
+                return 0; /* root may speak for the user who ran sudo */
+
+        free_text(*by);
+        *by = strdup(call->user);
+        return *by ? 0 : -ENOMEM;
+}
 
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
         char what[LOG_TEXT_BYTES];

@@ -15,6 +15,10 @@ unsigned api_share(const HttpExchange *exchange, unsigned n_max);
 /* Answer 403, "<what> needs the role...", and log that. `unit` may be NULL, or no valid name. */
 void api_refuse(Api *api, HttpExchange *exchange, Role needed, const char *unit, const char *what);
 
+/* With access.conf, replace who the client says that it is by who it is. `*by` is owned, or NULL. The
+ * call must still have its exchange. Returns 0 or -ENOMEM. */
+int api_call_name_author(const ApiCall *call, const char **by);
+
 /* Have the call log what it has written since the last time. Ending a call does that. */
 void api_call_audit(ApiCall *call, bool is_made);
 

@@ -31,6 +31,7 @@ api = static_library('api', [
     'readout-wire.c',
     'reboots.c',
   'routes.c',
+    'sets.c',
     'state-list.c',
     'state-one.c',
     'state-scan.c',

@@ -21,6 +21,7 @@ static int append_requests(Buf *out, const Api *api) {
                 [API_CLASS_UNITS] = "units",     [API_CLASS_VERSIONS] = "versions",
                 [API_CLASS_WAIT] = "wait",       [API_CLASS_EVENTS] = "events",
                 [API_CLASS_READOUT] = "readout", [API_CLASS_ORDERS] = "orders",
+                [API_CLASS_SETS] = "sets",
         };
         MetricsSample sample = { .family = "fleet_http_requests_total",
                                  .kind = "counter",

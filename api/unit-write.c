@@ -533,17 +533,6 @@ static void write_fail(ApiCall *call, int status) {
                 api_call_give_up(call, REGISTRY_E_UNREACHABLE);
 }
 
-/* Replaces who the client says that it is by who it is. */
-static int write_name_author(const WriteCall *write, Unit *asked) {
-        if (!write->is_signed ||
-            (asked->by && http_exchange_peer(write->call.exchange)->kind == HTTP_PEER_OWNER))
-                return 0; /* root may speak for the user who ran sudo */
-
-        free_text(asked->by);
-        asked->by = strdup(write->call.user);
-        return asked->by ? 0 : -ENOMEM;
-}
-
 void api_units_write(Api *api, HttpExchange *exchange, UnitChange *changes, size_t n_changes,
                      bool is_batch) {
         WriteCall *write = api_call_new(sizeof(*write), api, exchange, &write_vtable);
@@ -563,7 +552,7 @@ void api_units_write(Api *api, HttpExchange *exchange, UnitChange *changes, size
                 int r = unit_change_prepare(&changes[i]);
 
                 if (r == 0)
-                        r = write_name_author(write, &changes[i].asked);
+                        r = api_call_name_author(&write->call, &changes[i].asked.by);
                 if (r < 0) {
                         api_call_fail(&write->call, r);
                         return;

@@ -185,6 +185,14 @@ static void free_versions(Record *record) {
         versions_record_done(&record->versions);
 }
 
+static int decode_set(const StoreKv *kv, Record *record, Diag *diag) {
+        return set_record_decode(kv->value.data, kv->value.n_bytes, &record->set, diag);
+}
+
+static void free_set(Record *record) {
+        set_record_done(&record->set);
+}
+
 typedef struct RecordFormat {
         const char *word; /* first component of the key */
         bool has_machine;
@@ -214,6 +222,7 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_REMOVED] = { "removed/", false, true, decode_removed, NULL },
         [RECORD_REPORT] = { "report/", true, true, decode_report, free_report },
         [RECORD_SCHEDULE] = { "schedule/", true, true, decode_schedule, free_schedule },
+        [RECORD_SET] = { "set/", false, true, decode_set, free_set },
         [RECORD_STATE] = { "state/", true, true, decode_state, free_state },
         [RECORD_TRIES] = { "tries/", false, true, decode_tries, free_tries },
         [RECORD_UNIT] = { "unit/", false, true, decode_unit, free_unit },
@@ -338,6 +347,8 @@ static bool record_key_split(const RecordFormat *format, char *parts, RecordKey 
                 return unit_hash_is_valid(key->unit);
         if (key->unit && key->kind == RECORD_REMOVED)
                 return removed_slot_is_valid(key->unit);
+        if (key->unit && key->kind == RECORD_SET)
+                return unit_set_is_valid(key->unit);
         if (key->kind == RECORD_ORDER || key->kind == RECORD_PROGRESS)
                 return order_verb_from_string(key->unit) >= 0;
         if (key->kind == RECORD_REPORT)

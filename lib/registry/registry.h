@@ -16,6 +16,7 @@
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
 #include "lib/model/record-reboot.h"
+#include "lib/model/record-set.h"
 #include "lib/model/record-tries.h"
 #include "lib/model/record-versions.h"
 #include "lib/model/record.h"
@@ -72,6 +73,7 @@ typedef enum RecordKind {
         RECORD_REMOVED,   /* removed/<slot>: four hexadecimal digits, shared by several names */
         RECORD_REPORT,    /* report/<machine>/<lease> */
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
+        RECORD_SET,       /* set/<name> */
         RECORD_STATE,     /* state/<machine>/<unit> */
         RECORD_TRIES,     /* tries/<unit> */
         RECORD_UNIT,      /* unit/<name> */
@@ -87,7 +89,7 @@ typedef struct RecordKey {
         /* For EVICT, HELD, MACHINE, METADATA, ORDER, PROGRESS, REBOOT, REPORT, SCHEDULE, STATE; or NULL. */
         const char *machine;
         /* Unit name; FILE, KEPT: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
-         * ORDER, PROGRESS: the verb; or NULL. */
+         * ORDER, PROGRESS: the verb; SET: the set's name; or NULL. */
         const char *unit;
 } RecordKey;
 
@@ -125,6 +127,7 @@ typedef struct Record {
                 ClosedRecord closed;
                 OriginRecord origin;
                 VersionsRecord versions;
+                SetRecord set;
         };
 } Record;
 

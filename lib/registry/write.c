@@ -207,6 +207,13 @@ void registry_write_put_versions(RegistryWrite *write, const char *unit,
         write_put_json(write, (RecordKey){ .kind = RECORD_VERSIONS, .unit = unit }, r, json, 0);
 }
 
+void registry_write_put_set(RegistryWrite *write, const char *set, const SetRecord *record) {
+        char *json = NULL;
+        int r = set_record_encode(record, &json);
+
+        write_put_json(write, (RecordKey){ .kind = RECORD_SET, .unit = set }, r, json, 0);
+}
+
 void registry_write_put_metadata(RegistryWrite *write, const char *machine,
                                  const Metadata *metadata) {
         char *json = NULL;

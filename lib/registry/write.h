@@ -68,6 +68,7 @@ void registry_write_keep_file(RegistryWrite *write, const char *hash, const char
 void registry_write_put_unit(RegistryWrite *write, const char *unit, const UnitRecord *record);
 void registry_write_put_versions(RegistryWrite *write, const char *unit,
                                  const VersionsRecord *record);
+void registry_write_put_set(RegistryWrite *write, const char *set, const SetRecord *record);
 void registry_write_put_metadata(RegistryWrite *write, const char *machine,
                                  const Metadata *metadata);
 void registry_write_put_machine(RegistryWrite *write, const char *machine,

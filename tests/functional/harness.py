@@ -615,7 +615,7 @@ class Cluster:
 
     def _nothing_is_left(self):
         # The engine removes contents later; the times at which names were last destroyed stay.
-        left = [key for key in self.records() if not key.startswith(("machine/", "metadata/", "engine/", "file/", "kept/", "removed/", "checkup/", "report/", "progress/cluster/"))]
+        left = [key for key in self.records() if not key.startswith(("machine/", "metadata/", "engine/", "file/", "kept/", "removed/", "set/", "checkup/", "report/", "progress/cluster/"))]
         assert not left, " ".join(left)
         return True
 

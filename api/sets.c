@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET, PUT and DELETE sets/NAME: the record of a set's last apply.
+ *
+ * The last writer wins. A write still compares the revision that it has read, so that a copy which
+ * arrives late cannot replace a newer record. Earlier daemons would log the key as foreign, so none is
+ * written while one is a member.
+ */
+
+#include <errno.h>
+
+#include "api/gate.h"
+#include "api/level-check.h"
+
+typedef struct SetCall {
+        ApiCall call;
+        HttpMethod method;
+        SetRecord record; /* of a PUT */
+        unsigned n_attempts;
+        char name[UNIT_SET_MAX_BYTES + 1];
+} SetCall;
+
+static const LevelNeed sets_need = { LEVEL_SETS, LEVEL_OF_ALL };
+
+static SetCall *set_of(ApiCall *call) {
+        return container_of(call, SetCall, call);
+}
+
+static RecordKey key_of(const SetCall *set) {
+        return (RecordKey){ .kind = RECORD_SET, .unit = set->name };
+}
+
+static void set_free(ApiCall *call) {
+        set_record_done(&set_of(call)->record);
+        free(call);
+}
+
+static void set_audit(ApiCall *call) {
+        const SetCall *set = set_of(call);
+
+        api_call_log(
+                call,
+                (LogSubject){ .action = set->method == HTTP_PUT ? "set-record" : "set-delete" },
+                set->name);
+}
+
+static void set_read(ApiCall *call);
+
+static void on_written(ApiCall *call, int status) {
+        if (status == 0)
+                api_call_reply(call, 204, NULL);
+        else if (++set_of(call)->n_attempts < API_ATTEMPTS_MAX)
+                set_read(call);
+        else
+                api_call_fail(call, status);
+}
+
+static void set_write(SetCall *set, const Record *stored) {
+        RegistryWrite *txn = &set->call.write;
+
+        registry_write_begin(txn, set->call.api->registry);
+        registry_write_if_open(txn);
+        registry_write_if_modified_at(txn, key_of(set), stored ? stored->mod_revision : 0);
+        if (set->method == HTTP_PUT)
+                registry_write_put_set(txn, set->name, &set->record);
+        else if (stored)
+                registry_write_delete(txn, key_of(set));
+
+        if (registry_write_is_empty(txn))
+                api_call_reply(&set->call, 204, NULL);
+        else
+                api_call_write(&set->call, on_written);
+}
+
+static void reply_missing(ApiCall *call) {
+        api_call_error(call, 404, "no apply of set %s is recorded", set_of(call)->name);
+}
+
+static void reply_record(ApiCall *call, const Record *stored) {
+        _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
+        int r = buf_append(&body, stored->text, stored->n_text_bytes);
+
+        if (r < 0)
+                api_call_fail(call, r);
+        else
+                api_call_reply(call, 200, &body);
+}
+
+static void on_record(ApiCall *call, const RegistryPage *page) {
+        const Record *stored = page->n_records > 0 ? page->records : NULL;
+        SetCall *set = set_of(call);
+
+        if (set->method != HTTP_GET)
+                set_write(set, stored);
+        else if (!stored)
+                api_call_require_level(call, sets_need, reply_missing);
+        else if (stored->is_bad)
+                api_call_error(call, 500,
+                               "the record of set %s is damaged (%s): the next apply that changes "
+                               "the set replaces it",
+                               set->name, stored->why_bad);
+        else
+                reply_record(call, stored);
+}
+
+static void set_read(ApiCall *call) {
+        const RegistryRange range = { .key = key_of(set_of(call)) };
+
+        api_call_read(call, &range, on_record);
+}
+
+static void set_put(SetCall *set) {
+        ApiCall *call = &set->call;
+        Diag diag = { 0 };
+        size_t n_bytes;
+        const char *body = http_exchange_body(call->exchange, &n_bytes);
+        int r;
+
+        if (n_bytes > SET_RECORD_MAX_BYTES) {
+                api_call_error(call, 413, "the record of a set may have %d bytes at most",
+                               SET_RECORD_MAX_BYTES);
+                return;
+        }
+        r = set_record_decode(body, n_bytes, &set->record, &diag);
+        if (r == 0)
+                r = api_call_name_author(call, &set->record.by);
+        set->record.at_s = env_wall_us(loop_env(registry_loop(call->api->registry))) / US_PER_S;
+
+        if (r == -EBADMSG)
+                api_call_error(call, 400, "unable to decode body: %s", diag.message);
+        else if (r < 0)
+                api_call_fail(call, r);
+        else
+                api_call_require_level(call, sets_need, set_read);
+}
+
+void api_set(Api *api, HttpExchange *exchange, const char *name) {
+        static const ApiCallVtable vtable = { .free = set_free, .audit = set_audit };
+        HttpMethod method = http_exchange_method(exchange);
+        SetCall *set;
+
+        if (method == HTTP_PUT && !api_check_content_type(api, exchange))
+                return;
+        if (!unit_set_is_valid(name)) {
+                api_reply_error(api, exchange, 400,
+                                "invalid name of a set: it must have at most %d letters, digits "
+                                "and \"-_.\"",
+                                UNIT_SET_MAX_BYTES);
+                return;
+        }
+
+        set = api_call_new(sizeof(*set), api, exchange, &vtable);
+        if (!set)
+                return;
+        set->method = method;
+        memcpy(set->name, name, strlen(name) + 1);
+        if (method == HTTP_PUT)
+                set_put(set);
+        else
+                set_read(&set->call);
+}
