@@ -135,6 +135,71 @@ START_TEST(test_an_exclusive_unit_whose_successor_fails_is_taken_back) {
 }
 END_TEST
 
+#define MINUTES   "[X-Fleet]\nHealthyFor=5min\n"
+#define EXCLUSIVE "[Service]\nTimeoutStopSec=3\n[X-Fleet]\nExclusive=true\n"
+
+static void move_into_period(Sim *sim, const char *text) {
+        set_up(sim, text, 1);
+        rig_set(&sim->rig, "order" DRAIN, "{}");
+        sim_wait_state(sim, 1, "a.service", "provisional", 10000);
+}
+
+/* The period is longer than MOVE_PATIENCE_US, and a new leader takes over in it. */
+START_TEST(test_a_move_lasts_for_the_healthy_period) {
+        for (unsigned is_exclusive = 0; is_exclusive < 2; is_exclusive++) {
+                Sim sim;
+
+                move_into_period(&sim, is_exclusive ? EXCLUSIVE MINUTES : MINUTES);
+                rig_run_ms(&sim.rig, 100000);
+                engine_set_disabled(sim.machines[0].engine, true);
+                rig_run_ms(&sim.rig, 199000);
+                ck_assert(!says(&sim, "progress" DRAIN, "done"));
+                ck_assert_uint_eq(count_on(&sim, 0), !is_exclusive);
+                ck_assert_uint_eq(watch_drain(&sim, 1, 3000).n_down_most, 0);
+                ck_assert(says(&sim, "progress" DRAIN, "\"moved\":1"));
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+START_TEST(test_a_successor_that_ends_in_its_period_is_taken_back) {
+        for (unsigned i = 0; i < 6; i++) {
+                const bool is_exclusive = i >= 3;
+                Sim sim;
+
+                move_into_period(&sim, is_exclusive ? EXCLUSIVE MINUTES : MINUTES);
+                rig_run_ms(&sim.rig, 200000);
+                if (i % 3 == 2)
+                        fake_machine_unit_fall(sim.machines[1].fake, "a.service");
+                else
+                        fake_machine_unit_exit(sim.machines[1].fake, "a.service", i % 3);
+                (void)watch_drain(&sim, 1, 10000);
+                ck_assert(says(&sim, "progress" DRAIN, "stuck"));
+                ck_assert_uint_eq(count_on(&sim, 0), 1);
+                ck_assert_uint_eq(count_on(&sim, 1), 0);
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "a.service"),
+                                  1 + is_exclusive);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+/* Before the lease of its machine has ended. */
+START_TEST(test_a_silent_successor_is_taken_back) {
+        Sim sim;
+
+        move_into_period(&sim, SLOW);
+        sim_cut(&sim, 1, true);
+        rig_run_ms(&sim.rig, 7500);
+        ck_assert(says(&sim, "placement/a.service", "\"machine\":\"0000"));
+        (void)watch_drain(&sim, 1, 30000);
+        ck_assert(says(&sim, "progress" DRAIN, "has not answered since"));
+        ck_assert_uint_eq(count_on(&sim, 0), 1);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "a.service"), 1);
+        sim_done(&sim);
+}
+END_TEST
+
 /* The successor's machine is only records, so that the test can choose its states. */
 static void set_successor(Sim *sim, const char *active) {
         char state[128];
@@ -299,6 +364,9 @@ int main(void) {
                 test_a_drain_moves_exclusive_units_one_by_one,
                 test_a_unit_whose_successor_fails_is_taken_back,
                 test_an_exclusive_unit_whose_successor_fails_is_taken_back,
+                test_a_move_lasts_for_the_healthy_period,
+                test_a_successor_that_ends_in_its_period_is_taken_back,
+                test_a_silent_successor_is_taken_back,
                 test_a_unit_outlasts_those_that_would_stop_with_it,
                 test_a_unit_runs_on_if_its_new_machine_refuses_it_or_dies,
                 test_broken_units_do_not_hold_a_drain_up,

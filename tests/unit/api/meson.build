@@ -6,7 +6,7 @@ foreach name : ['access', 'checkup', 'checkup-store', 'evictions', 'lists', 'mem
     suite: 'unit', env: ['CK_FORK=no'], timeout: 300)
 endforeach
 
-foreach name : ['events', 'list-parts', 'wait', 'wait-globals', 'wait-life', 'wait-outcomes', 'wait-time']
+foreach name : ['events', 'list-parts', 'wait', 'wait-globals', 'wait-health', 'wait-life', 'wait-outcomes', 'wait-time']
   test('api ' + name,
     executable('test-api-' + name, 'test-' + name + '.c', 'waiting.c', 'fixture.c', dependencies: unit_test,
       link_with: [api, http, virtual_env, fakes, registry, store, model, unit, loop, base]),

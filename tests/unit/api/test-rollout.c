@@ -52,6 +52,10 @@ static const Row rows[] = {
         { TWO("3", "4", ",\"upto\":\"m1\""),
           "{" FORMER(OLD) "," OPTIONS("true") ",\"upto\":\"m1\"}", 204,
           TWO("3", "4", ",\"upto\":\"m1\""), NULL },
+        /* Only content: the last request that the next machine has had is the former one. */
+        { TWO("3", "4", ",\"upto\":\"m1\""),
+          "{" FORMER(OLD) ",\"keepRunning\":true,\"upto\":\"m2\"}", 204,
+          TWO("3", "4", ",\"keeps\":3,\"upto\":\"m2\""), NULL },
         /* One that has been restarted meanwhile gets a number above that. */
         { TWO("3", "4", ",\"restarts\":{\"m1\":5,\"m2\":6,\"m3\":7},\"upto\":\"m1\""),
           "{" FORMER(OLD) ",\"upto\":\"m2\"}", 204,
