@@ -252,6 +252,8 @@ static int machine_take_record(ClusterMachine *machine, const Record *record) {
         machine->merged = merged;
         machine->memory_mib = room_of_metadata(&merged);
         machine->refused = refused;
+        if (is_readable)
+                machine->level = record->machine.level;
         return 0;
 }
 

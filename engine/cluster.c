@@ -68,6 +68,7 @@ ClusterMachine *cluster_machine(Cluster *cluster, const char *id) {
         if (!machine)
                 return NULL;
 
+        machine->level = LEVEL_CURRENT;
         machine->id = strdup(id);
         if (!machine->id || hash_map_put(&cluster->machines, &machine->node, machine->id) < 0) {
                 free(machine->id);

@@ -56,6 +56,7 @@ struct ClusterMachine {
         Metadata configured;    /* from its record, over its facts */
         Metadata over;          /* from the metadata record */
         Metadata merged;        /* both */
+        FeatureLevel level;     /* from its last readable record; without one, ours */
         Refusals refused;       /* from its record */
         List rows;              /* ClusterRow.machine_node */
         size_t n_rows;          /* how many */

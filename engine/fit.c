@@ -221,8 +221,12 @@ static Misfit find_room(const ClusterUnit *unit, const ClusterMachine *machine) 
                      room_left_mib(machine, row && row->is_wanted ? row->wanted.memory_mib : 0));
 }
 
+bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine) {
+        return machine->level < LEVEL_CURRENT && machine->level < level_needed_by_unit(unit->name);
+}
+
 static bool admits(const ClusterUnit *unit, const ClusterMachine *machine) {
-        if (!home_allows(unit, machine))
+        if (!home_allows(unit, machine) || fit_lacks_level(unit, machine))
                 return false;
         return machine->is_present && requirements_allow_machine(unit->requirements, machine->id) &&
                !why_refused(unit, machine) && !is_closed_to(unit, machine);
@@ -265,6 +269,8 @@ static Misfit explain_alone(const ClusterUnit *unit, const ClusterMachine *machi
                 return (Misfit){ .kind = MISFIT_METADATA, .key = key };
         if (is_closed_to(unit, machine))
                 return (Misfit){ .kind = MISFIT_DRAINED };
+        if (fit_lacks_level(unit, machine))
+                return (Misfit){ .kind = MISFIT_LEVEL };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
         return (Misfit){ .kind = MISFIT_NONE };

@@ -16,6 +16,7 @@ typedef enum MisfitKind {
         MISFIT_HOME, /* its data is elsewhere (engine/home.h) */
         MISFIT_METADATA,
         MISFIT_DRAINED,
+        MISFIT_LEVEL,    /* its fleetd is too old for the unit (lib/model/level.h) */
         MISFIT_REFUSED,  /* the machine cannot run it: `why` */
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */
         MISFIT_CONFLICT, /* with `other`, from either side */
@@ -51,6 +52,9 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
 /* Do MachineID and MachineMetadata allow the machine, and does it accept the unit? Other units do not
  * matter here. */
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine);
+
+/* Is the machine's fleetd too old for the unit? */
+bool fit_lacks_level(const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* Would the unit's own Conflicts keep it off the machine, whatever the unit's name is? */
 bool fit_excludes_itself(const ClusterUnit *unit, const ClusterMachine *machine);

@@ -126,6 +126,9 @@ static int append_misfit(Buf *out, const Why *why, const ClusterMachine *machine
         switch (misfit.kind) {
         case MISFIT_DRAINED:
                 return buf_printf(out, "%.8s: is drained", machine->id);
+        case MISFIT_LEVEL:
+                return buf_printf(out, "%.8s: its fleetd does not support %s: upgrade it",
+                                  machine->id, level_feature(level_needed_by_unit(unit->name)));
         case MISFIT_MEMORY:
                 return append_memory(out, machine, &misfit);
         case MISFIT_REPLACES:
@@ -259,9 +262,24 @@ static int append_count(Buf *out, size_t n, size_t n_rest, const char *what) {
         return buf_printf(out, "%s%zu %s", out->n_bytes > 0 ? ", " : "", n, what);
 }
 
+/* The unnamed machines of the pool that are too old, and neither drained nor full. */
+static size_t count_too_old(const Why *why, const CandidatesPool *pool) {
+        size_t n = 0;
+
+        if (level_needed_by_unit(why->unit->name) == LEVEL_BASE)
+                return 0;
+        for (size_t i = why->n_close; i < pool->n_machines; i++) {
+                const ClusterMachine *machine = why->candidates->cluster->by_id[pool->ranks[i]];
+
+                n += fit_lacks_level(why->unit, machine) && !machine->is_drained &&
+                     why->unit->requirements->memory_mib <= room_left_mib(machine, 0);
+        }
+        return n;
+}
+
 /* What is in the way on the unnamed machines of the pool. The named ones are its first. */
 static int append_taken(const Why *why, const CandidatesPool *pool, size_t n_rest, Buf *out) {
-        size_t n_drained = pool->n_drained, n_full = pool->n_full;
+        size_t n_drained = pool->n_drained, n_full = pool->n_full, n_old = count_too_old(why, pool);
         int r;
 
         for (size_t i = 0; i < why->n_close; i++) {
@@ -275,8 +293,11 @@ static int append_taken(const Why *why, const CandidatesPool *pool, size_t n_res
         r = append_count(out, n_drained, n_rest, "drained");
         if (r == 0)
                 r = append_count(out, n_full, n_rest, "with too little memory left");
+        if (r == 0)
+                r = append_count(out, n_old, n_rest, "with too old a fleetd");
         return r < 0 ? r
-                     : append_count(out, pool->n_machines - why->n_close - n_drained - n_full,
+                     : append_count(out,
+                                    pool->n_machines - why->n_close - n_drained - n_full - n_old,
                                     n_rest, "conflicts");
 }
 

@@ -197,6 +197,7 @@ static void apply_state(MirrorUnit *unit, int machine, StoreBytes value, bool is
         unit->state_generation[machine] = record.generation;
         unit->state_us[machine] = now_us;
         unit->has_failed[machine] = record.why;
+        unit->is_provisional[machine] = record.is_provisional;
         (void)snprintf(unit->active[machine], sizeof(unit->active[machine]), "%s",
                        unit->has_state[machine] ? record.active : "");
         (void)snprintf(unit->hash[machine], sizeof(unit->hash[machine]), "%s",

@@ -52,6 +52,7 @@ typedef struct MirrorUnit {
         /* when its state record from that machine was written */
         uint64_t state_us[SIM_MACHINES_MAX];
         bool has_failed[SIM_MACHINES_MAX];            /* its request, as reported */
+        bool is_provisional[SIM_MACHINES_MAX];        /* as reported */
         char active[SIM_MACHINES_MAX][24];            /* as reported */
         char hash[SIM_MACHINES_MAX][UNIT_HASH_BYTES]; /* of the file there, as reported */
 } MirrorUnit;

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "lib/model/health.h"
+#include "lib/unit/update.h"
 #include "tests/sim/story.h"
 
 enum {
@@ -47,15 +49,24 @@ static bool is_settled(const Story *story, size_t machine) {
                !story->no_quorum_until_us && !story->is_full_until_us;
 }
 
+/* No unit of a story has a period of its own. */
+static bool is_provisional(const Story *story, const MirrorUnit *record, size_t machine) {
+        return record->is_provisional[machine] &&
+               now_us(story) - record->state_us[machine] <
+                       (uint64_t)(UPDATE_HEALTHY_DEFAULT_MS + HEALTH_OVERDUE_MS) * US_PER_MS;
+}
+
 /* Is the unit scheduled to a machine that does not run it, for example because it failed there, or
- * because the machine has another ID? Then leftover copies keep running (docs/records.md, "Copies
+ * because the machine has another ID; or is it in its healthy period there? Then leftover copies
+ * keep running (docs/records.md, "Copies
  * too many"). */
 static bool is_awaited(const Story *story, const StoryUnit *unit) {
         const MirrorUnit *record = &story->mirror.units[unit - story->units];
 
         for (size_t i = 0; unit->kind != STORY_GLOBAL && i < story->options.n_machines; i++)
                 if (record->rows[i].exists &&
-                    !fake_machine_unit_is_active(story->sim.machines[i].fake, unit->name))
+                    (!fake_machine_unit_is_active(story->sim.machines[i].fake, unit->name) ||
+                     is_provisional(story, record, i)))
                         return true;
         return record->is_placed &&
                mirror_machine(&story->mirror, record->machine, strlen(record->machine)) < 0;

@@ -177,8 +177,7 @@ START_TEST(test_a_successor_that_ends_in_its_period_is_taken_back) {
                 ck_assert(says(&sim, "progress" DRAIN, "stuck"));
                 ck_assert_uint_eq(count_on(&sim, 0), 1);
                 ck_assert_uint_eq(count_on(&sim, 1), 0);
-                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "a.service"),
-                                  1 + is_exclusive);
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "a.service"), 1);
                 sim_done(&sim);
         }
 }

@@ -259,6 +259,41 @@ START_TEST(test_a_gained_machine_never_runs_the_former_content) {
 }
 END_TEST
 
+static void set_level(Cluster *cluster, const char *id, FeatureLevel level) {
+        const Record record = { .key = { .kind = RECORD_MACHINE, .machine = id },
+                                .machine.level = level };
+
+        ck_assert_int_eq(cluster_apply(cluster, &record), 0);
+        view_plan(cluster);
+        view_commit(cluster);
+}
+
+START_TEST(test_an_old_machine_gets_no_unit_that_it_would_misread) {
+        Record record = { .key = { .kind = RECORD_UNIT, .unit = "q.container" } };
+        const ClusterUnit *unit;
+        Cluster cluster;
+
+        set_up(&cluster, "");
+        for (char id[] = "n0"; id[1] < '7'; id[1]++)
+                set_level(&cluster, id, LEVEL_BASE);
+        record.unit = cluster_find_unit(&cluster, "a.service")->record;
+        ck_assert_int_eq(cluster_apply(&cluster, &record), 0);
+        view_plan(&cluster);
+        unit = cluster_find_unit(&cluster, "q.container");
+        ck_assert_ptr_null(unit->wanted.machine);
+        ck_assert_ptr_nonnull(strstr(unit->wanted.why,
+                                     "m1: its fleetd does not support Quadlet files: upgrade it"));
+        ck_assert_ptr_nonnull(strstr(unit->wanted.why, "and 2 more: with too old a fleetd"));
+
+        set_level(&cluster, "m3", LEVEL_QUADLET);
+        ck_assert_pstr_eq(unit->wanted.machine, "m3");
+        view_machine_bad(&cluster, "m3", 1);
+        view_plan(&cluster);
+        ck_assert_pstr_eq(unit->wanted.machine, "m3");
+        cluster_done(&cluster);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_verdict_rewrites_no_row,
@@ -269,6 +304,7 @@ int main(void) {
                 test_a_global_unit_loses_machines_when_the_rollout_ends,
                 test_new_content_that_fits_nowhere_stops_nothing,
                 test_a_gained_machine_never_runs_the_former_content,
+                test_an_old_machine_gets_no_unit_that_it_would_misread,
         };
 
         return tests_run("engine updates", tests, ELEMENTSOF(tests));
