@@ -377,14 +377,17 @@ static void spare(Predictor *p, Entry *entry) {
                 spare(p, entry_of(p, container_of(node, ClusterFollow, companion_node)->peer));
 }
 
-/* Lets twice as many ranked units go each time, until the members fit. Returns as trial(). */
+/* Lets twice as many ranked units go each time, until the members fit. It begins with one, since
+ * trials that fail take longest: the engine searches all machines. Returns as trial(). */
 static int widen(Predictor *p) {
         size_t n = 0;
-        int r;
+        int r = 0;
 
-        while ((r = trial(p)) == 0 && n < p->n_pruned)
+        while (r == 0 && n < p->n_pruned) {
                 for (size_t end = n > 0 ? 2 * n : 1; n < end && n < p->n_pruned; n++)
                         let_go(p, p->ranked[n]);
+                r = trial(p);
+        }
         return r;
 }
 

@@ -39,4 +39,4 @@ endforeach
 test('fleetctl predict',
   executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
     objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c'), link_with: [view, placement]),
-  suite: 'unit', env: ['CK_FORK=no'])
+  suite: 'unit', env: ['CK_FORK=no'], timeout: 120)

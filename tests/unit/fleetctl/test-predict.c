@@ -211,6 +211,16 @@ static const Situation situations[] = {
             { "b@1.service", APART "\nMachineMetadata=n=1", "after old@1.service" },
             { "old@1.service" },
             { "old@2.service" } } },
+        { "pairs, although one would do",
+          { G2, G2 },
+          { { "old1.service", "Memory=2G", "m1" },
+            { "old2.service", "Memory=2G", "m2" },
+            { "x.service", "", "m2" },
+            { "y.service", "", "m2" } },
+          { { "a.service", "Memory=1G", "after old1.service" },
+            { "b.service", "Memory=1G", "after old2.service" },
+            { "old1.service" },
+            { "old2.service" } } },
         { "room beside",
           { G2, G2 },
           { { "old.service", "Conflicts=new.service", "m1" } },
@@ -299,7 +309,7 @@ static void check_situation(const Situation *s) {
         }
 }
 
-START_TEST(test_situations) {
+START_TEST(test_predictions_in_given_situations) {
         for (size_t i = 0; i < ELEMENTSOF(situations); i++)
                 check_situation(&situations[i]);
 }
@@ -318,7 +328,7 @@ static int predict_and_forget(void *context) {
 }
 
 /* Not fault_sweep(): the engine can do without some allocations. */
-START_TEST(test_out_of_memory) {
+START_TEST(test_prediction_without_memory) {
         for (size_t i = 0; i < ELEMENTSOF(situations); i++) {
                 _cleanup_(lists_done) Lists lists = { 0 };
                 bool has_failed = true;
@@ -514,7 +524,7 @@ static bool check_predecessors(World *world, Lists *lists, uint64_t seed, size_t
         return has_any;
 }
 
-START_TEST(test_random) {
+START_TEST(test_predictions_agree_with_the_leader) {
         size_t n_reasons = 0, n_successors = 0;
 
         for (uint64_t seed = 0; seed < N_SEEDS; seed++) {
@@ -537,7 +547,9 @@ START_TEST(test_random) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_situations, test_out_of_memory, test_random };
+        const TTest *const tests[] = { test_predictions_in_given_situations,
+                                       test_prediction_without_memory,
+                                       test_predictions_agree_with_the_leader };
 
         return tests_run("predict", tests, ELEMENTSOF(tests));
 }
