@@ -315,6 +315,22 @@ START_TEST(test_predictions_in_given_situations) {
 }
 END_TEST
 
+START_TEST(test_only_a_listed_level_keeps_a_unit_off) {
+        _cleanup_(lists_done) Lists lists = { 0 };
+        Machine *machine;
+
+        lists_init(&lists);
+        machine = list_machine(&lists, "m1", "podman=5");
+        list_item(&lists, "a.container", "", JOB_STATE_LAUNCHED);
+        ck_assert_int_eq(predict(&lists), 0);
+        ck_assert_ptr_null(lists.items[0].why);
+
+        machine->has_level = true;
+        ck_assert_int_eq(predict(&lists), 0);
+        ck_assert_ptr_nonnull(lists.items[0].why);
+}
+END_TEST
+
 static int predict_and_forget(void *context) {
         Lists *lists = context;
         int r = predict(lists);
@@ -547,7 +563,8 @@ START_TEST(test_predictions_agree_with_the_leader) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_predictions_in_given_situations,
+        const TTest *const tests[] = { test_only_a_listed_level_keeps_a_unit_off,
+                                       test_predictions_in_given_situations,
                                        test_prediction_without_memory,
                                        test_predictions_agree_with_the_leader };
 
