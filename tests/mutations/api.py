@@ -58,7 +58,7 @@ MUTATIONS = [
      "tests/unit/api/test-rollout", "a start or stop gives no machine a version that has failed elsewhere"),
     ("wait-names-machines-too-early", "api/wait-rows.c",
      "if (!is_current(unit, &unit->rows[i]))",
-     "if (false)",
+     "if (!is_current(unit, &unit->rows[i]) && false)",
      "tests/unit/api/test-wait-globals", "a global unit is waited for on every machine that shall have it"),
     ("wait-names-lost-machines", "api/wait-rows.c",
      "if (machine->is_present && ",
