@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/checkup-judge.h"
+#include "lib/model/health.h"
 
 /* The leader */
 
@@ -151,26 +152,39 @@ static void judge_unit(Judge *judge, const CheckupView *view, const CheckupUnit 
                 judge_place(judge, view, unit);
 }
 
+static Expectation expectation_of(const CheckupRow *row) {
+        if (row->row.desired != JOB_STATE_LAUNCHED)
+                return EXPECT_NOTHING;
+        return job_run_is_of(row->unit->ended, row->row.generation, row->row.keeps) ? EXPECT_FINISH
+                                                                                    : EXPECT_START;
+}
+
 /* The agent has carried out the last request: is the unit still in the requested state? */
 static void judge_settled(Judge *judge, const CheckupRow *row) {
         const StateRecord *state = &row->state;
         const char *name = row->unit->name, *id = row->machine->id;
+        Expectation expectation = expectation_of(row);
+        Health health = health_judge(state, expectation).health;
 
         if (strcmp(state->hash, row->row.file) != 0)
                 judge_find(judge, name, "look at journalctl -u fleet there",
                            "on machine %s it has another content than it should", id);
-        else if (row->row.desired == JOB_STATE_LAUNCHED && streq(state->active, "failed"))
+        else if (health == HEALTH_FAILED && expectation == EXPECT_NOTHING)
+                judge_find(judge, name,
+                           "fleetctl status and fleetctl journal say why; a run that succeeds "
+                           "clears it, and so does fleetctl unload",
+                           "its last run has failed on machine %s", id);
+        else if (health == HEALTH_FAILED)
                 judge_find(judge, name,
                            "fleetctl status and fleetctl journal say why; fleetctl start "
                            "starts it again",
                            "it has failed on machine %s after it was started", id);
-        else if (row->row.desired == JOB_STATE_LAUNCHED && streq(state->active, "inactive") &&
-                 row->unit->ended != row->row.generation)
+        else if (health == HEALTH_ENDED)
                 judge_find(judge, name, NULL,
                            "it is meant to run and does not on machine %s: it ended by itself, or "
                            "somebody stopped it there",
                            id);
-        else if (strncmp(state->sub, "auto-restart", strlen("auto-restart")) == 0)
+        else if (health == HEALTH_RESTARTING)
                 judge_find(
                         judge, name, "fleetctl status and fleetctl journal say why",
                         "it does not keep running on machine %s: systemd starts it again and again",

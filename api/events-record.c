@@ -13,6 +13,7 @@ static Event of_unit(const UnitRecord *unit) {
                         .hash = unit->file,
                         .by = unit->by,
                         .generation = unit->generation,
+                        .keeps = unit->keeps,
                         .is_restart = unit->restart == unit->generation ||
                                       unit_record_last_generation(unit) > unit->generation };
 }

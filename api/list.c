@@ -173,5 +173,6 @@ UnitState list_state_of(const Record *record) {
                 .active = record->state.active,
                 .sub = record->state.sub,
                 .why = state_record_reason(&record->state),
+                .fell = record->state.fell,
         };
 }

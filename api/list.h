@@ -4,7 +4,7 @@
 /* What the routes of lists share: the parameters that say which part of a list is wanted
  * (docs/api.md), and the answer. */
 
-#include "api/api-private.h"
+#include "api/page-token.h"
 #include "lib/model/entity.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "api/api-private.h"
+#include "api/page-token.h"
 
 enum {
         TOKEN_SHORT_BYTES = 4,     /* limit, page */

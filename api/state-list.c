@@ -130,9 +130,10 @@ static int state_copy(const Record *record, UnitState *ret_state) {
         state.active = from->active ? strdup(from->active) : NULL;
         state.sub = from->sub ? strdup(from->sub) : NULL;
         state.why = why ? strdup(why) : NULL;
+        state.fell = from->fell ? strdup(from->fell) : NULL;
         if (!state.name || !state.machine_id || (*from->hash && !state.hash) ||
             (from->load && !state.load) || (from->active && !state.active) ||
-            (from->sub && !state.sub) || (why && !state.why)) {
+            (from->sub && !state.sub) || (why && !state.why) || (from->fell && !state.fell)) {
                 unit_state_done(&state);
                 return -ENOMEM;
         }

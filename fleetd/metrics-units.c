@@ -5,14 +5,26 @@
 
 #include "fleetd/metrics.h"
 #include "lib/base/metrics.h"
+#include "lib/model/health.h"
 
 enum { NAMED_UNITS_MAX = 100 /* per family */ };
+
+static Health health_of(const DumpUnit *unit) {
+        StateRecord state = unit->state; /* borrows */
+
+        if (!unit->has_state)
+                return HEALTH_IDLE;
+        state.waits = NULL; /* a unit that was stopped in order to wait is down all the same */
+        return health_judge(&state, streq_optional(unit->target, "launched") ? EXPECT_START
+                                                                             : EXPECT_NOTHING)
+                .health;
+}
 
 /* systemd's ActiveState; but a unit that could not even be started has failed, too. */
 static const char *state_of(const DumpUnit *unit) {
         if (!unit->has_state)
                 return "";
-        if (unit->state.why)
+        if (health_of(unit) == HEALTH_FAILED)
                 return "failed";
         return streq(unit->state.active, "refreshing") ? "reloading" : unit->state.active;
 }
@@ -36,13 +48,12 @@ static int append_states(const DumpUnit *units, size_t n_units, Buf *out) {
 
 static double has_failed(const DumpUnit *unit, const HostUnit *host_unit) {
         (void)host_unit;
-        return streq(state_of(unit), "failed");
+        return health_of(unit) == HEALTH_FAILED;
 }
 
 /* A plain kill(1) is no failure for systemd. Jobs never were active, so they do not count. */
 static double has_ended(const DumpUnit *unit, const HostUnit *host_unit) {
-        return streq_optional(unit->target, "launched") && streq(state_of(unit), "inactive") &&
-               host_unit && host_unit->was_active;
+        return health_of(unit) == HEALTH_ENDED && host_unit && host_unit->was_active;
 }
 
 static double count_restarts(const DumpUnit *unit, const HostUnit *host_unit) {

@@ -6,7 +6,7 @@
 
 #include "fleetctl/client/order.h"
 #include "fleetctl/client/patience.h"
-#include "lib/unit/active-state.h"
+#include "lib/model/health.h"
 
 enum { MS_PER_S = 1000 };
 
@@ -21,7 +21,16 @@ static int read_list(Care *care, ListKind kind, ListScope scope, Page *page) {
         return r;
 }
 
-int well_list_active(Care *care, const char *machine, StrList *names) {
+/* Without `why`: in GET state, that may just say what a unit that is up waits for. */
+static bool is_up(const UnitState *state, Expectation expectation) {
+        const StateRecord record = { .active = state->active,
+                                     .sub = state->sub,
+                                     .fell = state->fell };
+
+        return health_is_up(health_judge(&record, expectation).health);
+}
+
+static int list_up(Care *care, const char *machine, Expectation expectation, StrList *names) {
         _cleanup_(strlist_done) StrList ids = { 0 };
         _cleanup_(page_done) Page page = { 0 };
         int r = strlist_add(&ids, machine);
@@ -32,10 +41,14 @@ int well_list_active(Care *care, const char *machine, StrList *names) {
                 const UnitState *state = &page.states[i];
 
                 if (state->name && streq_optional(state->machine_id, machine) &&
-                    active_state_is_up(state->active))
+                    is_up(state, expectation))
                         r = strlist_add(names, state->name);
         }
         return r;
+}
+
+int well_list_active(Care *care, const char *machine, StrList *names) {
+        return list_up(care, machine, EXPECT_START, names);
 }
 
 /* A global unit names no machine. */
@@ -48,7 +61,7 @@ static bool is_meant_for(const Unit *unit, const char *machine) {
 static int look(Care *care, const char *machine, const StrList *names) {
         _cleanup_(strlist_done) StrList active = { 0 }, amiss = { 0 };
         _cleanup_(page_done) Page page = { 0 };
-        int r = well_list_active(care, machine, &active);
+        int r = list_up(care, machine, EXPECT_RUNNING, &active);
 
         for (size_t i = 0; r == 0 && i < names->n_items; i++)
                 if (!strlist_has(&active, names->items[i]))

@@ -11,7 +11,8 @@
 int well_list_active(Care *care, const char *machine, StrList *names);
 
 /* Wait until these units have been active there for --healthy-for, except those that are no longer meant
- * to run there. -ETIMEDOUT if one is not active after --timeout. */
+ * to run there. One that systemd had to restart since the boot does not count, even while it is up.
+ * -ETIMEDOUT if one is not healthy after --timeout. */
 int well_await(Care *care, const char *machine, const StrList *names);
 
 /* Give the units that are active there, but placed elsewhere, some time to stop. `names` becomes the

@@ -17,8 +17,8 @@ void news_done(News *news) {
         *news = (News){ 0 };
 }
 
-__attribute__((format(printf, 3, 4))) static int say(News *news, Health health, const char *format,
-                                                     ...) {
+__attribute__((format(printf, 3, 4))) static int say(News *news, HealthGroup health,
+                                                     const char *format, ...) {
         va_list arguments;
         char *text;
         int n;
@@ -47,7 +47,7 @@ static const char *request_words(const Event *before, const Event *event) {
 static int tell_requested(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
 
-        return say(news, HEALTH_INACTIVE, "%s%s%s", request_words(before, event),
+        return say(news, GROUP_INACTIVE, "%s%s%s", request_words(before, event),
                    event->by ? " by " : "", event->by ? event->by : "");
 }
 
@@ -60,7 +60,7 @@ static const char *why_moved_from(const Picture *picture, const char *machine, c
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine))
                 return "is drained";
         if (event->is_ordered)
-                return state && verdict_of_state(picture, state).health == HEALTH_FAILING
+                return state && verdict_of_state(picture, state).health == GROUP_FAILING
                                ? "could not run it"
                                : "had more than its share";
         return known->kind == EVENT_LEAVING ? "is leaving" : "no longer fits";
@@ -75,15 +75,14 @@ static int tell_placement(const Picture *picture, const Event *event, News *news
             streq_optional(before->why, event->why))
                 return 0;
         if (!name)
-                return event->why ? say(news, HEALTH_FAILING, "no machine fits: %s", event->why)
-                                  : 0;
+                return event->why ? say(news, GROUP_FAILING, "no machine fits: %s", event->why) : 0;
         if (event->why)
-                return say(news, HEALTH_FAILING, "stranded on %s: %s", name, event->why);
+                return say(news, GROUP_FAILING, "stranded on %s: %s", name, event->why);
         if (before->machine && !streq(before->machine, event->machine))
-                return say(news, HEALTH_UNSETTLED, "moved to %s: %s %s", name,
+                return say(news, GROUP_UNSETTLED, "moved to %s: %s %s", name,
                            picture_machine_name(picture, before->machine),
                            why_moved_from(picture, before->machine, event));
-        return say(news, HEALTH_INACTIVE, "placed on %s%s", name,
+        return say(news, GROUP_INACTIVE, "placed on %s%s", name,
                    before->why ? ", which fits now" : "");
 }
 
@@ -106,7 +105,7 @@ static int tell_state(const Picture *picture, const Event *event, News *news) {
 static int tell_removed(const Picture *picture, const Event *event, News *news) {
         if (!picture_has_machine(picture, event->machine))
                 return 0;
-        return say(news, HEALTH_INACTIVE, "removed from %s",
+        return say(news, GROUP_INACTIVE, "removed from %s",
                    picture_machine_name(picture, event->machine));
 }
 
@@ -116,23 +115,23 @@ static int tell_machine(const Picture *picture, const Event *event, News *news) 
         if (before && before->kind == event->kind)
                 return 0;
         if (event->kind == EVENT_MEMBER)
-                return say(news, HEALTH_ACTIVE, before ? "is back" : "has joined");
+                return say(news, GROUP_ACTIVE, before ? "is back" : "has joined");
         if (event->kind == EVENT_LEAVING)
-                return say(news, HEALTH_UNSETTLED, "is leaving, and hands over its units");
+                return say(news, GROUP_UNSETTLED, "is leaving, and hands over its units");
         if (event->kind == EVENT_EVICTED)
-                return say(news, HEALTH_UNSETTLED, "was evicted, so its units move");
+                return say(news, GROUP_UNSETTLED, "was evicted, so its units move");
         if (before && before->kind == EVENT_LEAVING)
-                return say(news, HEALTH_INACTIVE, "has left");
-        return say(news, HEALTH_FAILING, "is lost");
+                return say(news, GROUP_INACTIVE, "has left");
+        return say(news, GROUP_FAILING, "is lost");
 }
 
 static int tell_order(const Picture *picture, const Event *event, News *news) {
         if (event->kind == EVENT_UNDRAINED)
-                return say(news, HEALTH_ACTIVE, "takes units again");
+                return say(news, GROUP_ACTIVE, "takes units again");
         if (event->kind == EVENT_DRAINED &&
             picture_find(picture, PICTURE_DRAINS, NULL, event->machine))
                 return 0;
-        return say(news, HEALTH_UNSETTLED, "%s%s%s",
+        return say(news, GROUP_UNSETTLED, "%s%s%s",
                    event->kind == EVENT_DRAINED ? "is drained" : "is asked to reboot",
                    event->by ? " by " : "", event->by ?: "");
 }
@@ -142,7 +141,7 @@ static int tell(const Picture *picture, const Event *event, News *news) {
         case EVENT_REQUESTED:
                 return tell_requested(picture, event, news);
         case EVENT_DESTROYED:
-                return say(news, HEALTH_INACTIVE, "destroyed");
+                return say(news, GROUP_INACTIVE, "destroyed");
         case EVENT_PLACED:
         case EVENT_UNPLACED:
                 return tell_placement(picture, event, news);
@@ -160,12 +159,12 @@ static int tell(const Picture *picture, const Event *event, News *news) {
         case EVENT_REBOOTING:
                 return tell_order(picture, event, news);
         case EVENT_LEADER:
-                return event->machine ? say(news, HEALTH_INACTIVE, "leads the cluster")
-                                      : say(news, HEALTH_UNSETTLED, "has no leader");
+                return event->machine ? say(news, GROUP_INACTIVE, "leads the cluster")
+                                      : say(news, GROUP_UNSETTLED, "has no leader");
         case EVENT_RETAINED:
                 if (event->n_machines == 0)
-                        return say(news, HEALTH_ACTIVE, "moves the units of lost machines again");
-                return say(news, HEALTH_FAILING,
+                        return say(news, GROUP_ACTIVE, "moves the units of lost machines again");
+                return say(news, GROUP_FAILING,
                            "has lost too many machines at once: the units of %" PRIu64
                            " stay where they are",
                            event->n_machines);

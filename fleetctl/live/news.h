@@ -9,7 +9,7 @@
 typedef struct News {
         uint64_t revision;
         uint64_t at_ms; /* as in Event */
-        Health health;
+        HealthGroup health;
         bool is_of_unit;
         char *subject; /* a unit, a machine, or "cluster" */
         char *text;

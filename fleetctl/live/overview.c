@@ -30,9 +30,9 @@ static int compare_units(const void *first, const void *second) {
 
 /* Only failures change the order, so that machines stay in place while units come and go. */
 static int machine_rank(const OverviewMachine *machine) {
-        if (machine->verdict.health == HEALTH_FAILING)
+        if (machine->verdict.health == GROUP_FAILING)
                 return 0;
-        return machine->n_units[HEALTH_FAILING] > 0 ? 1 : 2;
+        return machine->n_units[GROUP_FAILING] > 0 ? 1 : 2;
 }
 
 static int compare_machines(const void *first, const void *second) {
@@ -102,8 +102,8 @@ static void add_machines(Overview *overview, const Picture *picture) {
 
 /* The name of a health selects by that alone: "active" is also part of "inactive". */
 static bool matches(const char *name, const Verdict *verdict, const char *match) {
-        for (Health health = 0; health < _HEALTH_MAX; health++)
-                if (streq(health_to_string(health), match))
+        for (HealthGroup health = 0; health < _GROUP_MAX; health++)
+                if (streq(health_group_to_string(health), match))
                         return verdict->health == health;
         return strcasestr(name, match) || strcasestr(verdict->word, match);
 }

@@ -20,7 +20,7 @@ typedef struct OverviewMachine {
         const char *name;
         const char *address; /* or NULL */
         Verdict verdict;
-        size_t n_units[_HEALTH_MAX];
+        size_t n_units[_GROUP_MAX];
         size_t n_all_units;
 } OverviewMachine;
 
@@ -34,8 +34,8 @@ typedef struct Overview {
         size_t n_news;
 
         /* Of the whole cluster, whatever matches. */
-        size_t totals[_HEALTH_MAX]; /* units */
-        size_t n_present;           /* machines */
+        size_t totals[_GROUP_MAX]; /* units */
+        size_t n_present;          /* machines */
         size_t n_lost;
         Diag alarm; /* what is wrong with all of it, or with our connection; or empty */
 } Overview;

@@ -1,75 +1,107 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Judges units and machines. */
+/* Puts the health of units, and the state of machines, into groups and words. */
 
 #include "fleetctl/live/verdict.h"
 
-const char *health_to_string(Health health) {
-        static const char *const words[_HEALTH_MAX] = { "failing", "unsettled", "active",
-                                                        "inactive" };
+#include "lib/model/health.h"
+#include "lib/model/record-job.h"
+
+const char *health_group_to_string(HealthGroup health) {
+        static const char *const words[_GROUP_MAX] = { "failing", "unsettled", "active",
+                                                       "inactive" };
 
         return words[health];
 }
 
-static Verdict verdict_of_inactive(const Picture *picture, const Event *state) {
-        const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
+static Expectation expectation_of(const Picture *picture, const Event *request,
+                                  const Event *state) {
         const Event *job = picture_find(picture, PICTURE_JOBS, state->unit, NULL);
 
         if (!request || !streq(request->desired, "launched"))
-                return (Verdict){ HEALTH_INACTIVE, "stopped" };
+                return EXPECT_NOTHING;
+        return job && job_run_is_of(job->generation, state->generation, request->keeps)
+                       ? EXPECT_FINISH
+                       : EXPECT_START;
+}
+
+static Verdict verdict_of_end(const Picture *picture, const Event *request, const Event *state,
+                              HealthVerdict judged) {
         if (state->generation < request->generation)
-                return (Verdict){ HEALTH_UNSETTLED, "pending" };
-        if (job && job->generation == state->generation)
-                return (Verdict){ HEALTH_INACTIVE, "finished" };
+                return (Verdict){ GROUP_UNSETTLED, "pending" };
+        if (judged.health == HEALTH_FINISHED)
+                return (Verdict){ GROUP_INACTIVE, "finished" };
         /* Global units have no placement, and the store does not know whether they are jobs. */
         if (!picture_find(picture, PICTURE_PLACEMENTS, state->unit, NULL))
-                return (Verdict){ HEALTH_INACTIVE, "ended" };
-        return (Verdict){ HEALTH_UNSETTLED, "ended",
-                          "it ended by itself, or somebody stopped it there" };
+                return (Verdict){ GROUP_INACTIVE, "ended" };
+        return (Verdict){ GROUP_UNSETTLED, "ended", judged.why };
+}
+
+static Verdict verdict_of_up(const Event *state, HealthVerdict judged) {
+        if (state->waits)
+                return (Verdict){ GROUP_UNSETTLED, "waiting", state->waits };
+        if (!streq(state->active, "active"))
+                return (Verdict){ GROUP_UNSETTLED, state->active }; /* it is reloading */
+        return (Verdict){ judged.health == HEALTH_RECOVERED ? GROUP_UNSETTLED : GROUP_ACTIVE,
+                          streq(state->sub, "running") ? "running" : "active", judged.why };
 }
 
 Verdict verdict_of_state(const Picture *picture, const Event *state) {
-        if (state->why || streq(state->active, "failed"))
-                return (Verdict){ HEALTH_FAILING, "failed",
-                                  state->why ? state->why
-                                             : "it did not keep running; its journal says why" };
-        if (begins_with(state->sub, "auto-restart"))
-                return (Verdict){ HEALTH_FAILING, "restarting",
-                                  "it has ended, and systemd will start it again" };
-        if (state->waits)
-                return (Verdict){ HEALTH_UNSETTLED, "waiting", state->waits };
-        if (streq(state->active, "active"))
-                return (Verdict){ state->fell ? HEALTH_UNSETTLED : HEALTH_ACTIVE,
-                                  streq(state->sub, "running") ? "running" : "active",
-                                  state->fell };
-        if (streq(state->active, "inactive"))
-                return verdict_of_inactive(picture, state);
-        return (Verdict){ HEALTH_UNSETTLED, state->active };
+        const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
+        const StateRecord record = { .active = state->active,
+                                     .sub = state->sub,
+                                     .waits = state->waits,
+                                     .why = state->why,
+                                     .fell = state->fell };
+        HealthVerdict judged = health_judge(&record, expectation_of(picture, request, state));
+
+        switch (judged.health) {
+        case HEALTH_FAILED:
+                return (Verdict){ GROUP_FAILING, "failed",
+                                  state->why ?: "it did not keep running; its journal says why" };
+        case HEALTH_RESTARTING:
+                return (Verdict){ GROUP_FAILING, "restarting", judged.why };
+        case HEALTH_WAITING:
+                return (Verdict){ GROUP_UNSETTLED, "waiting", judged.why };
+        case HEALTH_IDLE:
+                return (Verdict){ GROUP_INACTIVE, "stopped" };
+        case HEALTH_FINISHED:
+        case HEALTH_ENDED:
+                return verdict_of_end(picture, request, state, judged);
+        case HEALTH_PROVISIONAL:
+        case HEALTH_UP:
+        case HEALTH_RECOVERED:
+                return verdict_of_up(state, judged);
+        case HEALTH_STARTING:
+        case HEALTH_STOPPING:
+                break;
+        }
+        return (Verdict){ GROUP_UNSETTLED, state->active };
 }
 
 Verdict verdict_of_request(const Picture *picture, const Event *request) {
         const Event *placement = picture_find(picture, PICTURE_PLACEMENTS, request->unit, NULL);
 
         if (streq(request->desired, "inactive"))
-                return (Verdict){ HEALTH_INACTIVE, "inactive" };
+                return (Verdict){ GROUP_INACTIVE, "inactive" };
         if (placement && !placement->machine)
-                return (Verdict){ HEALTH_FAILING, "unplaced", placement->why };
+                return (Verdict){ GROUP_FAILING, "unplaced", placement->why };
         if (placement && !picture_has_machine(picture, placement->machine))
-                return (Verdict){ HEALTH_FAILING, "stranded",
+                return (Verdict){ GROUP_FAILING, "stranded",
                                   placement->why ? placement->why : "its machine is missing" };
-        return (Verdict){ HEALTH_UNSETTLED, "pending" };
+        return (Verdict){ GROUP_UNSETTLED, "pending" };
 }
 
 Verdict verdict_of_machine(const Picture *picture, const Event *machine) {
         const Event *leader = picture_next(picture, PICTURE_LEADER, NULL);
 
         if (machine->kind == EVENT_GONE)
-                return (Verdict){ HEALTH_FAILING, "lost" };
+                return (Verdict){ GROUP_FAILING, "lost" };
         if (machine->kind == EVENT_LEAVING)
-                return (Verdict){ HEALTH_UNSETTLED, "leaving" };
+                return (Verdict){ GROUP_UNSETTLED, "leaving" };
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine->machine))
-                return (Verdict){ HEALTH_UNSETTLED, "drained" };
-        return (Verdict){ HEALTH_ACTIVE, leader && streq(leader->machine, machine->machine)
-                                                 ? "leader"
-                                                 : "member" };
+                return (Verdict){ GROUP_UNSETTLED, "drained" };
+        return (Verdict){ GROUP_ACTIVE, leader && streq(leader->machine, machine->machine)
+                                                ? "leader"
+                                                : "member" };
 }

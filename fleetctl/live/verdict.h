@@ -6,20 +6,20 @@
 #include "fleetctl/live/picture.h"
 
 /* Worst first. */
-typedef enum Health {
-        HEALTH_FAILING,
-        HEALTH_UNSETTLED, /* on its way, up again after a fall, or ended unasked */
-        HEALTH_ACTIVE,
-        HEALTH_INACTIVE,
-        _HEALTH_MAX,
-} Health;
+typedef enum HealthGroup {
+        GROUP_FAILING,
+        GROUP_UNSETTLED, /* on its way, up again after a fall, or ended unasked */
+        GROUP_ACTIVE,
+        GROUP_INACTIVE,
+        _GROUP_MAX,
+} HealthGroup;
 
 /* "failing", "unsettled", "active" or "inactive". Static. */
-const char *health_to_string(Health health);
+const char *health_group_to_string(HealthGroup health);
 
 /* Strings are static, or borrowed from the arguments. */
 typedef struct Verdict {
-        Health health;
+        HealthGroup health;
         const char *word;
         const char *why; /* or NULL */
 } Verdict;

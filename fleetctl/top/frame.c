@@ -24,7 +24,7 @@ enum {
 /* Parameters of SGR (ECMA-48 section 8.3.117). */
 static const char plain[] = "", bold[] = "1", faint[] = "2", heading[] = "7",
                   alarming[] = "1;97;41";
-static const char *const colours[_HEALTH_MAX] = { "1;31", "33", "32", faint };
+static const char *const colours[_GROUP_MAX] = { "1;31", "33", "32", faint };
 
 typedef struct Frame {
         const Overview *overview;
@@ -98,11 +98,11 @@ static void draw_summary(Frame *frame) {
         put_words(frame, bold, "%zu machine%s", overview->n_present,
                   overview->n_present == 1 ? "" : "s");
         if (overview->n_lost > 0)
-                put_words(frame, colours[HEALTH_FAILING], "  %zu lost", overview->n_lost);
+                put_words(frame, colours[GROUP_FAILING], "  %zu lost", overview->n_lost);
         put_words(frame, bold, "    units:");
-        for (Health health = 0; health < _HEALTH_MAX; health++)
+        for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 put_words(frame, overview->totals[health] > 0 ? colours[health] : faint, "  %zu %s",
-                          overview->totals[health], health_to_string(health));
+                          overview->totals[health], health_group_to_string(health));
         put_last(frame, plain, "");
         if (*overview->alarm.message)
                 put_last(frame, alarming, overview->alarm.message);
@@ -110,12 +110,12 @@ static void draw_summary(Frame *frame) {
 
 /* A mark for each unit, or for several if the fullest machine would not fit. */
 static void put_bar(Frame *frame, const OverviewMachine *machine) {
-        static const char marks[_HEALTH_MAX] = { 'X', '?', '|', '.' };
+        static const char marks[_GROUP_MAX] = { 'X', '?', '|', '.' };
         char bar[64];
         size_t room = smaller(frame->view->n_columns - frame->column, sizeof(bar) - 1);
-        size_t scale = room > _HEALTH_MAX ? frame->n_most_units / (room - _HEALTH_MAX) + 1 : 0;
+        size_t scale = room > _GROUP_MAX ? frame->n_most_units / (room - _GROUP_MAX) + 1 : 0;
 
-        for (Health health = 0; scale > 0 && health < _HEALTH_MAX; health++) {
+        for (HealthGroup health = 0; scale > 0 && health < _GROUP_MAX; health++) {
                 size_t n = (machine->n_units[health] + scale - 1) / scale;
 
                 memset(bar, marks[health], n);
@@ -155,7 +155,7 @@ static void draw_news(Frame *frame, size_t i) {
         const News *news = frame->overview->news[i];
         char when[NEWS_TIME_BYTES];
 
-        put_cell(frame, news->health == HEALTH_INACTIVE ? plain : colours[news->health],
+        put_cell(frame, news->health == GROUP_INACTIVE ? plain : colours[news->health],
                  news->subject, frame->n_name_columns);
         put_cell(frame, faint, news->at_ms > 0 ? news_time(news->at_ms, when) : "earlier",
                  frame->n_place_columns);

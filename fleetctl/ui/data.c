@@ -16,16 +16,16 @@ static void put_text(JsonOut *json, const char *key, const char *text) {
         json_out_string(json, key, safe.data);
 }
 
-static void put_counts(JsonOut *json, const size_t counts[static _HEALTH_MAX]) {
+static void put_counts(JsonOut *json, const size_t counts[static _GROUP_MAX]) {
         json_out_key(json, "counts");
         json_out_open(json, '{');
-        for (Health health = 0; health < _HEALTH_MAX; health++)
-                json_out_number(json, health_to_string(health), counts[health]);
+        for (HealthGroup health = 0; health < _GROUP_MAX; health++)
+                json_out_number(json, health_group_to_string(health), counts[health]);
         json_out_close(json, '}');
 }
 
 static void put_verdict(JsonOut *json, const Verdict *verdict) {
-        json_out_string(json, "health", health_to_string(verdict->health));
+        json_out_string(json, "health", health_group_to_string(verdict->health));
         put_text(json, "why", verdict->why);
         put_text(json, "word", verdict->word);
 }
@@ -54,7 +54,7 @@ static void put_news(JsonOut *json, const void *all, size_t i) {
         const News *news = ((const News *const *)all)[i];
 
         json_out_number(json, "atMs", news->at_ms);
-        json_out_string(json, "health", health_to_string(news->health));
+        json_out_string(json, "health", health_group_to_string(news->health));
         json_out_true(json, "isOfUnit", news->is_of_unit);
         put_text(json, "subject", news->subject);
         put_text(json, "text", news->text);

@@ -62,6 +62,7 @@ static const Member members[] = {
         { "generation", MEMBER_NUMBER, offsetof(Event, generation) },
         { "hash", MEMBER_STRING, offsetof(Event, hash) },
         { "hostname", MEMBER_STRING, offsetof(Event, hostname) },
+        { "keeps", MEMBER_NUMBER, offsetof(Event, keeps) },
         { "listed", MEMBER_BOOL, offsetof(Event, is_listed) },
         { "machineID", MEMBER_STRING, offsetof(Event, machine) },
         { "machines", MEMBER_NUMBER, offsetof(Event, n_machines) },

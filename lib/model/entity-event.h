@@ -53,6 +53,7 @@ typedef struct Event {
         uint64_t revision;
         uint64_t at_ms; /* when the daemon heard of it, since the epoch; 0 = before it was asked */
         uint64_t generation; /* of the request that it makes or answers */
+        uint64_t keeps;      /* as in UnitRecord */
         uint64_t n_machines;
         bool is_listed; /* no change: this is how things stood at the start */
         bool is_restart;

@@ -10,8 +10,9 @@
 /* One of the values below, or a higher one of a later release. */
 typedef uint32_t FeatureLevel;
 
+/* The levels so far. */
 enum {
-        LEVEL_BASE,
+        LEVEL_BASE,    /* a record that names no level */
         LEVEL_QUADLET, /* Quadlet files are units, with or without podman */
         LEVEL_SETS,    /* 2.1.0: the records under set/ */
         LEVEL_CURRENT = LEVEL_SETS,

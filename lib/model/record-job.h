@@ -22,6 +22,12 @@ typedef struct JobRecord {
         bool has_ended;   /* it ended well, so the request is done */
 } JobRecord;
 
+/* Is the run of generation `run` that of a request? One that only brings content (`keeps` is not 0)
+ * has the run of the request that it keeps. */
+static inline bool job_run_is_of(uint64_t run, uint64_t generation, uint64_t keeps) {
+        return run == generation || (keeps > 0 && run >= keeps);
+}
+
 /* Free the members and zero them; to JSON; from JSON. As described in record.h. */
 void job_record_done(JobRecord *record);
 int job_record_encode(const JobRecord *record, char **ret_json);

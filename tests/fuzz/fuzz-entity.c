@@ -93,6 +93,16 @@ static bool recode_versions(const char *json, size_t n_bytes, Buf *out) {
         return true;
 }
 
+static bool recode_verdict(const char *json, size_t n_bytes, Buf *out) {
+        VersionVerdict verdict;
+        Diag diag = { 0 };
+
+        if (!accept(version_verdict_decode(json, n_bytes, &verdict, &diag), &diag))
+                return false;
+        fuzz_require(version_verdict_encode(&verdict, out) == 0, "a verdict can be encoded");
+        return true;
+}
+
 static bool recode_error(const char *json, size_t n_bytes, Buf *out) {
         _cleanup_(freep) const char *message = NULL;
         int code, r = error_decode(json, n_bytes, &code, &message);
@@ -120,9 +130,9 @@ static void require_changes(const char *json, size_t n_bytes) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
-        static const Recode recodes[] = { recode_unit,        recode_page,   recode_wait_request,
-                                          recode_wait_result, recode_usages, recode_checkup,
-                                          recode_versions,    recode_error };
+        static const Recode recodes[] = { recode_unit,        recode_page,    recode_wait_request,
+                                          recode_wait_result, recode_usages,  recode_checkup,
+                                          recode_versions,    recode_verdict, recode_error };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(buf_done) Buf text = buf_make(MAX_OUTPUT_BYTES);

@@ -9,7 +9,9 @@
 #include "lib/model/record-move.h"
 #include "lib/model/record-order.h"
 #include "lib/model/record-reboot.h"
+#include "lib/model/record-set.h"
 #include "lib/model/record-tries.h"
+#include "lib/model/record-versions.h"
 #include "lib/model/record.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -231,13 +233,37 @@ static char *recode_job(const char *json, size_t n_bytes) {
         return text;
 }
 
+static char *recode_set(const char *json, size_t n_bytes) {
+        _cleanup_(set_record_done) SetRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = set_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(set_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
+static char *recode_versions(const char *json, size_t n_bytes) {
+        _cleanup_(versions_record_done) VersionsRecord record = { 0 };
+        char *text = NULL;
+        Diag diag = { 0 };
+        int r = versions_record_decode(json, n_bytes, &record, &diag);
+
+        if (r < 0)
+                return refuse(r, &diag);
+        fuzz_require(versions_record_encode(&record, &text) == 0, "a record can be encoded");
+        return text;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
-        static const Recode recodes[] = { recode_unit,     recode_schedule,  recode_machine,
-                                          recode_metadata, recode_placement, recode_order,
-                                          recode_progress, recode_state,     recode_leader,
-                                          recode_checkup,  recode_report,    recode_hold,
-                                          recode_closed,   recode_origin,    recode_tries,
-                                          recode_job,      recode_reboot };
+        static const Recode recodes[] = {
+                recode_unit,   recode_schedule, recode_machine, recode_metadata, recode_placement,
+                recode_order,  recode_progress, recode_state,   recode_leader,   recode_checkup,
+                recode_report, recode_hold,     recode_closed,  recode_origin,   recode_tries,
+                recode_job,    recode_reboot,   recode_set,     recode_versions
+        };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(freep) char *text = recodes[i]((const char *)data, n_bytes);

@@ -10,6 +10,7 @@
 #include "lib/base/buf.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
+#include "lib/unit/update.h"
 #include "tests/fuzz/fuzz.h"
 
 static void require_promises(const Requirements *requirements) {
@@ -38,6 +39,16 @@ static void require_relations(const Requirements *named, const Requirements *unn
                      "only MachineID excludes machines by ID");
 }
 
+static void require_update(const UnitFile *file) {
+        UpdateOptions options;
+        Diag diag = { 0 };
+        int r = update_options_read(file, &options, &diag);
+
+        fuzz_require(r == 0 || (r == -EINVAL && *diag.message), "a refusal has a reason");
+        fuzz_require(options.n_parallel >= 1 && options.healthy_ms <= UPDATE_HEALTHY_MAX_MS,
+                     "the options of updates are within their ranges");
+}
+
 static void require_file(const UnitFile *file) {
         _cleanup_(requirements_freep) Requirements *named = NULL;
         _cleanup_(requirements_freep) Requirements *unnamed = NULL;
@@ -53,6 +64,7 @@ static void require_file(const UnitFile *file) {
         require_promises(named);
         require_promises(unnamed);
         require_relations(named, unnamed);
+        require_update(file);
 
         r = requirements_check(unnamed, file, &diag);
         fuzz_require(r == 0 || (r == -EINVAL && *diag.message), "a refusal has a reason");

@@ -212,4 +212,7 @@ MUTATIONS = [
      "needs_machine(unit) ? 0 : fits(p, peer)",
      "needs_machine(unit) ? 1 : fits(p, peer)",
      "tests/unit/fleetctl/test-predict", "a new pod waits for the room of its containers"),
+    ("reboot-accepts-a-crash-loop", "fleetctl/care/well.c",
+     "EXPECT_RUNNING", "EXPECT_START",
+     "tests/unit/fleetctl/test_care.py", "a reboot stops at a unit that keeps crashing"),
 ]

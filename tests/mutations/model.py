@@ -17,4 +17,13 @@ MUTATIONS = [
     ("reload-overlooks-a-metadata-value", "lib/model/metadata.c",
      "!streq(a->entries[i].value, b->entries[i].value)", "false",
      "tests/unit/fleetd/test-config-bounds", "a reload names every key that has changed"),
+    ("quadlet-is-no-level", "lib/model/record-cluster.c",
+     "*level = LEVEL_QUADLET;", "*level = LEVEL_BASE;",
+     "tests/unit/api/test-twins", "the previous release still takes Quadlet units"),
+    ("kept-job-has-not-run", "lib/model/record-job.h",
+     "(keeps > 0 && run >= keeps)", "(keeps > 0 && run > keeps)",
+     "tests/unit/api/test-checkup", "a finished job stays finished with new content"),
+    ("watched-copy-may-restart", "lib/model/health.c",
+     "if (state->fell && is_watched(expectation))", "if (false)",
+     "tests/unit/model/test-health", "a watched copy that systemd had to restart has failed"),
 ]

@@ -68,4 +68,7 @@ MUTATIONS = [
     ("exclusive-forgets-the-watchdog", "lib/unit/exclusive.c",
      "stop->aborts |= ", "stop->aborts = ",
      "tests/unit/unit/test-exclusive", "the time to stop includes an abort, wherever WatchdogSec= stands"),
+    ("pace-moves-a-unit", "lib/unit/change.c",
+     " && !update_is_option(option->name)", "",
+     "tests/unit/unit/test-update", "changing HealthyFor= moves nothing"),
 ]

@@ -86,6 +86,61 @@ START_TEST(test_finished_job) {
 }
 END_TEST
 
+/* New content alone does not repeat a job, so its earlier run counts. */
+START_TEST(test_finished_job_with_new_content) {
+        Fixture *f = healthy();
+        char *body;
+
+        put(f, "/fleet/schedule/m1/a.service",
+            "{\"desired\":\"launched\",\"file\":\"" HASH "\",\"generation\":4,\"keeps\":3}");
+        put(f, "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""));
+        put(f, "/fleet/job/a.service", "{\"ended\":true,\"generation\":3,\"machine\":\"m1\"}");
+        body = checkup(f);
+        ck_assert_msg(strstr(body, "\"findings\":[]"), "%s", body);
+        free(body);
+        fixture_free(f);
+}
+END_TEST
+
+static void expect_part(Fixture *f, const char *part) {
+        char *body = checkup(f);
+
+        ck_assert_msg(strstr(body, part), "%s: %s", part, body);
+        free(body);
+}
+
+/* As with the service of a timer. */
+START_TEST(test_failed_run_of_a_loaded_unit) {
+        Fixture *f = healthy();
+
+        put(f, "/fleet/schedule/m1/a.service",
+            "{\"desired\":\"loaded\",\"file\":\"" HASH "\",\"generation\":4}");
+        put(f, "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""));
+        expect_part(f, "\"findings\":[]");
+        put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""));
+        expect_part(f, "its last run has failed on machine m1");
+        expect_part(f, "\"name\":\"units\",\"problems\":1");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_older_machines_are_named) {
+        Fixture *f = healthy();
+
+        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":2}");
+        answer(f, "/fleet/report/m2/1", 0, "");
+        expect_part(f, "\"note\":true,\"subject\":\"m1\",\"what\":\"fleetd on web1 (10.0.0.1) has "
+                       "feature level 0, and others have 2");
+        expect_part(f, "\"name\":\"versions\",\"problems\":0");
+        put(f, "/fleet/unit/b.container", "{\"desired\":\"inactive\",\"file\":\"" HASH "\"}");
+        expect_part(
+                f,
+                "\"subject\":\"m1\",\"what\":\"fleetd on web1 (10.0.0.1) knows no Quadlet files");
+        expect_part(f, "\"name\":\"versions\",\"problems\":1");
+        fixture_free(f);
+}
+END_TEST
+
 /* One record that is wrong, and the expected finding. */
 static const struct {
         const char *key, *value; /* NULL = delete it */
@@ -174,6 +229,7 @@ static const struct {
           true },
         { "/fleet/state/m9/a.service", UP, "state/m9/a.service", "its machine is not there",
           false },
+        { "/fleet/set/shop", "{", "set/shop", "it does not parse: ", false },
         { "/fleet/job/a.service", "{", "job/a.service", "it does not parse: ", false },
         { "/fleet/hold/a.service", "{", "hold/a.service", "it does not parse: ", false },
         { "/fleet/hold/a.service", HOLD, "a.service",
@@ -446,8 +502,6 @@ START_TEST(test_no_false_alarms) {
         put(f, "/fleet/schedule/m1/a.service", loaded);
         put(f, "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""));
         expect_nothing(f);
-        put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""));
-        expect_nothing(f);
         fixture_free(f);
 }
 END_TEST
@@ -496,6 +550,9 @@ int main(void) {
                 test_holds,
                 test_clocks,
                 test_versions,
+                test_finished_job_with_new_content,
+                test_failed_run_of_a_loaded_unit,
+                test_older_machines_are_named,
                 test_checkup_patience,
                 test_checkup_of_a_full_store,
                 test_checkup_many,

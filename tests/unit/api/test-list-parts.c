@@ -182,7 +182,8 @@ START_TEST(test_facts_are_shown_on_request) {
         put(f, "/fleet/machine/a", "{\"facts\":{\"cores\":\"8\"},\"hostname\":\"one\"}");
         expect(f, "GET", "/fleet/v1/machines", NULL, 200, "{\"machines\":[{\"id\":\"a\"}]}");
         expect(f, "GET", "/fleet/v1/machines?facts=true", NULL, 200,
-               "{\"machines\":[{\"facts\":{\"cores\":\"8\",\"hostname\":\"one\"},\"id\":\"a\"}]}");
+               "{\"machines\":[{\"facts\":{\"cores\":\"8\",\"hostname\":\"one\"},\"id\":\"a\","
+               "\"level\":0}]}");
         fixture_free(f);
 }
 END_TEST

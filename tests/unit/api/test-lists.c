@@ -386,8 +386,31 @@ START_TEST(test_api_counts_requests) {
 }
 END_TEST
 
+START_TEST(test_states_tell_of_restarts) {
+        static const char *const paths[] = { "/fleet/v1/state", "/fleet/v1/state?machineID=m1",
+                                             "/fleet/v1/state?machinePrefix=m",
+                                             "/fleet/v1/state/a.service" };
+        Fixture *f = fixture_new(100);
+
+        put(f, "/fleet/machine/m1", "{}");
+        put(f, "/fleet/unit/a.service",
+            "{\"desired\":\"launched\",\"file\":\"da39a3ee5e6b4b0d3255bfef95601890afd80709\"}");
+        put(f, "/fleet/placement/a.service", "{\"machine\":\"m1\"}");
+        put(f, "/fleet/state/m1/a.service", "{\"fell\":\"it fell\",\"state\":\"launched\"}");
+        for (size_t i = 0; i < ELEMENTSOF(paths); i++) {
+                Reply reply = request(f, "GET", paths[i], NULL, NULL);
+
+                ck_assert_msg(strstr(reply.body, "\"fell\":\"it fell\""), "%s: %s", paths[i],
+                              reply.body);
+                reply_free(&reply);
+        }
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_states,
+        const TTest *const tests[] = { test_states_tell_of_restarts,
+                                       test_states,
                                        test_state_pages,
                                        test_units_that_are_left,
                                        test_api_lists_machines,

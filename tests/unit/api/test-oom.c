@@ -37,6 +37,7 @@ static const struct {
         { "PUT /fleet/v1/drains/m1", "{\"parallel\":3}" },
         { "GET /fleet/v1/drains", "" },
         { "GET /fleet/v1/reboots/m1", "" },
+        { "PUT /fleet/v1/sets/s", "{\"by\":\"a\",\"pruned\":[\"a.service\"]}" },
         { "GET /metrics", "" },
         { "PATCH /fleet/v1/machines",
           "[{\"op\":\"add\",\"path\":\"/m/metadata/a\",\"value\":\"b\"}]" },
@@ -50,8 +51,9 @@ static const struct {
 static Fixture *start(void) {
         Fixture *f = fixture_new(1);
 
-        put(f, "/fleet/machine/m1", "{\"address\":\"10.0.0.1\",\"metadata\":{\"disk\":\"ssd\"}}");
-        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\"}");
+        put(f, "/fleet/machine/m1",
+            "{\"address\":\"10.0.0.1\",\"level\":2,\"metadata\":{\"disk\":\"ssd\"}}");
+        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":2}");
         put(f, "/fleet/metadata/m1", "{\"rack\":\"2\"}");
         expect(f, "PUT", "/fleet/v1/units/a.service", "{\"desiredState\":\"launched\"," OPTIONS "}",
                201, "");

@@ -25,6 +25,9 @@ static const struct {
         { "PUT", "/fleet/v1/files/da39a3ee5e6b4b0d3255bfef95601890afd80709", "", true },
         { "PUT", "/fleet/v1/rebalance/run", "", true },
         { "DELETE", "/fleet/v1/reboots/m1", "", true },
+        { "PUT", "/fleet/v1/sets/shop", "{}", true },
+        { "PUT", "/fleet/v1/versions/a.service",
+          "{\"failed\":true,\"hash\":\"d1cf4bb8b344fe6153876c533ae54546b94527dd\"}", true },
         { "GET", UNIT, "", false },
         { "GET", "/fleet/v1/versions/a.service", "", false },
         { "GET", "/fleet/v1/doctor", "", false },
@@ -35,7 +38,7 @@ static const struct {
 static Fixture *with_a_unit(void) {
         Fixture *f = fixture_new(100);
 
-        put(f, "/fleet/machine/m1", "{}");
+        put(f, "/fleet/machine/m1", "{\"level\":2}");
         put(f, "/fleet/schedule/m9/a.service", "{\"desired\":\"launched\",\"generation\":1}");
         expect(f, "PUT", UNIT, "{" OPTIONS "}", 201, "");
         return f;

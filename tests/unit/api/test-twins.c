@@ -10,6 +10,11 @@
 
 #define OPTIONS "\"options\":[{\"name\":\"Image\",\"section\":\"Container\",\"value\":\"x\"}]"
 
+#define REFUSAL(unit, verb)                                                                     \
+        "{\"error\":{\"code\":409,\"message\":\"" unit "fleetd on machine old (no name) " verb  \
+        " the cluster, and is of an earlier version, which knows no Quadlet files: upgrade it " \
+        "first\"}}"
+
 /* Creates the unit together with 0.service, 1.service... */
 static void create(Fixture *fixture, const char *name, int n_others, int status) {
         _cleanup_(buf_done) Buf body = buf_make(UNIT_FILE_MAX_BYTES);
@@ -55,11 +60,15 @@ START_TEST(test_no_quadlet_unit_is_left_to_an_elder) {
 
         put(fixture, "/fleet/machine/old", "{}");
         put(fixture, "/fleet/engine/leader", "{\"epoch\":1,\"machine\":\"new1\"}");
-        expect(fixture, "PUT", "/fleet/v1/units/b.container", body, 409, NULL);
+        expect(fixture, "PUT", "/fleet/v1/units/b.container", body, 409, REFUSAL("", "is in"));
         expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 204, NULL);
 
         put(fixture, "/fleet/engine/leader", "{\"epoch\":2,\"machine\":\"old\"}");
-        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 409, NULL);
+        expect(fixture, "PUT", "/fleet/v1/units/a.container", body, 409, REFUSAL("", "leads"));
+        expect(fixture, "POST", "/fleet/v1/units",
+               "{\"units\":[{\"desiredState\":\"loaded\",\"name\":\"a.container\"},{\"name\":\"c."
+               "service\"," OPTIONS "}]}",
+               409, REFUSAL("a.container: ", "leads"));
         expect(fixture, "PUT", "/fleet/v1/units/b.service", body, 201, NULL);
         fixture_free(fixture);
 }

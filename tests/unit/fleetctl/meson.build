@@ -40,3 +40,7 @@ test('fleetctl predict',
   executable('test-predict', 'test-predict.c', dependencies: [unit_test, jansson],
     objects: fleetctl_parts.extract_objects('predict/predict.c', 'predict/simulation.c'), link_with: [view, placement]),
   suite: 'unit', env: ['CK_FORK=no'], timeout: 120)
+
+test('fleetctl sets',
+  executable('test-sets', 'test-sets.c', dependencies: [unit_test, jansson, libcurl], link_with: [fleetctl_parts, model, unit, base]),
+  suite: 'unit', env: ['CK_FORK=no'])

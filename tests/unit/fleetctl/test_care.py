@@ -84,6 +84,13 @@ class Care(CommandTest):
         for self.cluster.states[0]["systemdActiveState"] in ("active", "reloading", "refreshing"):
             self.assertIn("Machine web1 is back\n", self.run_raw("reboot", "--healthy-for=0", "--timeout=0.1", "web1").stdout)
 
+    def test_a_unit_in_a_crash_loop_after_the_boot_is_not_healthy(self):
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "back", "units": ["a.service"]})
+        self.cluster.add("a.service", GLOBAL, "launched")
+        self.cluster.states = [{"name": "a.service", "machineID": self.ids[0], "systemdActiveState": "active", "fell": "it did not keep running"}]
+        self.fails("reboot --healthy-for=0 --timeout=0.1 web1", "it is back, but a.service does not run there")
+        self.assertEqual(self.sent("DELETE"), [])
+
 
 if __name__ == "__main__":
     test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "lib/model/entity-versions.h"
 #include "tests/unit/fault.h"
 
 /* Decodes an entity of one kind and encodes it into `out`. */
@@ -44,6 +45,20 @@ static int recode_checkup_outcome(const char *json, size_t n_bytes, Buf *out, Di
         return r < 0 ? r : checkup_outcome_encode(&outcome, out);
 }
 
+static int recode_versions(const char *json, size_t n_bytes, Buf *out, Diag *diag) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        int r = unit_versions_decode(json, n_bytes, &versions, diag);
+
+        return r < 0 ? r : unit_versions_encode(&versions, out);
+}
+
+static int recode_verdict(const char *json, size_t n_bytes, Buf *out, Diag *diag) {
+        VersionVerdict verdict;
+        int r = version_verdict_decode(json, n_bytes, &verdict, diag);
+
+        return r < 0 ? r : version_verdict_encode(&verdict, out);
+}
+
 static int recode_error(const char *json, size_t n_bytes, Buf *out, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
         int code, r = error_decode(json, n_bytes, &code, &message);
@@ -61,6 +76,28 @@ typedef struct Row {
 } Row;
 
 static const Row rows[] = {
+        /* Updates and feature levels. */
+        { recode_unit,
+          "{\"failed\":true,\"healthyMs\":2000,\"keepRunning\":true,\"startOnce\":true}", NULL,
+          NULL },
+        { recode_wait_request,
+          "{\"state\":\"launched\",\"timeoutMs\":0,\"units\":[{\"healthyMs\":5,\"mustRun\":true,"
+          "\"name\":\"a.service\"}]}",
+          NULL, NULL },
+        { recode_page,
+          "{\"machines\":[{\"id\":\"a\"},{\"id\":\"b\",\"level\":0},{\"id\":\"c\",\"level\":2}]}",
+          NULL, NULL },
+        { recode_page, "{\"states\":[{\"fell\":\"f\",\"name\":\"a.service\"}]}", NULL, NULL },
+        { recode_versions,
+          "{\"name\":\"a.service\",\"versions\":[{\"failed\":true,\"hash\":"
+          "\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\"}]}",
+          NULL, NULL },
+        { recode_verdict, "{\"failed\":true,\"hash\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\"}",
+          NULL, NULL },
+        { recode_verdict,
+          "{\"failed\":false,\"hash\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\"}",
+          "{\"hash\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\"}", NULL },
+
         /* Complete entities, keys in alphabetical order. */
         { recode_unit,
           "{\"currentState\":\"launched\",\"desiredState\":\"loaded\",\"machineID\":\"m\",\"name\":"

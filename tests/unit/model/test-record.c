@@ -2,6 +2,8 @@
 
 #include "lib/model/record-job.h"
 #include "lib/model/record-move.h"
+#include "lib/model/record-set.h"
+#include "lib/model/record-versions.h"
 #include "lib/model/record.h"
 
 #include <errno.h>
@@ -104,6 +106,20 @@ static int recode_report(const char *json, size_t n_bytes, char **ret_json, Diag
         return r < 0 ? r : report_record_encode(&record, ret_json);
 }
 
+static int recode_set(const char *json, size_t n_bytes, char **ret_json, Diag *diag) {
+        _cleanup_(set_record_done) SetRecord record = { 0 };
+        int r = set_record_decode(json, n_bytes, &record, diag);
+
+        return r < 0 ? r : set_record_encode(&record, ret_json);
+}
+
+static int recode_versions(const char *json, size_t n_bytes, char **ret_json, Diag *diag) {
+        _cleanup_(versions_record_done) VersionsRecord record = { 0 };
+        int r = versions_record_decode(json, n_bytes, &record, diag);
+
+        return r < 0 ? r : versions_record_encode(&record, ret_json);
+}
+
 /* A value, and the result of decoding and encoding it. */
 typedef struct Row {
         Recode recode;
@@ -113,6 +129,53 @@ typedef struct Row {
 } Row;
 
 static const Row rows[] = {
+        /* Updates and feature levels. */
+        { recode_unit,
+          "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
+          "\"generation\":3,\"healthyMs\":2000,\"judged\":true,\"keeps\":2,\"startOnce\":true}",
+          NULL, NULL },
+        { recode_schedule,
+          "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
+          "\"generation\":3,\"healthyMs\":2000,\"keeps\":2,\"outgoing\":true,\"startOnce\":true}",
+          NULL, NULL },
+        { recode_state,
+          "{\"active\":\"active\",\"generation\":3,\"load\":\"loaded\",\"provisional\":true,"
+          "\"state\":\"launched\",\"sub\":\"running\"}",
+          NULL, NULL },
+        { recode_versions,
+          "{\"set\":\"a\",\"versions\":[{\"at\":1,\"failed\":true,\"file\":"
+          "\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\"}]}",
+          NULL, NULL },
+        { recode_set,
+          "{\"at\":1,\"by\":\"anna\",\"changed\":[{\"former\":"
+          "\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\",\"unit\":\"a.service\"}],\"created\":[\"b."
+          "service\"],\"folder\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\",\"pruned\":[\"c."
+          "timer\"]}",
+          NULL, NULL },
+        { recode_machine, "{\"level\":2,\"quadlet\":true}", NULL, NULL },
+        { recode_unit,
+          "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
+          "\"generation\":3,\"healthyMs\":4294967296}",
+          "{\"desired\":\"loaded\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","
+          "\"generation\":3,\"healthyMs\":86400000}",
+          NULL },
+        { recode_machine, "{\"quadlet\":true}", "{\"level\":1,\"quadlet\":true}", NULL },
+        { recode_machine, "{\"level\":4294967296}", "{\"level\":4294967295,\"quadlet\":true}",
+          NULL },
+        { recode_set, "{\"changed\":[],\"created\":null}", "{}", NULL },
+        { recode_set, "{\"changed\":[1]}", NULL, "\"changed\" must be an array of objects" },
+        { recode_set,
+          "{\"changed\":[{\"former\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\",\"unit\":\"a\"}]"
+          "}",
+          NULL, "\"changed\" has an invalid unit name" },
+        { recode_set, "{\"pruned\":[\"a/b.service\"]}", NULL,
+          "\"pruned\" has an invalid unit name" },
+        { recode_set,
+          "{\"by\":"
+          "\"xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
+          "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx\"}",
+          NULL, "\"by\" is longer than 128 bytes" },
+
         /* The examples of docs/records.md. */
         { recode_unit,
           "{\"desired\":\"launched\",\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\","

@@ -82,6 +82,8 @@ static const struct {
           "\"da39a3ee5e6b4b0d3255bfef95601890afd80709\"}" },
         { { RECORD_SCHEDULE, "m1", NULL }, "/f/schedule/m1/", NULL },
         { { RECORD_SCHEDULE, NULL, NULL }, "/f/schedule/", NULL },
+        { { RECORD_SET, NULL, "shop" }, "/f/set/shop", "{\"created\":[\"a.service\"]}" },
+        { { RECORD_SET, NULL, NULL }, "/f/set/", NULL },
         { { RECORD_STATE, "m1", "a@b.timer" },
           "/f/state/m1/a@b.timer",
           "{\"load\":\"loaded\",\"active\":\"active\",\"sub\":\"running\",\"state\":"

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The record of a set's last apply, and the feature level that it needs. */
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/model/record-set.h"
+#include "tests/unit/api/fixture.h"
+#include "tests/unit/fault.h"
+
+#define SET  "/fleet/v1/sets/shop"
+#define HASH "da39a3ee5e6b4b0d3255bfef95601890afd80709"
+#define MEMBERS                                                                      \
+        "\"by\":\"anna\",\"changed\":[{\"former\":\"" HASH                           \
+        "\",\"unit\":\"a.service\"}],\"created\":[\"b.service\"],\"folder\":\"" HASH \
+        "\",\"pruned\":[\"c.timer\"]"
+#define REFUSAL(machines)                                                                      \
+        "{\"error\":{\"code\":409,\"message\":\"fleetd on " machines                           \
+        " is in the cluster, and is of an earlier version, which knows no rollbacks of sets: " \
+        "upgrade it first\"}}"
+
+START_TEST(test_life_of_a_set) {
+        Fixture *f = fixture_new(100);
+        char expected[512];
+
+        put(f, "/fleet/machine/m1", "{\"level\":2}");
+        put(f, "/fleet/machine/m2", "{\"level\":3}");
+        put(f, "/fleet/machine/m3", "damaged");
+        expect(f, "GET", SET, NULL, 404,
+               "{\"error\":{\"code\":404,\"message\":\"no apply of set shop is recorded\"}}");
+        expect(f, "PUT", SET, "{\"created\":[\"x.service\"]}", 204, "");
+        expect(f, "PUT", SET, "{\"at\":1," MEMBERS "}", 204, "");
+        (void)snprintf(expected, sizeof(expected), "{\"at\":%" PRIu64 "," MEMBERS "}",
+                       env_wall_us(&f->env.env) / US_PER_S);
+        expect(f, "GET", SET, NULL, 200, expected);
+
+        /* An older machine that joins later keeps nobody from reading or removing it. */
+        put(f, "/fleet/machine/old", "{}");
+        expect(f, "GET", SET, NULL, 200, expected);
+        expect(f, "DELETE", SET, NULL, 204, "");
+        expect(f, "DELETE", SET, NULL, 204, "");
+        ck_assert_ptr_null(get(f, "/fleet/set/shop"));
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_older_members_are_named) {
+        Fixture *f = fixture_new(100);
+        char key[64], value[128];
+
+        put(f, "/fleet/machine/0123456789", "{\"hostname\":\"web1\",\"quadlet\":true}");
+        expect(f, "PUT", SET, "{}", 409, REFUSAL("machine 01234567 (web1)"));
+        expect(f, "GET", SET, NULL, 409, REFUSAL("machine 01234567 (web1)"));
+
+        for (int i = 100; i < 350; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/m%d", i);
+                put(f, key, i % 40 == 0 ? "{}" : "{\"level\":2}");
+        }
+        expect(f, "PUT", SET, "{}", 409,
+               REFUSAL("machines 01234567 (web1), m120 (no name), m160 (no name), m200 (no name), "
+                       "m240 (no name) and 2 more"));
+        ck_assert_ptr_null(get(f, "/fleet/set/shop"));
+
+        /* With long host names, fewer are named. */
+        for (int i = 0; i < 5; i++) {
+                (void)snprintf(key, sizeof(key), "/fleet/machine/00000000%d", i);
+                (void)snprintf(value, sizeof(value), "{\"hostname\":\"%064d\"}", i);
+                put(f, key, value);
+        }
+        Reply reply = request(f, "GET", SET, NULL, NULL);
+        ck_assert_msg(strstr(reply.body, "02), 01234567 (web1) and 8 more is in"), "%s",
+                      reply.body);
+        reply_free(&reply);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_set_refusals) {
+        _cleanup_(freep) char *large = calloc(SET_RECORD_MAX_BYTES + 2, 1);
+        Fixture *f = fixture_new(100);
+
+        expect(f, "PUT", "/fleet/v1/sets/.a", "{}", 400, NULL);
+        expect(f, "GET", "/fleet/v1/sets/a%20b", NULL, 400, NULL);
+        expect(f, "PUT", SET, "{\"created\":[\"a\"]}", 400, NULL);
+        expect(f, "PUT", SET, "", 400, NULL);
+        memset(large, ' ', SET_RECORD_MAX_BYTES + 1);
+        expect(f, "PUT", SET, large, 413, NULL);
+        ck_assert_ptr_null(get(f, "/fleet/set/shop"));
+
+        put(f, "/fleet/set/shop", "{");
+        expect(f, "GET", SET, NULL, 500, NULL);
+        expect(f, "PUT", SET, "{}", 204, "");
+        expect(f, "GET", SET, NULL, 200, NULL);
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_machines_have_levels) {
+        Fixture *f = fixture_new(100);
+
+        put(f, "/fleet/machine/a", "{}");
+        put(f, "/fleet/machine/b", "{\"quadlet\":true}");
+        put(f, "/fleet/machine/c", "{\"level\":2,\"quadlet\":true}");
+        expect(f, "GET", "/fleet/v1/machines?facts=true", NULL, 200,
+               "{\"machines\":[{\"id\":\"a\",\"level\":0},{\"id\":\"b\",\"level\":1},{\"id\":\"c\","
+               "\"level\":2}]}");
+        expect(f, "GET", "/fleet/v1/machines", NULL, 200,
+               "{\"machines\":[{\"id\":\"a\"},{\"id\":\"b\"},{\"id\":\"c\"}]}");
+        fixture_free(f);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_life_of_a_set, test_older_members_are_named,
+                                       test_set_refusals, test_machines_have_levels };
+
+        return tests_run("api sets", tests, ELEMENTSOF(tests));
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/health.h"
+
+#include "tests/unit/fault.h"
+
+#define ALWAYS(health) \
+        { health, health, health, health, health }
+#define UNLESS_WATCHED(health) \
+        { health, health, health, HEALTH_FAILED, HEALTH_FAILED }
+
+/* A state, and its health under each expectation, in the order of the enum. */
+static const struct {
+        StateRecord state;
+        Health health[EXPECT_RUNNING + 1];
+        const char *why; /* under every expectation; NULL = not checked */
+} rows[] = {
+        { { .active = "active", .sub = "running" }, ALWAYS(HEALTH_UP) },
+        { { .active = "active", .sub = "exited" }, ALWAYS(HEALTH_UP) },
+        { { .active = "reloading" }, ALWAYS(HEALTH_UP) },
+        { { .active = "refreshing" }, ALWAYS(HEALTH_UP) },
+        { { .active = "active", .waits = "for m2" }, ALWAYS(HEALTH_UP) },
+        { { .active = "active", .is_provisional = true }, ALWAYS(HEALTH_PROVISIONAL) },
+        { { .active = "active", .fell = "fell" }, UNLESS_WATCHED(HEALTH_RECOVERED), "fell" },
+        { { .active = "active", .fell = "fell", .is_provisional = true },
+          UNLESS_WATCHED(HEALTH_RECOVERED),
+          "fell" },
+        { { .active = "active", .why = "refused", .fell = "fell" },
+          ALWAYS(HEALTH_FAILED),
+          "refused" },
+        { { .active = "activating", .sub = "start" }, ALWAYS(HEALTH_STARTING) },
+        { { .active = "activating", .fell = "fell" }, UNLESS_WATCHED(HEALTH_STARTING) },
+        { { .active = "activating", .sub = "auto-restart" }, UNLESS_WATCHED(HEALTH_RESTARTING) },
+        { { .active = "activating", .sub = "auto-restart-queued" },
+          UNLESS_WATCHED(HEALTH_RESTARTING) },
+        { { .active = "deactivating" }, ALWAYS(HEALTH_STOPPING) },
+        { { .active = "failed" }, ALWAYS(HEALTH_FAILED) },
+        { { .active = "failed", .waits = "for m2" }, ALWAYS(HEALTH_FAILED) },
+        { { .active = "inactive" },
+          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED } },
+        { { .active = "inactive", .is_provisional = true },
+          { HEALTH_IDLE, HEALTH_FINISHED, HEALTH_ENDED, HEALTH_ENDED, HEALTH_FAILED } },
+        { { .active = "inactive", .waits = "for m2" }, ALWAYS(HEALTH_WAITING), "for m2" },
+        { { .active = "inactive", .waits = "for m2", .why = "refused" },
+          ALWAYS(HEALTH_FAILED),
+          "refused" },
+        /* What is not known is never healthy. */
+        { { .active = "maintenance" }, ALWAYS(HEALTH_STARTING) },
+        { { .active = NULL }, ALWAYS(HEALTH_STARTING) },
+};
+
+START_TEST(test_health_rows) {
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++)
+                for (Expectation expectation = 0; expectation <= EXPECT_RUNNING; expectation++) {
+                        HealthVerdict verdict = health_judge(&rows[i].state, expectation);
+
+                        ck_assert_msg(verdict.health == rows[i].health[expectation],
+                                      "row %zu, expectation %d: %d", i, expectation,
+                                      verdict.health);
+                        ck_assert(verdict.health != HEALTH_FAILED || verdict.why);
+                        if (rows[i].why)
+                                ck_assert_pstr_eq(verdict.why, rows[i].why);
+                }
+}
+END_TEST
+
+START_TEST(test_up_and_failing) {
+        static const char classes[] = "----uuu--ff";
+
+        ck_assert_uint_eq(strlen(classes), HEALTH_FAILED + 1);
+        for (Health health = 0; health <= HEALTH_FAILED; health++) {
+                ck_assert_int_eq(health_is_up(health), classes[health] == 'u');
+                ck_assert_int_eq(health_is_failing(health), classes[health] == 'f');
+        }
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = { test_health_rows, test_up_and_failing };
+
+        return tests_run("health", tests, ELEMENTSOF(tests));
+}
