@@ -11,6 +11,12 @@
 
 #include "api/wait.h"
 
+static const char why_lost[] = "its machine was lost during the update";
+
+bool wait_why_is_silence(const char *why) {
+        return why == why_lost || why == health_why_silent;
+}
+
 static bool is_global(const WaitUnit *unit) {
         return !unit->machine && unit->kind == WAIT_KIND_GLOBAL;
 }
@@ -118,7 +124,7 @@ static WaitOutcome judge_absence(const WaitUnit *unit, const char **ret_why) {
         const WaitMachine *machine = wait_machine(unit->wait, wait_unit_machine(unit));
 
         if (wait_misses_machine(unit) && machine && machine->is_known && !machine->is_present) {
-                *ret_why = "its machine was lost during the update";
+                *ret_why = why_lost;
                 return WAIT_FAILED;
         }
         if (is_global(unit) && unit->hint && !wait_expects_copy(unit)) {

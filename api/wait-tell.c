@@ -41,6 +41,7 @@ void wait_tell(WaitUnit *unit, const char *id, const char *outcome, const char *
                 .machine_id = id,
                 .primary_ip = machine ? machine->address : NULL,
                 .why = why,
+                .is_silent = wait_why_is_silence(why),
         };
         int r;
 

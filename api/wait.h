@@ -152,6 +152,8 @@ struct WaitCall {
 WaitOutcome wait_judge(const WaitUnit *unit, WaitTarget target, const char **ret_why);
 /* Would it fail if its machine were lost, of which it has no state? */
 bool wait_misses_machine(const WaitUnit *unit);
+/* Does this reason, from wait_judge() or wait_time_health(), say that the machine has stopped answering? */
+bool wait_why_is_silence(const char *why);
 /* The machine that matters: the one that the unit is placed on, or, for a global unit, the one that
  * the client asks about; or NULL. Borrowed. */
 const char *wait_unit_machine(const WaitUnit *unit);

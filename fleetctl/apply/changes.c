@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Folder, units and states are all sorted by name, so one walk compares them. */
+/* Folder and units are sorted by name, so one walk compares their contents. Once it is known how each unit fares, a
+ * second one decides about those whose content is right. */
 
 #include "fleetctl/apply/changes.h"
 
@@ -10,29 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fleetctl/client/order.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/activation.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
-
-void snapshot_done(Snapshot *cluster) {
-        page_done(&cluster->units);
-        page_done(&cluster->states);
-}
-
-const Unit *snapshot_unit(const Snapshot *cluster, const char *name) {
-        const Unit key = { .name = name };
-
-        if (cluster->units.n_units == 0)
-                return NULL;
-        return bsearch(&key, cluster->units.units, cluster->units.n_units, sizeof(key),
-                       order_units);
-}
-
-void changes_done(Changes *changes) {
-        free(changes->items);
-        *changes = (Changes){ 0 };
-}
 
 /* The comparison in progress. */
 typedef struct Comparison {
@@ -40,7 +24,6 @@ typedef struct Comparison {
         const ChangesOptions *options; /* borrowed */
         Changes *changes;              /* borrowed */
         StrList *faults;               /* borrowed */
-        size_t i_state;                /* the first state that may be of the next unit */
         size_t n_members;              /* units of the set in the cluster */
         size_t n_pruned;               /* those of them that are pruned */
 } Comparison;
@@ -63,87 +46,103 @@ static int add_fault(StrList *faults, const char *format, ...) {
         return strlist_has(faults, fault) ? 0 : strlist_add(faults, fault);
 }
 
-/* --- states --- */
-
-/* What machines report of a unit. */
-typedef struct Reports {
-        bool has_failed; /* or it could not be started */
-        bool lags;       /* its machine still has another content, as during a pull */
-} Reports;
-
-static Reports read_reports(Comparison *comparison, const Change *change) {
-        const Page *states = &comparison->cluster->states;
-        Reports reports = { 0 };
-
-        for (; comparison->i_state < states->n_states; comparison->i_state++) {
-                const UnitState *state = &states->states[comparison->i_state];
-                int order = state->name ? strcmp(state->name, change->name) : -1;
-
-                if (order > 0)
-                        break;
-                if (order < 0)
-                        continue;
-                reports.has_failed |= state->why || streq_optional(state->active, "failed");
-                reports.lags |= state->hash && !streq(state->hash, change->becomes) &&
-                                streq_optional(state->machine_id, change->current->machine_id);
-        }
-        return reports;
+static int compare_name(const void *name, const void *change) {
+        return strcmp(name, ((const Change *)change)->name);
 }
 
-static JobState state_of(const char *word) {
-        JobState state = word ? job_state_from_string(word) : JOB_STATE_INACTIVE;
+Change *changes_get(const Changes *changes, const char *name) {
+        return bsearch(name, changes->items, changes->n_items, sizeof(Change), compare_name);
+}
 
-        return state < 0 ? JOB_STATE_INACTIVE : state;
+bool changes_are_none(const Changes *changes) {
+        return changes_count(changes, CHANGE_NONE) == changes->n_items;
+}
+
+/* --- states --- */
+
+/* Has its machine still another content, as during a pull? */
+static bool lags(const Change *change, const Snapshot *cluster) {
+        const char *machine = change->current->machine_id;
+        const UnitState *state = machine ? states_find(&cluster->states, change->name, machine)
+                                         : NULL;
+
+        return state && state->hash && !streq(state->hash, change->becomes);
+}
+
+static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
+        const char *word = change->current->current_state;
+
+        if (change->is_unconfirmed ||
+            (change->desired == JOB_STATE_LAUNCHED && change->health == HEALTH_STARTING))
+                return true;
+        /* The list has no current state of global units. */
+        return !change->is_global &&
+               (lags(change, cluster) ||
+                (word ? job_state_from_string(word) : JOB_STATE_INACTIVE) < change->desired);
+}
+
+/* Must the unit be started again? What would only be worth a note counts after a failed update. */
+static bool is_down(const Change *change, const ChangesOptions *options) {
+        if (change->workload == WORKLOAD_ON_DEMAND)
+                return change->has_failed && (change->is_marked || change->is_unconfirmed);
+        if (change->desired != JOB_STATE_LAUNCHED ||
+            (change->workload == WORKLOAD_JOB && options->leaves_jobs))
+                return false;
+        if (change->health == HEALTH_ENDED && options->starts_ended)
+                return true;
+        return change->has_failed ||
+               (change->is_marked &&
+                (change->health == HEALTH_ENDED ||
+                 (change->health == HEALTH_RECOVERED && change->workload == WORKLOAD_SERVICE)));
 }
 
 /* What has to happen to a unit whose content is right. */
-static ChangeKind judge_state(const Change *change, Reports reports) {
-        JobState desired = change->wanted->desired;
-
-        if (state_of(change->current->desired_state) != desired ||
-            (desired == JOB_STATE_LAUNCHED && reports.has_failed))
+static ChangeKind judge_state(const Comparison *comparison, const Change *change) {
+        if (unit_desired(change->current) != change->desired ||
+            is_down(change, comparison->options))
                 return CHANGE_STATE;
-        /* The list has no current state of global units. */
-        if (!change->is_global &&
-            (reports.lags || state_of(change->current->current_state) < desired))
+        if (is_on_its_way(change, comparison->cluster))
                 return CHANGE_AWAIT;
         return change->changes_set ? CHANGE_SET : CHANGE_NONE;
 }
 
-/* --- units of the folder --- */
+/* A job that the folder lacks is not run by it, but holds up what is After= it all the same. */
+static int find_unfinished_job(const Comparison *comparison, Change *change) {
+        _cleanup_(strlist_done) StrList after = { 0 };
+        const Snapshot *cluster = comparison->cluster;
+        int r = unit_needs_after(change->file, change->name, &after);
 
-/* Is a running global unit to get other content? It may have got it on some machines already. */
-static int judge_copies(Change *change) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        int r = requirements_new(&requirements, change->current->options, change->name);
+        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+                const Unit *job = snapshot_unit_meant(cluster, after.items[i]);
+                const UnitState *state = job ? states_find(&cluster->states, job->name, NULL)
+                                             : NULL;
 
-        if (r == 0)
-                change->is_by_machine = requirements->global && change->is_global && change->runs &&
-                                        change->wanted->desired == JOB_STATE_LAUNCHED;
+                if (!job || !job->options || !unit_runs_once(job->options) ||
+                    unit_desired(job) != JOB_STATE_LAUNCHED ||
+                    changes_get(comparison->changes, job->name))
+                        continue;
+                if (!state || unit_state_health(state, EXPECT_FINISH).health != HEALTH_FINISHED)
+                        change->unfinished_job = job->name;
+        }
         return r;
 }
 
-static int judge_content(Change *change, Reports reports) {
-        const Unit *current = change->current;
-        const UnitFile *old_file = current->options, *new_file = change->wanted->file;
-        int r;
+static int judge_states(const Comparison *comparison) {
+        Changes *changes = comparison->changes;
+        int r = changes_examine(changes, comparison->cluster);
 
-        /* Where a global unit has failed, others of its copies may run. */
-        change->runs = state_of(current->desired_state) == JOB_STATE_LAUNCHED &&
-                       (!reports.has_failed || change->is_global);
-        if (old_file && !current->former && unit_file_equals(old_file, new_file)) {
-                change->kind = judge_state(change, reports);
-                return unit_file_hash(new_file, change->replaces);
+        for (Change *change = changes->items; r == 0 && change < changes->items + changes->n_items;
+             change++) {
+                if (change->kind == CHANGE_NONE)
+                        change->kind = judge_state(comparison, change);
+                if (comparison->options->has_gates && change->kind >= CHANGE_STATE &&
+                    change->desired != JOB_STATE_INACTIVE)
+                        r = find_unfinished_job(comparison, change);
         }
-
-        change->kind = CHANGE_CONTENT;
-        if (!old_file)
-                return 0;
-        change->cost = change->runs ? unit_file_change(old_file, new_file) : UNIT_CHANGE_NOTHING;
-        change->may_move = change->runs && unit_file_may_move(old_file, new_file);
-        r = judge_copies(change);
-        return r < 0 ? r : unit_file_hash(old_file, change->replaces);
+        return r;
 }
+
+/* --- units of the folder --- */
 
 /* May the unit change its set? */
 static int check_set(const Comparison *comparison, const Change *change) {
@@ -172,65 +171,60 @@ static int check_content(const Comparison *comparison, const FolderUnit *wanted)
                 r = requirements_check(requirements, wanted->file, &diag);
         if (r == 0)
                 r = quadlet_check(wanted->file, wanted->name, &diag);
+        if (r == 0)
+                r = update_options_read(wanted->file, &(UpdateOptions){ 0 }, &diag);
         return r == -EINVAL ? add_fault(comparison->faults, "%s: %s", wanted->path, diag.message)
                             : r;
 }
 
 static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit *current) {
-        _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        const char *set = comparison->options->set;
-        Change *change = &comparison->changes->items[comparison->changes->n_items++];
-        int r;
-
-        *change = (Change){
+        const char *set = wanted->keeps_set ? NULL : comparison->options->set;
+        const bool is_same = current && current->options && !current->former &&
+                             unit_file_equals(current->options, wanted->file);
+        const Change change = {
                 .name = wanted->name,
-                .wanted = wanted,
+                .path = wanted->path,
+                .file = wanted->file,
+                .desired = wanted->desired,
                 .current = current,
-                .kind = CHANGE_CREATE,
+                .kind = !current  ? CHANGE_CREATE
+                        : is_same ? CHANGE_NONE
+                                  : CHANGE_CONTENT,
                 .changes_set = set && !streq(set, current && current->set ? current->set : ""),
-                .replaces = "none",
         };
-        r = requirements_new(&requirements, wanted->file, wanted->name);
-        if (r == 0)
-                r = unit_file_hash(wanted->file, change->becomes);
-        if (r < 0)
-                return r;
-        change->is_global = requirements->global;
-        if (current && change->changes_set)
-                r = check_set(comparison, change);
-        if (r == 0 && current)
-                r = judge_content(change, read_reports(comparison, change));
-        comparison->changes->n_unchanged += change->kind == CHANGE_NONE;
-        return r == 0 && change->kind >= CHANGE_CONTENT ? check_content(comparison, wanted) : r;
+        int r = changes_add(comparison->changes, &change);
+
+        if (r == 0 && current && change.changes_set)
+                r = check_set(comparison, &change);
+        return r == 0 && !is_same ? check_content(comparison, wanted) : r;
 }
 
 /* --- units that only the cluster has --- */
 
-static bool is_member(const Comparison *comparison, const Unit *unit) {
-        const char *set = comparison->options->set;
-
+static bool is_member(const char *set, const Unit *unit) {
         return set && set[0] && unit->set && streq(unit->set, set);
+}
+
+size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, const char *set) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < cluster->units.n_units; i++)
+                n += is_member(set, &cluster->units.units[i]) &&
+                     !changes_get(changes, cluster->units.units[i].name);
+        return n;
 }
 
 static int consider_stray(Comparison *comparison, const Unit *unit) {
         const ChangesOptions *options = comparison->options;
-        bool is_ours = is_member(comparison, unit);
+        bool is_ours = is_member(options->set, unit);
         bool is_pruned = (is_ours && options->prune != PRUNE_NONE) ||
                          (options->gone && strlist_has(options->gone, unit->name));
-        Change *change;
 
-        comparison->changes->n_strays += is_ours && !is_pruned;
         if (!is_pruned)
                 return 0;
         comparison->n_pruned += is_ours;
-
-        change = &comparison->changes->items[comparison->changes->n_items++];
-        *change = (Change){ .name = unit->name,
-                            .current = unit,
-                            .kind = CHANGE_PRUNE,
-                            .replaces = "none",
-                            .becomes = "none" };
-        return unit->options ? unit_file_hash(unit->options, change->replaces) : 0;
+        return changes_add(comparison->changes,
+                           &(Change){ .name = unit->name, .current = unit, .kind = CHANGE_PRUNE });
 }
 
 static int check_prune(const Comparison *comparison) {
@@ -250,43 +244,69 @@ static int check_prune(const Comparison *comparison) {
                 comparison->n_pruned, comparison->n_members, options->set);
 }
 
-static int compare_name(const void *name, const void *change) {
-        return strcmp(name, ((const Change *)change)->name);
-}
-
-/* The change of the file that a Quadlet unit means by `name`: that itself, or else its template. */
-static int find_named(const Changes *changes, const char *name, const Change **ret_change) {
+/* Is the unit pruned that `name` stands for? A Quadlet unit may mean a template, which goes along with it. */
+static int find_pruned(const Changes *changes, const char *name, bool may_be_template,
+                       const Change **ret_pruned) {
         _cleanup_(freep) char *template = NULL;
-        const Change *found;
-        int r;
+        const Change *change = changes_get(changes, name), *other;
+        const char *twin;
+        QuadletName room;
 
-        *ret_change = bsearch(name, changes->items, changes->n_items, sizeof(Change), compare_name);
-        if (!unit_name_is_instance(name) || (*ret_change && (*ret_change)->kind != CHANGE_PRUNE))
-                return 0;
-        r = unit_name_template(name, &template);
-        if (r < 0)
-                return r;
-        found = bsearch(template, changes->items, changes->n_items, sizeof(Change), compare_name);
-        if (found)
-                *ret_change = found;
+        for (size_t i = 0; !change && (twin = quadlet_twin(name, i, &room)); i++)
+                change = changes_get(changes, twin);
+        if (may_be_template && unit_name_is_instance(name) &&
+            (!change || change->kind == CHANGE_PRUNE)) {
+                if (unit_name_template(name, &template) < 0)
+                        return -ENOMEM;
+                other = changes_get(changes, template);
+                change = other ? other : change;
+        }
+        *ret_pruned = change && change->kind == CHANGE_PRUNE ? change : NULL;
         return 0;
 }
 
-/* Without a file that it names a container runs on, so nobody would notice until it has to move. */
-static int check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
-        _cleanup_(strlist_done) StrList named = { 0 };
-        int r = quadlet_named(wanted->file, wanted->name, &named);
+static int check_names(const Comparison *comparison, const FolderUnit *wanted, const StrList *names,
+                       bool may_be_templates) {
+        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < named.n_items; i++) {
-                const Change *change;
+        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+                const Change *pruned;
 
-                r = find_named(comparison->changes, named.items[i], &change);
-                if (r == 0 && change && change->kind == CHANGE_PRUNE)
+                r = find_pruned(comparison->changes, names->items[i], may_be_templates, &pruned);
+                if (r == 0 && pruned)
                         r = add_fault(comparison->faults,
                                       "--prune would destroy %s, which %s still names",
-                                      change->name, wanted->path);
+                                      pruned->name, wanted->path);
         }
-        return r == -E2BIG ? 0 : r;
+        return r;
+}
+
+/* Without a unit that it needs or follows, a unit stops. Without a file that it names a container runs on, so
+ * nobody would notice until it has to move. */
+static int check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        _cleanup_(strlist_done) StrList named = { 0 };
+        _cleanup_(freep) char *activated = NULL;
+        int r = quadlet_named(wanted->file, wanted->name, &named) == -ENOMEM ? -ENOMEM : 0;
+
+        if (r == 0)
+                r = check_names(comparison, wanted, &named, true);
+        if (r < 0 || wanted->desired == JOB_STATE_INACTIVE)
+                return r;
+
+        r = requirements_new(&requirements, wanted->file, wanted->name);
+        if (r == 0)
+                r = unit_needs(wanted->file, wanted->name, &needs);
+        if (r == 0)
+                r = unit_activates(wanted->file, wanted->name, &activated);
+        if (r < 0)
+                return r;
+        /* A timer or socket may be meant for a service that the machines have themselves. */
+        if (activated)
+                strlist_remove(&needs.to_start, activated);
+        r = check_names(comparison, wanted, &requirements->machine_of, false);
+        return r < 0 ? r : check_names(comparison, wanted, &needs.to_start, false);
 }
 
 static int walk(Comparison *comparison, const Folder *folder) {
@@ -300,13 +320,21 @@ static int walk(Comparison *comparison, const Folder *folder) {
                 int order = !wanted ? 1 : !current ? -1 : strcmp(wanted->name, current->name);
 
                 if (order >= 0)
-                        comparison->n_members += is_member(comparison, current);
+                        comparison->n_members += is_member(comparison->options->set, current);
                 r = order > 0 ? consider_stray(comparison, current)
                               : compare(comparison, wanted, order == 0 ? current : NULL);
                 i += order <= 0;
                 j += order >= 0;
         }
         return r;
+}
+
+static size_t count_prunable(const Snapshot *cluster, const ChangesOptions *options) {
+        size_t n = options->gone ? options->gone->n_items : 0;
+
+        for (size_t i = 0; i < cluster->units.n_units; i++)
+                n += is_member(options->set, &cluster->units.units[i]);
+        return n;
 }
 
 int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
@@ -316,11 +344,11 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         };
         int r;
 
-        ret_changes->items = calloc(folder->n_units + cluster->units.n_units + 1,
-                                    sizeof(*ret_changes->items));
-        if (!ret_changes->items)
-                return -ENOMEM;
-        r = walk(&comparison, folder);
+        r = changes_make(folder->n_units + count_prunable(cluster, options), ret_changes);
+        if (r == 0)
+                r = walk(&comparison, folder);
+        if (r == 0)
+                r = judge_states(&comparison);
         if (r == 0)
                 r = check_prune(&comparison);
         for (size_t i = 0; r == 0 && comparison.n_pruned > 0 && i < folder->n_units; i++)

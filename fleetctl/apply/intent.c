@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "fleetctl/apply/forecast.h"
 #include "fleetctl/apply/kept.h"
 #include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"
@@ -26,23 +27,6 @@ void intent_done(Intent *intent) {
         page_done(&intent->kept);
         strlist_done(&intent->gone);
         *intent = (Intent){ 0 };
-}
-
-/* --- the cluster --- */
-
-int intent_read_cluster(Client *client, const StrList *names, Snapshot *ret_cluster, Diag *diag) {
-        Page *units = &ret_cluster->units, *states = &ret_cluster->states;
-        int r;
-
-        r = client_list(client, LIST_UNITS_AND_SETS, (ListScope){ .units = names }, units, diag);
-        if (r == 0)
-                r = client_list(client, LIST_STATES, (ListScope){ .units = names }, states, diag);
-        if (r < 0)
-                return r;
-
-        return units->n_units > 0 && !units->units[0].name
-                       ? diag_set(diag, -EBADMSG, "fleet listed a unit without a name")
-                       : 0;
 }
 
 /* --- folders --- */
@@ -81,11 +65,10 @@ static int warn(const Changes *changes) {
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
 
-                if (change->kind < CHANGE_CONTENT || !change->wanted ||
-                    streq(change->wanted->path, path))
+                if (change->kind < CHANGE_CONTENT || !change->file || streq(change->path, path))
                         continue;
-                path = change->wanted->path;
-                r = unit_check_spelling(change->name, change->wanted->file, &findings);
+                path = change->path;
+                r = unit_check_spelling(change->name, change->file, &findings);
                 for (size_t k = 0; k < findings.n_items; k++)
                         log_line(LOG_WARNING, "%s: %s", path, findings.items[k]);
                 strlist_done(&findings);
@@ -104,6 +87,7 @@ static int compare(const Cli *cli, Intent *intent) {
                          : prune[0] ? PRUNE_ALL
                                     : PRUNE_SET,
                 .gone = &intent->gone,
+                .has_gates = true,
         };
         int r = changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
                              &faults);
@@ -182,7 +166,7 @@ int intent_read(Cli *cli, bool may_be_kept, Intent *ret_intent) {
         if (r < 0)
                 return r;
 
-        r = intent_read_cluster(client, NULL, &ret_intent->cluster, &diag);
+        r = snapshot_read(client, NULL, &ret_intent->cluster, &diag);
         if (r == 0)
                 r = check_sets(client, ret_intent, &diag);
         if (r == 0 && !is_kept)
@@ -192,6 +176,8 @@ int intent_read(Cli *cli, bool may_be_kept, Intent *ret_intent) {
                 return r;
         }
         r = compare(cli, ret_intent);
+        if (r == 0)
+                forecast_placement(client, &ret_intent->changes, &ret_intent->cluster);
         return r == 0 && is_kept ? kept_check(ret_intent) : r;
 }
 
@@ -199,6 +185,9 @@ int intent_print(const Cli *cli, const Intent *intent) {
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
         const ShowOptions options = { .folder = intent->name,
                                       .set = intent->set,
+                                      .runs_jobs = intent->name,
+                                      .n_strays = changes_count_strays(
+                                              &intent->changes, &intent->cluster, intent->set),
                                       .with_values = cli->options.show_values };
         int r = show_changes(&intent->changes, &options, &text);
 

@@ -48,8 +48,5 @@ void intent_done(Intent *intent);
  * calls intent_done(), even after an error. */
 int intent_read(Cli *cli, bool may_be_kept, Intent *ret_intent);
 
-/* Read the units and states of the cluster: at least the named ones, or with NULL all. Returns 0, or a negative errno with a message. */
-int intent_read_cluster(Client *client, const StrList *names, Snapshot *ret_cluster, Diag *diag);
-
 /* Print the changes as text. Returns 0 or a negative errno. */
 int intent_print(const Cli *cli, const Intent *intent);

@@ -78,7 +78,7 @@ static int take_sources(UnitFile *file) {
 /* The unit as it is kept. `ret_copy` is to be freed after use. */
 static int keep_unit(const Intent *intent, const Change *change, Unit *ret_unit,
                      UnitFile **ret_copy) {
-        const FolderUnit *wanted = change->wanted;
+        const FolderUnit *wanted = folder_find(&intent->folder, change->name);
         int r = wanted ? add_sources(wanted->file, ret_copy) : 0;
 
         *ret_unit = (Unit){
@@ -87,7 +87,7 @@ static int keep_unit(const Intent *intent, const Change *change, Unit *ret_unit,
                            : wanted  ? wanted->file
                                      : NULL,
                 .desired_state = wanted ? job_state_to_string(wanted->desired) : gone,
-                .set = intent->set,
+                .set = wanted && wanted->keeps_set ? NULL : intent->set,
                 .replaces = change->replaces,
         };
         return r;
@@ -161,7 +161,8 @@ static int take_kept(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag) 
         *wanted = (FolderUnit){ .name = strdup(unit->name),
                                 .path = strdup(unit->name),
                                 .file = TAKE(unit->options),
-                                .desired = desired };
+                                .desired = desired,
+                                .keeps_set = !unit->set };
         return wanted->name && wanted->path ? take_sources(wanted->file) : -ENOMEM;
 }
 
@@ -184,7 +185,8 @@ int kept_read(Intent *intent, Diag *diag) {
                 qsort(kept->units, kept->n_units, sizeof(Unit), order_units);
         for (size_t i = 0; r == 0 && i < kept->n_units; i++)
                 r = take_kept(&kept->units[i], &intent->folder, &intent->gone, diag);
-        intent->set = r == 0 && kept->n_units > 0 ? kept->units[0].set : NULL;
+        for (size_t i = 0; !intent->set && i < kept->n_units; i++)
+                intent->set = kept->units[i].set;
         return r;
 }
 

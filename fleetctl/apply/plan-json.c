@@ -29,7 +29,7 @@ static int append_difference(const Change *change, bool with_values, Buf *out) {
 
         if (change->kind != CHANGE_CONTENT || !change->current->options)
                 return 0;
-        r = difference_find(change->current->options, change->wanted->file, &difference);
+        r = difference_find(change->current->options, change->file, &difference);
         if (r == 0)
                 r = buf_append_string(out, "\"after\":");
         if (r == 0)
@@ -39,6 +39,13 @@ static int append_difference(const Change *change, bool with_values, Buf *out) {
         if (r == 0)
                 r = append_side(&difference, false, with_values, out);
         return r == 0 ? buf_append_string(out, ",") : r;
+}
+
+/* The new content of a timer's service is for its next run. */
+static UnitChange effect_of(const Change *change) {
+        return change->workload == WORKLOAD_TRIGGERED && change_keeps_running(change, true)
+                       ? UNIT_CHANGE_NOTHING
+                       : change_cost(change);
 }
 
 static int append_change(const Change *change, bool with_values, Buf *out) {
@@ -54,18 +61,19 @@ static int append_change(const Change *change, bool with_values, Buf *out) {
         };
         const Unit unit = {
                 .name = change->name,
-                .desired_state = change->wanted ? job_state_to_string(change->wanted->desired)
-                                                : NULL,
+                .desired_state = change->file ? job_state_to_string(change->desired) : NULL,
                 .replaces = change->replaces,
+                .why = change->why_unplaced,
         };
         int r = buf_append_string(out, "{");
 
         if (r == 0)
                 r = append_difference(change, with_values, out);
         if (r == 0)
-                r = buf_printf(
-                        out, "\"change\":\"%s\",\"effect\":\"%s\",%s\"unit\":", kinds[change->kind],
-                        effects[change->cost], change->may_move ? "\"mayMove\":true," : "");
+                r = buf_printf(out, "\"change\":\"%s\",\"effect\":\"%s\",%s%s\"unit\":",
+                               kinds[change->kind], effects[effect_of(change)],
+                               change->runs && change->may_move ? "\"mayMove\":true," : "",
+                               change->predecessors.n_items > 0 ? "\"swap\":true," : "");
         if (r == 0)
                 r = unit_encode(&unit, out);
         return r == 0 ? buf_append_string(out, "}") : r;

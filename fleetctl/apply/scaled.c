@@ -9,37 +9,45 @@ static size_t count_wanted(const Folder *folder, const char *template) {
         size_t n = 0;
 
         for (size_t i = 0; i < folder->n_units; i++)
-                n += instances_number(template, folder->units[i].name) > 0;
+                n += !folder->units[i].keeps_set &&
+                     instances_number(template, folder->units[i].name) > 0;
         return n;
 }
 
 /* An operator can give an instance no set. One without is the folder's business only if it is a copy
- * of the template, and that changes. */
+ * of the template, and that changes; an interrupted apply may have changed the copy already. */
 static bool is_adopted(const Unit *instance, const Unit *template, const UnitFile *wanted,
                        const char *set) {
         if (instance->set && instance->set[0])
                 return streq(instance->set, set);
         return template && template->options && instance->options &&
-               unit_file_equals(instance->options, template->options) &&
-               !unit_file_equals(instance->options, wanted);
+               !unit_file_equals(template->options, wanted) &&
+               (unit_file_equals(instance->options, template->options) ||
+                unit_file_equals(instance->options, wanted));
 }
 
-/* `wanted` is passed by value, because the folder's array grows. */
-static int adopt_instances(Folder *folder, FolderUnit wanted, const Snapshot *cluster,
-                           const char *set) {
+/* Where the folder says how many instances there are, the others only follow the template. The first `n_listed`
+ * units are sorted. */
+static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
+                           const Snapshot *cluster, const char *set) {
+        const FolderUnit wanted = folder->units[i_template]; /* the array grows */
         const Unit *template = snapshot_unit(cluster, wanted.name);
+        const bool has_number = strlist_has(&folder->counted, wanted.name) ||
+                                count_wanted(folder, wanted.name) > 0;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
                 const Unit *unit = &cluster->units.units[i];
-                JobState desired;
+                const Folder listed = { .units = folder->units, .n_units = n_listed };
 
                 if (instances_number(wanted.name, unit->name) == 0 ||
+                    (has_number &&
+                     ((unit->set && unit->set[0]) || folder_find(&listed, unit->name))) ||
                     !is_adopted(unit, template, wanted.file, set))
                         continue;
-                desired = job_state_from_string(unit->desired_state ? unit->desired_state : "");
-                r = folder_add(folder, unit->name, wanted.path, wanted.file,
-                               desired < 0 ? JOB_STATE_INACTIVE : desired);
+                r = folder_add(folder, unit->name, wanted.path, wanted.file, unit_desired(unit));
+                if (r == 0)
+                        folder->units[folder->n_units - 1].keeps_set = has_number;
         }
         return r;
 }
@@ -47,13 +55,9 @@ static int adopt_instances(Folder *folder, FolderUnit wanted, const Snapshot *cl
 int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set) {
         int r = 0;
 
-        for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++) {
-                const char *name = folder->units[i].name;
-
-                if (unit_name_is_template(name) && !strlist_has(&folder->counted, name) &&
-                    count_wanted(folder, name) == 0)
-                        r = adopt_instances(folder, folder->units[i], cluster, set);
-        }
+        for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++)
+                if (unit_name_is_template(folder->units[i].name))
+                        r = adopt_instances(folder, n, i, cluster, set);
         folder_sort(folder);
         return r;
 }

@@ -6,9 +6,9 @@
 #include "fleetctl/apply/changes.h"
 #include "lib/base/buf.h"
 
-/* Where the folder has a template and says nothing of its instances, add the cluster's to it, so
- * that they get its content and are not pruned. `set` is the folder's, or empty. Returns 0 or
- * -ENOMEM. */
+/* Add the cluster's instances that have the content of a template that changes, so that they follow it. Where the folder
+ * says nothing of a template's instances, also add those of its set, so that they are not pruned. `set` is the folder's, or
+ * empty. Returns 0 or -ENOMEM. */
 int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set);
 
 /* Append a line for each template with Instances= of which the cluster has another number. `source`

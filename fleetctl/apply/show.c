@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #include "fleetctl/apply/difference.h"
-#include "fleetctl/apply/names.h"
-#include "fleetctl/units/turns.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/rollout/names.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -57,8 +57,11 @@ static bool is_alike(const Row *row, const Change *change, const char *family,
                 return false;
         /* The template goes with its instances, although nothing runs by it. */
         return unit_name_is_template(other->name) ||
-               (other->runs == change->runs && other->cost == change->cost &&
-                other->wanted->desired == change->wanted->desired);
+               (other->runs == change->runs && change_cost(other) == change_cost(change) &&
+                other->workload == change->workload &&
+                streq_optional(other->why_unplaced, change->why_unplaced) &&
+                other->predecessors.n_items + change->predecessors.n_items == 0 &&
+                other->desired == change->desired);
 }
 
 static int row_add_name(Row *row, const char *name) {
@@ -75,7 +78,7 @@ static int row_add_name(Row *row, const char *name) {
 static Row *rows_find(const Rows *rows, const Change *change, const char *family,
                       const Difference *difference) {
         for (size_t i = rows->n_items; i > 0 && streq(rows->items[i - 1].family, family); i--)
-                if (change->wanted && is_alike(&rows->items[i - 1], change, family, difference))
+                if (change->file && is_alike(&rows->items[i - 1], change, family, difference))
                         return &rows->items[i - 1];
         return NULL;
 }
@@ -86,9 +89,9 @@ static int rows_add(Rows *rows, const Change *change) {
         Row *row;
         int r;
 
-        r = turns_service_name(change->name, &family);
+        r = service_name(change->name, &family);
         if (r == 0 && change->kind == CHANGE_CONTENT && change->current->options)
-                r = difference_find(change->current->options, change->wanted->file, &difference);
+                r = difference_find(change->current->options, change->file, &difference);
         if (r < 0)
                 return r;
 
@@ -130,9 +133,11 @@ static int rows_make(const Changes *changes, Rows *ret_rows) {
 /* --- words --- */
 
 static const char *describe_new(const Change *change) {
-        if (change->wanted->desired == JOB_STATE_INACTIVE)
+        if (change->desired == JOB_STATE_INACTIVE)
                 return "new";
-        if (change->wanted->desired == JOB_STATE_LOADED)
+        if (change->workload == WORKLOAD_JOB && !change->is_global)
+                return "new, run";
+        if (change->desired == JOB_STATE_LOADED)
                 return "new, loaded: another unit starts it";
         return change->is_global ? "new, started on every machine that fits" : "new, started";
 }
@@ -154,29 +159,35 @@ static const char *describe_stored(const Change *change) {
                                          : "changed, for instances to come";
 }
 
-static const char *describe_content(const Change *change, size_t n_units) {
-        if (change->wanted->desired == JOB_STATE_INACTIVE)
+static const char *describe_content(const Change *change, size_t n_units, bool runs_jobs) {
+        if (change->desired == JOB_STATE_INACTIVE)
                 return describe_stored(change);
-        if (change->wanted->desired == JOB_STATE_LOADED)
+        if (change->workload != WORKLOAD_ON_DEMAND && change_keeps_running(change, runs_jobs))
+                return "changed, for its next run";
+        if (change->workload == WORKLOAD_JOB)
+                return "changed, run";
+        if (change->desired == JOB_STATE_LOADED &&
+            (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs))
                 return change->runs ? "changed, stopped: another unit starts it" : "changed";
         if (!change->runs)
                 return "changed, started";
-        if (change->cost == UNIT_CHANGE_RESTART || change->current->former)
+        if (change->difference == UNIT_CHANGE_RESTART || change->current->former)
                 return describe_restart(change, n_units);
-        return change->cost == UNIT_CHANGE_RELOAD
+        return change->difference == UNIT_CHANGE_RELOAD
                        ? "changed, limits only: takes effect without a restart"
                        : "changed, takes effect without a restart";
 }
 
 static const char *describe_state(const Change *change) {
-        if (change->wanted->desired == JOB_STATE_INACTIVE)
+        if (change->desired == JOB_STATE_INACTIVE)
                 return "to be unloaded";
-        if (change->wanted->desired == JOB_STATE_LOADED)
-                return change->runs ? "stopped: another unit starts it" : "loaded";
-        return streq_optional(change->current->desired_state,
-                              job_state_to_string(JOB_STATE_LAUNCHED))
-                       ? "has failed, started again"
-                       : "does not run, started";
+        if (change->desired == JOB_STATE_LOADED &&
+            unit_desired(change->current) != JOB_STATE_LOADED)
+                return change->runs && !change_keeps_running(change, true)
+                               ? "stopped: another unit starts it"
+                               : "loaded";
+        return unit_desired(change->current) == change->desired ? "has failed, started again"
+                                                                : "does not run, started";
 }
 
 static int describe(const Change *change, size_t n_units, const ShowOptions *options, Buf *out) {
@@ -188,6 +199,11 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
         case CHANGE_SET:
                 words = "as it should be";
                 break;
+        case CHANGE_LATER:
+                return buf_append_string(out, "left for the apply after the canaries");
+        case CHANGE_RESTART:
+                words = "restarted";
+                break;
         case CHANGE_AWAIT:
                 words = "requested before, but not up yet";
                 break;
@@ -195,7 +211,7 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
                 words = describe_state(change);
                 break;
         case CHANGE_CONTENT:
-                words = describe_content(change, n_units);
+                words = describe_content(change, n_units, options->runs_jobs);
                 break;
         case CHANGE_CREATE:
                 words = describe_new(change);
@@ -205,7 +221,7 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
         }
 
         r = buf_append_string(out, words);
-        if (r == 0 && change->may_move)
+        if (r == 0 && change->runs && change->may_move)
                 r = buf_append_string(out, "; moves if its machine does not fit any more");
         if (r < 0 || !change->changes_set || !change->current)
                 return r;
@@ -219,6 +235,29 @@ static char mark_of(const Change *change) {
 
 /* --- text --- */
 
+/* What stands in the way of the change. */
+static int print_obstacles(const Change *change, const char *indent, Buf *out) {
+        const StrList *predecessors = &change->predecessors;
+        int r = 0;
+
+        if (change->why_unplaced) {
+                r = buf_printf(out, "%sfits on no machine: ", indent);
+                if (r == 0)
+                        r = text_append(out, change->why_unplaced, strlen(change->why_unplaced),
+                                        "");
+                return r < 0 ? r : buf_append_string(out, "\n");
+        }
+        if (change->unfinished_job)
+                r = buf_printf(out, "%swaits for the job %s, which has not succeeded\n", indent,
+                               change->unfinished_job);
+        for (size_t i = 0; r == 0 && i < predecessors->n_items; i++)
+                r = buf_printf(out,
+                               "%sfits only once %s has gone: that is stopped first, and comes "
+                               "back if this fails\n",
+                               indent, predecessors->items[i]);
+        return r;
+}
+
 static int row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {
         static const char indent[] = "      ";
         int r = buf_printf(out, "%c %-*s  ", mark_of(row->change), (int)column, row->label);
@@ -227,6 +266,8 @@ static int row_print(const Row *row, size_t column, const ShowOptions *options, 
                 r = describe(row->change, row->n_names, options, out);
         if (r == 0)
                 r = buf_append_string(out, "\n");
+        if (r == 0)
+                r = print_obstacles(row->change, indent, out);
         if (r < 0 || row->change->kind != CHANGE_CONTENT)
                 return r;
         if (row->difference.n_lines == 0 && streq(row->change->replaces, row->change->becomes))
@@ -238,7 +279,7 @@ static int row_print(const Row *row, size_t column, const ShowOptions *options, 
 }
 
 static int print_rest(const Changes *changes, const ShowOptions *options, Buf *out) {
-        size_t n = changes->n_unchanged;
+        size_t n = changes_count(changes, CHANGE_NONE);
         int r = 0;
 
         if (n == changes->n_items && !options->folder)
@@ -249,12 +290,12 @@ static int print_rest(const Changes *changes, const ShowOptions *options, Buf *o
         else if (n > 0)
                 r = buf_printf(out, "%zu unit%s as %s should be.\n", n, n == 1 ? " is" : "s are",
                                n == 1 ? "it" : "they");
-        if (r < 0 || changes->n_strays == 0)
+        if (r < 0 || options->n_strays == 0)
                 return r;
         return buf_printf(out, "%zu unit%s of the set %s %s not in %s: --prune destroys %s.\n",
-                          changes->n_strays, changes->n_strays == 1 ? "" : "s", options->set,
-                          changes->n_strays == 1 ? "is" : "are", options->folder,
-                          changes->n_strays == 1 ? "it" : "them");
+                          options->n_strays, options->n_strays == 1 ? "" : "s", options->set,
+                          options->n_strays == 1 ? "is" : "are", options->folder,
+                          options->n_strays == 1 ? "it" : "them");
 }
 
 int show_changes(const Changes *changes, const ShowOptions *options, Buf *out) {

@@ -13,6 +13,8 @@ typedef struct ShowOptions {
         const char *folder; /* what the user calls the folder; NULL = there is none */
         const char *set;    /* name of the set; NULL or empty = none */
         bool with_values;   /* show the values of directives, too */
+        bool runs_jobs;     /* a job that has changed is run */
+        size_t n_strays;    /* changes_count_strays() */
 } ShowOptions;
 
 /* Append a line for each change, with the directives that differ below it, and how many units stay as

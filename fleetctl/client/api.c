@@ -54,11 +54,11 @@ int api_append_parameter(Buf *path, const char *name, const char *value) {
         return r < 0 ? r : append_encoded(path, value);
 }
 
-static int unit_path(const char *name, char **ret_path) {
+static int unit_path(const char *route, const char *name, char **ret_path) {
         _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
         int r;
 
-        r = buf_append_string(&path, "/fleet/v1/units/");
+        r = buf_printf(&path, "/fleet/v1/%s/", route);
         if (r == 0)
                 r = append_encoded(&path, name);
         if (r < 0)
@@ -125,7 +125,8 @@ static void requests_free(HttpRequest *requests, size_t n_requests) {
 }
 
 /* Prepares one request with this method for each unit; does not send them. */
-static int requests_new(const char *method, const StrList *names, HttpRequest **ret_requests) {
+static int requests_new(const char *method, const char *route, const StrList *names,
+                        HttpRequest **ret_requests) {
         HttpRequest *requests;
 
         requests = calloc(names->n_items, sizeof(*requests));
@@ -134,7 +135,7 @@ static int requests_new(const char *method, const StrList *names, HttpRequest **
 
         for (size_t i = 0; i < names->n_items; i++) {
                 char *path = NULL;
-                int r = unit_path(names->items[i], &path);
+                int r = unit_path(route, names->items[i], &path);
 
                 if (r < 0) {
                         requests_free(requests, i);
@@ -170,7 +171,7 @@ static int api_get_units(Client *client, const StrList *names, Unit *ret_units, 
         HttpRequest *requests;
         int r;
 
-        r = requests_new("GET", names, &requests);
+        r = requests_new("GET", "units", names, &requests);
         if (r < 0)
                 return r;
 
@@ -209,7 +210,7 @@ static int api_delete_units(Client *client, const StrList *names, const StrList 
         HttpRequest *requests;
         int r;
 
-        r = requests_new("DELETE", names, &requests);
+        r = requests_new("DELETE", "units", names, &requests);
         if (r < 0)
                 return r;
 
@@ -352,6 +353,32 @@ static int api_get_versions(Client *client, const char *unit, UnitVersions *ret_
         return r;
 }
 
+static int api_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
+                            Diag *diag) {
+        _cleanup_(freep) Buf *bodies = calloc(names->n_items, sizeof(*bodies));
+        HttpRequest *requests = NULL;
+        int r = bodies ? requests_new("PUT", "versions", names, &requests) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+                bodies[i] = buf_make(BODY_MAX_BYTES);
+                r = version_verdict_encode(&verdicts[i], &bodies[i]);
+                requests[i].body = bodies[i].data;
+                requests[i].n_body_bytes = bodies[i].n_bytes;
+        }
+        if (r == 0)
+                r = http_run(api_client(client)->http, requests, names->n_items, diag);
+        for (size_t i = 0; i < names->n_items; i++) {
+                if (r == 0 && requests[i].status != HTTP_STATUS_NOT_FOUND &&
+                    requests[i].status != HTTP_STATUS_BAD_METHOD)
+                        r = api_reply_check(&requests[i], diag);
+                buf_done(&bodies[i]);
+        }
+        requests_free(requests, names->n_items);
+        return r;
+}
+
 static int api_retained(Client *client, BrakeRecord *ret_retained, Diag *diag) {
         HttpRequest request = { .method = "GET", .path = "/fleet/v1/evictions" };
         int r = http_run(api_client(client)->http, &request, 1, diag);
@@ -449,6 +476,7 @@ static const ClientVtable api_vtable = {
         .set_units = api_set_units,
         .delete_units = api_delete_units,
         .get_versions = api_get_versions,
+        .put_verdicts = api_put_verdicts,
         .wait_units = api_wait_units,
         .list = api_list,
         .get_states = api_get_states,

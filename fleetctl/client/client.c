@@ -45,6 +45,11 @@ int client_get_versions(Client *client, const char *unit, UnitVersions *ret_vers
         return client->vtable->get_versions(client, unit, ret_versions, diag);
 }
 
+int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
+                        Diag *diag) {
+        return names->n_items > 0 ? client->vtable->put_verdicts(client, names, verdicts, diag) : 0;
+}
+
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter,
                       Diag *diag) {
         assert(client);

@@ -67,6 +67,8 @@ typedef struct ClientVtable {
                             Diag *ret_diags, Diag *diag);
         int (*get_versions)(Client *client, const char *unit, UnitVersions *ret_versions,
                             Diag *diag);
+        int (*put_verdicts)(Client *client, const StrList *names, const VersionVerdict *verdicts,
+                            Diag *diag);
         int (*wait_units)(Client *client, const WaitRequest *request, ClientWaiter *waiter,
                           Diag *diag);
         int (*list)(Client *client, ListKind kind, const ListScope *scope, Page *ret_page,
@@ -115,6 +117,11 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
  * unit_versions_done(). Also returns -ENOENT if there is no such unit, and -EOPNOTSUPP if the server
  * is of an earlier version. */
 int client_get_versions(Client *client, const char *unit, UnitVersions *ret_versions, Diag *diag);
+
+/* Say how the update of each named unit has ended (PUT /fleet/v1/versions/UNIT). It is no error if a unit is gone, or
+ * if the server is of an earlier version. */
+int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
+                        Diag *diag);
 
 /* Wait as `request` describes (POST /fleet/v1/wait). Returns 0 once the server has reported all
  * outcomes. */

@@ -30,6 +30,7 @@ enum {
 enum {
         HTTP_STATUS_OK = 200,
         HTTP_STATUS_NOT_FOUND = 404,
+        HTTP_STATUS_BAD_METHOD = 405,
         HTTP_STATUS_INTERNAL = 500,
         HTTP_STATUS_UNAVAILABLE = 503,
 };

@@ -21,12 +21,16 @@ bool patience_is_over(const Patience *patience) {
         return passed_ms(patience) >= patience->span_ms;
 }
 
+void patience_rest(unsigned ms) {
+        (void)poll(NULL, 0, (int)ms);
+}
+
 bool patience_pause(const Patience *patience) {
         uint64_t pause_ms = PAUSE_MIN_MS + passed_ms(patience) / PAUSE_SHARE;
 
         if (patience_is_over(patience))
                 return false;
-        (void)poll(NULL, 0, pause_ms < PAUSE_MAX_MS ? (int)pause_ms : PAUSE_MAX_MS);
+        patience_rest(pause_ms < PAUSE_MAX_MS ? (unsigned)pause_ms : PAUSE_MAX_MS);
         return true;
 }
 

@@ -17,6 +17,9 @@ Patience patience_begin(uint64_t span_ms);
 /* Is the time up? A zeroed one is over. */
 bool patience_is_over(const Patience *patience);
 
+/* Pause for this time. */
+void patience_rest(unsigned ms);
+
 /* Pause for a moment, unless the time is up: then return false. */
 bool patience_pause(const Patience *patience);
 

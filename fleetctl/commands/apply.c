@@ -2,42 +2,72 @@
 
 /* apply: makes the cluster as a folder says. What it will do is printed first, as plan does. */
 
-#include "fleetctl/apply/carry-out.h"
+#include <errno.h>
+
+#include "fleetctl/apply/canary.h"
 #include "fleetctl/apply/intent.h"
-#include "fleetctl/units/rollout.h"
+#include "fleetctl/apply/set-log.h"
+#include "fleetctl/rollout/run.h"
 
 static const Flag rows[] = {
         PRUNE_FLAG,
         SET_FLAG,
         TAKE_FROM_FLAG,
-        HOW_FLAGS,
+        { .name = "canary",
+          .metavar = "N",
+          .help = "Update only N instances, or machines, of each service, and prune nothing",
+          .offset = offsetof(Options, canary),
+          .kind = FLAG_COUNT },
+        UPDATE_FLAGS,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
+static int check_flags(const Options *options, Diag *diag) {
+        if (options->canary.is_given && options->canary.value == 0)
+                return diag_set(diag, -EINVAL, "--canary must be at least 1");
+        return rollout_check_flags(options, diag);
+}
+
+static int carry_out(const Cli *cli, const Intent *intent) {
+        _cleanup_(set_log_done) SetLog log = { 0 };
+        RolloutPolicy policy = rollout_policy(&cli->options);
+        RolloutResult result;
+        int code;
+
+        policy.source = intent->name;
+        policy.set = intent->set;
+        policy.n_canaries = cli->options.canary.value;
+
+        set_log_begin(&log, cli, intent->set, &intent->changes);
+        code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
+        set_log_end(&log, result.has_changed, code == EXIT_OK && policy.n_canaries == 0);
+        return code;
+}
+
 static int run(Cli *cli) {
         _cleanup_(intent_done) Intent intent = { 0 };
-        How how;
         Diag diag = { 0 };
         int r;
 
-        r = rollout_check(cli, &diag);
+        r = check_flags(&cli->options, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
         if (intent_read(cli, true, &intent) < 0)
                 return EXIT_FAILED;
 
-        r = intent_print(cli, &intent);
+        if (cli->options.canary.is_given)
+                r = canaries_choose(&intent.changes, cli->options.canary.value);
+        if (r == 0)
+                r = intent_print(cli, &intent);
         if (r < 0)
                 return cli_fail_because("Error applying", r, NULL);
-        if (intent.changes.n_unchanged == intent.changes.n_items)
-                return EXIT_OK;
-        how = how_make(&cli->options, &intent.changes, intent.name, intent.set);
-        return carry_out(cli, &intent.changes, &how);
+        return changes_are_none(&intent.changes) ? EXIT_OK : carry_out(cli, &intent);
 }
 
 const Command cmd_apply = {
         .name = "apply",
-        .usage = "[--prune] [--parallel=N] [--healthy-for=SECONDS] [--no-revert] [--by=WHO] "
+        .usage = "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] "
+                 "[--block-attempts=N] [--no-revert] [--by=WHO] "
                  "[--set=NAME] [--take-from=SET] FOLDER|PLAN",
         .summary = "Make the cluster as a folder of unit files says",
         .description = "Creates, changes and starts what differs from the unit files in\n"
@@ -45,12 +75,11 @@ const Command cmd_apply = {
                        "a file of 'fleetctl plan --out': apply then does exactly that, or\n"
                        "nothing if those units have changed meanwhile.\n"
                        "\n"
-                       "New units are created together. Running instances of one template are\n"
-                       "replaced one after the other, each once the one before has been\n"
-                       "active for 2 seconds; different services side by side, in the order of\n"
-                       "their After= and Requires=. A unit that fails gets its former content\n"
-                       "back. The other instances of its template, and what needs it, are then\n"
-                       "left alone; the rest goes on, and the exit code is 1.\n"
+                       "Running instances of a template are replaced one after the other, each\n"
+                       "once the one before has been healthy for 2 seconds. If one fails, all\n"
+                       "get their former content back; other services go on, and the exit code\n"
+                       "is 1. A job that is new or has changed is run before the units that\n"
+                       "are After= it. See docs/updates.md.\n"
                        "\n"
                        "The same command again finishes what was interrupted, and otherwise\n"
                        "changes nothing.\n",

@@ -11,7 +11,7 @@ static int run(Cli *cli) {
 
         if (found_look_up_even_damaged(cli, &found) < 0)
                 return EXIT_FAILED;
-        return found.n_units > 0 ? remove_units(cli, found.units, found.n_units)
+        return found.n_units > 0 ? remove_units(cli, found.units, found.n_units, 0)
                                  : found_fail_empty();
 }
 

@@ -87,9 +87,14 @@ static int append_changed(Buf *cell, const void *row, const void *context) {
         return r;
 }
 
+static int append_result(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return version_of(row)->has_failed ? buf_append_string(cell, "failed") : 0;
+}
+
 static const Column columns[] = {
         { "version", append_version }, { "when", append_when },       { "by", append_by },
-        { "hash", append_hash },       { "changed", append_changed },
+        { "hash", append_hash },       { "changed", append_changed }, { "result", append_result },
 };
 
 static int print_request(const UnitVersions *versions) {
@@ -109,9 +114,13 @@ static int print_request(const UnitVersions *versions) {
 
 static int print_table(const UnitVersions *versions, Diag *diag) {
         _cleanup_(table_done) Table table = { 0 };
-        int r = table_init(&table, columns, ELEMENTSOF(columns), "version,when,by,hash,changed",
-                           diag);
+        const char *fields = "version,when,by,hash,changed";
+        int r;
 
+        for (size_t i = 0; i < versions->n_versions; i++)
+                if (versions->versions[i].has_failed)
+                        fields = "version,when,by,hash,changed,result";
+        r = table_init(&table, columns, ELEMENTSOF(columns), fields, diag);
         for (size_t i = 0; r == 0 && i < versions->n_versions; i++)
                 r = table_add_row(&table, &(Row){ versions, i }, NULL);
         if (r == 0)
@@ -156,6 +165,7 @@ const Command cmd_history = {
         .summary = "List the latest contents of a unit, and who brought them",
         .description = "Version 0 is the present content. The cluster keeps five former ones:\n"
                        "'fleetctl diff' compares them, and 'fleetctl rollback' returns to one.\n"
+                       "A version whose update has failed is marked so.\n"
                        "With access.conf, a last line says who made the latest request.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,

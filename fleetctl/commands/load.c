@@ -3,7 +3,7 @@
 /* load: places units on machines and gives them to systemd without starting them. This stops a unit
  * that is running. */
 
-#include "fleetctl/units/bring-up.h"
+#include "fleetctl/commands/bring-up.h"
 
 static int run(Cli *cli) {
         static const BringUp how = {

@@ -61,9 +61,8 @@ static int run(Cli *cli) {
                 r = kept_write(&intent, cli->options.out, &diag);
         if (r < 0)
                 return cli_fail_because("Error planning", r, &diag);
-        return cli->options.exit_code && intent.changes.n_unchanged < intent.changes.n_items
-                       ? EXIT_CHANGES
-                       : EXIT_OK;
+        return cli->options.exit_code && !changes_are_none(&intent.changes) ? EXIT_CHANGES
+                                                                            : EXIT_OK;
 }
 
 const Command cmd_plan = {
@@ -73,7 +72,8 @@ const Command cmd_plan = {
         .summary = "Show what apply would change",
         .description = "Compares the unit files in FOLDER with the cluster. Shows a line for\n"
                        "each unit that is new (+), changes (~) or is destroyed (-), what the\n"
-                       "change costs, and which directives differ. Changes nothing.\n"
+                       "change costs, which directives differ, and whether a unit would fit on\n"
+                       "no machine. Changes nothing.\n"
                        "\n"
                        "Values are shown only with --show-values, because plans end up in\n"
                        "logs that many can read.\n",

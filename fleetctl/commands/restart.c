@@ -2,24 +2,23 @@
 
 /* restart: restarts units, or copies of global units, a few at a time.
  *
- * First it builds a list of tasks in the order of the command line: one for each unit, and one for
- * each machine of a global unit. rollout() carries them out, --parallel of them in each turn. A
+ * It makes a change for each unit in the order of the command line, and one for each machine of a global unit. A
  * global unit that is only loaded is started on all machines at once, because no running copy needs
  * to be spared. */
 
 #include <errno.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/units/bring-up.h"
+#include "fleetctl/commands/bring-up.h"
+#include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/rollout.h"
 #include "fleetctl/units/wait.h"
 #include "lib/model/job-state.h"
 
 static const Flag restart_rows[] = {
         NO_BLOCK_FLAG("Return at once, without waiting; the units restart in no particular order"),
-        BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds for each unit; 0 waits forever"),
+        DEADLINE_FLAG,
         { .name = "machine",
           .metavar = "LIST",
           .help = "Only units on these machines; of a "
@@ -41,47 +40,29 @@ static const FlagTable restart_flags = { restart_rows, ELEMENTSOF(restart_rows) 
 typedef struct Work {
         const Cli *cli; /* borrowed */
         Found found;
-        Page states; /* read if a global unit is restarted copy by copy */
+        Snapshot snapshot; /* shows where the copies of global units are */
         Filter filter;
-        RolloutTask *tasks; /* owned array */
-        size_t n_tasks;
+        Changes changes;
         size_t n_refused;
 } Work;
 
 static void work_done(Work *work) {
+        changes_done(&work->changes);
         found_done(&work->found);
-        page_done(&work->states);
+        snapshot_done(&work->snapshot);
         filter_done(&work->filter);
-        free(work->tasks);
 }
 
-/* Adds a unit or, with `machine`, one copy of a global unit. `request` is empty if an earlier task
- * asks for this restart, too. */
-static int add_task(Work *work, const char *name, const char *machine, bool is_global,
-                    Unit request) {
-        const Options *options = &work->cli->options;
-        size_t n_parallel = options->no_block ? PLAN_MAX_UNITS : options->parallel.value;
-        RolloutTask *tasks = reallocarray(work->tasks, work->n_tasks + 1, sizeof(*tasks));
-
-        if (!tasks)
-                return -ENOMEM;
-        work->tasks = tasks;
-        tasks[work->n_tasks] = (RolloutTask){
-                .request = request,
-                .name = name,
-                .machine = machine,
-                .state = job_state_to_string(JOB_STATE_LAUNCHED),
-                .turn = work->n_tasks / n_parallel,
-                .is_global = is_global,
-                .is_triggered = options->no_block,
-        };
-        work->n_tasks++;
-        return 0;
-}
-
-/* Asks for a restart on one machine, or wherever the unit is (NULL). */
-static Unit request_for(const Unit *unit, const char *machine) {
-        return (Unit){ .name = unit->name, .machine_id = machine, .restart = true };
+/* Adds a unit or, with `machine`, one copy of a global unit. */
+static int add_change(Work *work, const Unit *unit, const char *machine) {
+        return changes_add(&work->changes,
+                           &(Change){ .name = unit->name,
+                                      .machine = machine,
+                                      .kind = CHANGE_RESTART,
+                                      .current = unit,
+                                      .file = unit->options,
+                                      .desired = JOB_STATE_LAUNCHED,
+                                      .is_triggered = work->cli->options.no_block });
 }
 
 /* Reports a unit that cannot be restarted, unless only a pattern selected it. */
@@ -94,10 +75,9 @@ static void refuse(Work *work, size_t i, const char *why) {
 
 static int add_copies(Work *work, size_t i) {
         const Unit *unit = &work->found.units[i];
-        const char *launched = job_state_to_string(JOB_STATE_LAUNCHED);
-        bool is_launched = streq(unit->desired_state, launched);
-        size_t n_before = work->n_tasks;
-        Unit request;
+        const bool is_launched = unit_desired(unit) == JOB_STATE_LAUNCHED;
+        size_t n_before = work->changes.n_items, n_states;
+        const UnitState *states = states_of_unit(&work->snapshot.states, unit->name, &n_states);
         int r = 0;
 
         if (!is_launched && work->cli->options.machine) {
@@ -105,25 +85,17 @@ static int add_copies(Work *work, size_t i) {
                 return 0;
         }
 
-        for (size_t k = 0; r == 0 && k < work->states.n_states; k++) {
-                const UnitState *state = &work->states.states[k];
-
-                if (!streq(state->name, unit->name) || !filter_keeps_state(&work->filter, state))
-                        continue;
-                /* One that is not launched can only be started as a whole, with its first copy. */
-                request = is_launched || work->n_tasks == n_before
-                                  ? request_for(unit, is_launched ? state->machine_id : NULL)
-                                  : (Unit){ 0 };
-                r = add_task(work, unit->name, state->machine_id, true, request);
-        }
-        if (r < 0 || work->n_tasks > n_before)
+        for (size_t k = 0; r == 0 && is_launched && k < n_states; k++)
+                if (filter_keeps_state(&work->filter, &states[k]))
+                        r = add_change(work, unit, states[k].machine_id);
+        if (r < 0 || work->changes.n_items > n_before)
                 return r;
 
         if (work->cli->options.machine) {
                 refuse(work, i, "on that machine: it is not there");
                 return 0;
         }
-        return add_task(work, unit->name, NULL, true, request_for(unit, NULL));
+        return add_change(work, unit, NULL);
 }
 
 static int add_unit(Work *work, size_t i) {
@@ -147,48 +119,48 @@ static int add_unit(Work *work, size_t i) {
                 refuse(work, i, "on that machine: it is not there");
                 return 0;
         }
-        return add_task(work, unit->name, NULL, is_global, request_for(unit, NULL));
+        return add_change(work, unit, NULL);
 }
 
-/* Reads the states that machines report, which show where the copies of global units are. */
-static int read_states(Work *work, Diag *diag) {
-        _cleanup_(strlist_done) StrList globals = { 0 };
-        const ListScope scope = { .units = &globals, .machines = &work->filter.machines };
-        int r = 0;
+static int read_snapshot(Work *work, Diag *diag) {
+        int r = changes_make(work->found.n_units, &work->changes);
 
-        for (size_t i = 0; r == 0 && i < work->found.n_units; i++) {
-                bool is_global;
-
-                r = found_is_global(&work->found.units[i], &is_global);
-                if (r == 0 && is_global)
-                        r = strlist_add(&globals, work->found.units[i].name);
-        }
-        if (r < 0 || globals.n_items == 0)
-                return r;
-        return client_list(work->cli->client, LIST_STATES, scope, &work->states, diag);
-}
-
-static int gather_tasks(Work *work, Diag *diag) {
-        int r;
-
-        r = read_states(work, diag);
         for (size_t i = 0; r == 0 && i < work->found.n_units; i++)
-                r = add_unit(work, i);
+                r = add_change(work, &work->found.units[i], NULL);
+        if (r == 0)
+                r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
+        changes_done(&work->changes);
         return r;
 }
 
+static int gather_changes(Work *work, Diag *diag) {
+        int r = read_snapshot(work, diag);
+
+        if (r == 0)
+                r = changes_make(work->found.n_units + work->snapshot.states.n_states,
+                                 &work->changes);
+        for (size_t i = 0; r == 0 && i < work->found.n_units; i++)
+                r = add_unit(work, i);
+        return r < 0 ? r : changes_examine(&work->changes, &work->snapshot);
+}
+
 static int restart_all(const Work *work) {
-        const RolloutHow how = {
+        static const RolloutWords words = {
                 .verb = "restart",
                 .done = "restarted",
                 .undone = "restarted",
                 .ask_error = "Error restarting units",
                 .wait_error = "Error restarting units",
-                .healthy_s = work->cli->options.healthy_for.value,
         };
-        size_t n_asked;
-        int code = rollout(work->cli, &how, work->tasks, work->n_tasks, &n_asked);
+        RolloutPolicy policy = rollout_policy(&work->cli->options);
+        int code;
 
+        policy.order = ROLLOUT_BY_COMMAND_LINE;
+        policy.on_failure = FAILURE_STOPS_ALL;
+        policy.runs = RUNS_MAY_END;
+        policy.watches_always = true;
+        policy.words = &words;
+        code = rollout_run(work->cli, &work->changes, &work->snapshot, &policy, NULL);
         return code == EXIT_OK && work->n_refused > 0 ? EXIT_FAILED : code;
 }
 
@@ -196,7 +168,7 @@ static int check_flags(Work *work, Diag *diag) {
         const Options machines = { .machine = work->cli->options.machine };
         int r;
 
-        r = rollout_check(work->cli, diag);
+        r = rollout_check_flags(&work->cli->options, diag);
         if (r < 0)
                 return r;
         return filter_init_units(&work->filter, &machines, &(StrList){ 0 }, diag);
@@ -228,7 +200,7 @@ static int run(Cli *cli) {
         if (found_look_up(cli, &work.found) < 0)
                 return EXIT_FAILED;
 
-        r = gather_tasks(&work, &diag);
+        r = gather_changes(&work, &diag);
         if (r < 0)
                 return cli_fail_because("Error restarting units", r, &diag);
         return restart_all(&work);
@@ -245,7 +217,8 @@ const Command cmd_restart = {
                        "finished successfully. If one does not get there, the command\n"
                        "ends and leaves the remaining units alone.\n"
                        "\n"
-                       "A global unit is restarted machine by machine.\n",
+                       "A global unit is restarted machine by machine. Of the instances of a\n"
+                       "template, those that are down go first.\n",
         .flags = &restart_flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,

@@ -7,106 +7,264 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fleetctl/apply/carry-out.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/apply/versions.h"
+#include "fleetctl/client/sets.h"
+#include "fleetctl/folder/set.h"
+#include "fleetctl/rollout/run.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/rollout.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/unit-name.h"
 
 static const Flag rows[] = {
-        TO_FLAG("Return to this version of 'fleetctl history'"),
-        HOW_FLAGS,
+        TO_FLAG("Return to this version of 'fleetctl history', even if it has failed"),
+        { .name = "set",
+          .metavar = "NAME",
+          .help = "Instead of naming units: take back the last apply that changed this set",
+          .offset = offsetof(Options, set),
+          .kind = FLAG_STRING },
+        UPDATE_FLAGS,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
-/* Adds the former content of a unit to those that are wanted. */
-static int want_former(const Cli *cli, const Unit *unit, Folder *folder, Diag *diag) {
-        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
-        FolderUnit *wanted = &folder->units[folder->n_units];
-        const char *desired = unit->desired_state ? unit->desired_state : "inactive";
-        UnitFile *former;
-        int r = client_get_versions(cli->client, unit->name, &versions, diag);
-
-        if (r < 0)
-                return r;
-        former = versions_get(&versions, cli->options.to.value, diag);
-        if (!former)
-                return -ENOENT;
-
-        folder->n_units++;
-        versions.versions[cli->options.to.value].options = NULL;
-        *wanted = (FolderUnit){ .name = strdup(unit->name),
-                                .path = strdup(unit->name),
-                                .file = former,
-                                .desired = job_state_from_string(desired) };
-        return wanted->name && wanted->path ? 0 : -ENOMEM;
+/* Units keep their desired states. */
+static int want(Folder *folder, const Unit *unit, const UnitFile *file) {
+        return folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
 }
 
-static int find_changes(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
-        _cleanup_(strlist_done) StrList faults = { 0 }, names = { 0 };
-        Folder *folder = &intent->folder;
-        int r = 0;
+/* --- named units --- */
 
-        folder->units = calloc(found->n_units, sizeof(*folder->units));
-        if (!folder->units)
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < found->n_units; i++)
-                r = want_former(cli, &found->units[i], folder, diag);
-        for (size_t i = 0; r == 0 && i < found->n_units; i++)
-                r = strlist_add(&names, found->units[i].name);
-        if (r == 0)
-                r = intent_read_cluster(cli->client, &names, &intent->cluster, diag);
+/* A unit that was named, or that a pattern selects. */
+typedef struct Candidate {
+        const Unit *unit; /* borrowed */
+        UnitVersions versions;
+        const UnitVersion *former; /* borrowed from these; NULL = there is none */
+        char *template;            /* owned; of an instance, or the unit's own name */
+        Diag why_not;
+        bool is_canary;
+} Candidate;
+
+static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candidate, Diag *diag) {
+        UnitVersions *versions = &ret_candidate->versions;
+        size_t number = cli->options.to.value;
+        int r = client_get_versions(cli->client, unit->name, versions, diag);
+
+        ret_candidate->unit = unit;
         if (r < 0)
                 return r;
 
-        folder_sort(folder);
-        r = changes_find(folder, &intent->cluster, &(ChangesOptions){ 0 }, &intent->changes,
-                         &faults);
-        return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
+        while (!cli->options.to.is_given && number < versions->n_versions &&
+               versions->versions[number].has_failed)
+                number++;
+        if (number > cli->options.to.value && number == versions->n_versions)
+                (void)diag_set(&ret_candidate->why_not, 0,
+                               "all former versions of %s have failed; see: fleetctl history %s",
+                               unit->name, unit->name);
+        else if (versions_get(versions, number, &ret_candidate->why_not))
+                ret_candidate->former = &versions->versions[number];
+        return service_name(unit->name, &ret_candidate->template);
+}
+
+/* A canary is ahead of its template: it had the template's content, and has another. */
+static void find_canaries(Candidate *candidates, size_t n, const Snapshot *cluster) {
+        for (Candidate *candidate = candidates; candidate < candidates + n; candidate++) {
+                const Unit *template = snapshot_unit(cluster, candidate->template);
+
+                candidate->is_canary = unit_name_is_instance(candidate->unit->name) &&
+                                       candidate->former && template && template->options &&
+                                       unit_file_equals(candidate->former->options,
+                                                        template->options);
+        }
+}
+
+/* Are there canaries of the service whose content this unit has never had? */
+static bool is_behind(const Candidate *candidate, const Candidate *candidates, size_t n) {
+        for (const Candidate *other = candidates; !candidate->is_canary && other < candidates + n;
+             other++)
+                if (other->is_canary && streq(other->template, candidate->template) &&
+                    !unit_file_equals(other->unit->options, candidate->unit->options))
+                        return true;
+        return false;
+}
+
+static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Intent *intent,
+                           Diag *diag) {
+        int r = 0;
+
+        if (!cli->options.to.is_given)
+                find_canaries(candidates, n, &intent->cluster);
+        for (const Candidate *candidate = candidates; r == 0 && candidate < candidates + n;
+             candidate++) {
+                if (is_behind(candidate, candidates, n))
+                        r = want(&intent->folder, candidate->unit, candidate->unit->options);
+                else if (candidate->former)
+                        r = want(&intent->folder, candidate->unit, candidate->former->options);
+                else
+                        r = diag_set(diag, -ENOENT, "%s", candidate->why_not.message);
+        }
+        return r;
+}
+
+/* Reads the units with their templates; or all, if any unit may activate or join one of them. */
+static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r = 0;
+
+        for (const Unit *unit = found->units; r == 0 && unit < found->units + found->n_units;
+             unit++) {
+                if (unit_desired(unit) == JOB_STATE_LOADED ||
+                    quadlet_kind(unit->name) == QUADLET_POD)
+                        return snapshot_read(cli->client, NULL, ret_cluster, diag);
+                r = strlist_add_bytes(&prefixes, unit->name,
+                                      strchr(unit->name, '@') ? strcspn(unit->name, "@") + 1
+                                                              : strlen(unit->name));
+        }
+        return r < 0 ? r : snapshot_read(cli->client, &prefixes, ret_cluster, diag);
+}
+
+static int want_named(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
+        _cleanup_(freep) Candidate *candidates = calloc(found->n_units, sizeof(*candidates));
+        int r = 0;
+
+        if (!candidates)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < found->n_units; i++)
+                r = candidate_read(cli, &found->units[i], &candidates[i], diag);
+        if (r == 0)
+                r = read_cluster(cli, found, &intent->cluster, diag);
+        if (r == 0)
+                r = want_candidates(cli, candidates, found->n_units, intent, diag);
+
+        for (size_t i = 0; i < found->n_units; i++) {
+                unit_versions_done(&candidates[i].versions);
+                free(candidates[i].template);
+        }
+        return r;
+}
+
+/* --- a set --- */
+
+static int want_version(Client *client, const SetChange *change, Intent *intent, Diag *diag) {
+        const Unit *unit = snapshot_unit(&intent->cluster, change->unit);
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        int r;
+
+        if (!unit) {
+                (void)printf("%s has been destroyed since, and is not brought back.\n",
+                             change->unit);
+                return 0;
+        }
+
+        r = client_get_versions(client, unit->name, &versions, diag);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < versions.n_versions; i++)
+                if (streq(versions.versions[i].hash, change->former) &&
+                    versions.versions[i].options)
+                        return want(&intent->folder, unit, versions.versions[i].options);
+        return diag_set(diag, -ENOENT,
+                        "the cluster no longer keeps version %.*s of %s; see: fleetctl history %s",
+                        UNIT_HASH_SHORT, change->former, unit->name, unit->name);
+}
+
+static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
+        for (size_t i = 0; i < record->created.n_items; i++)
+                if (snapshot_unit(cluster, record->created.items[i]))
+                        (void)printf("%s was created by that apply, and stays; 'fleetctl destroy' "
+                                     "removes it.\n",
+                                     record->created.items[i]);
+        for (size_t i = 0; i < record->pruned.n_items; i++)
+                if (!snapshot_unit(cluster, record->pruned.items[i]))
+                        (void)printf("%s was pruned by that apply; only a folder that has it "
+                                     "brings it back.\n",
+                                     record->pruned.items[i]);
+}
+
+static int want_set(const Cli *cli, Intent *intent, Diag *diag) {
+        _cleanup_(set_record_done) SetRecord record = { 0 };
+        int r = sets_get(cli->client, cli->options.set, &record, diag);
+
+        if (r == 0)
+                r = snapshot_read(cli->client, NULL, &intent->cluster, diag);
+        for (size_t i = 0; r == 0 && i < record.n_changed; i++)
+                r = want_version(cli->client, &record.changed[i], intent, diag);
+        if (r == 0)
+                print_untouched(&record, &intent->cluster);
+        return r;
+}
+
+/* --- the command --- */
+
+static int check_flags(const Cli *cli, Diag *diag) {
+        const Options *options = &cli->options;
+
+        if (options->set && (cli->args.n_items > 0 || options->to.is_given))
+                return diag_set(diag, -EINVAL,
+                                "--set says by itself which units return to which version: leave "
+                                "out --to and the units");
+        if (options->set && set_name_check(options->set, diag) < 0)
+                return diag_wrap(diag, -EINVAL, "--set");
+        return rollout_check_flags(options, diag);
+}
+
+static int carry_out(const Cli *cli, Intent *intent, Diag *diag) {
+        _cleanup_(strlist_done) StrList faults = { 0 };
+        RolloutPolicy policy = rollout_policy(&cli->options);
+        int r;
+
+        folder_sort(&intent->folder);
+        r = changes_find(&intent->folder, &intent->cluster,
+                         &(ChangesOptions){ .leaves_jobs = true }, &intent->changes, &faults);
+        if (r == CHANGES_E_FAULTS)
+                r = diag_set(diag, -EINVAL, "%s", faults.items[0]);
+        if (r == 0)
+                r = intent_print(cli, intent);
+        if (r < 0)
+                return cli_fail_because("Nothing was changed", r, diag);
+        if (changes_are_none(&intent->changes))
+                return EXIT_OK;
+
+        policy.runs = RUNS_ARE_LEFT;
+        return rollout_run(cli, &intent->changes, &intent->cluster, &policy, NULL);
 }
 
 static int run(Cli *cli) {
         _cleanup_(found_done) Found found = { 0 };
         _cleanup_(intent_done) Intent intent = { 0 };
         Diag diag = { 0 };
-        How how;
+        Client *client;
         int r;
 
-        r = rollout_check(cli, &diag);
+        if (!cli->options.set && cli->args.n_items == 0)
+                return cli_fail("No units given");
+        r = check_flags(cli, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
-        if (found_look_up(cli, &found) < 0)
+        if ((cli->options.set ? cli_client(cli, &client) : found_look_up(cli, &found)) < 0)
                 return EXIT_FAILED;
-        if (found.n_units == 0)
+        if (!cli->options.set && found.n_units == 0)
                 return cli_fail("The cluster has no such unit");
 
-        r = find_changes(cli, &found, &intent, &diag);
-        if (r == 0)
-                r = intent_print(cli, &intent);
-        if (r < 0)
-                return cli_fail_because("Nothing was changed", r, &diag);
-        if (intent.changes.n_unchanged == intent.changes.n_items)
-                return EXIT_OK;
-        how = how_make(&cli->options, &intent.changes, NULL, NULL);
-        return carry_out(cli, &intent.changes, &how);
+        r = cli->options.set ? want_set(cli, &intent, &diag)
+                             : want_named(cli, &found, &intent, &diag);
+        return r < 0 ? cli_fail_because("Nothing was changed", r, &diag)
+                     : carry_out(cli, &intent, &diag);
 }
 
 const Command cmd_rollback = {
         .name = "rollback",
-        .usage = "[--to=N] [--parallel=N] [--healthy-for=SECONDS] [--no-revert] [--by=WHO] UNIT...",
+        .usage = "[--to=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] "
+                 "[--no-revert] [--by=WHO] UNIT...|--set=NAME",
         .summary = "Give units a former content again",
-        .description = "Returns to the content that each unit had before, or to another one of\n"
-                       "'fleetctl history'. Units keep their desired states. Name those that\n"
-                       "need each other together: they are replaced as 'fleetctl apply' does\n"
-                       "it, instances of one template one after the other, and in the order of\n"
-                       "their After= and Requires=.\n"
+        .description = "Returns each unit to the last content before its present one that has\n"
+                       "not failed, or to another one of 'fleetctl history'. Of a service with\n"
+                       "canaries, only these return. Units keep their desired states, and no\n"
+                       "job is run. Name those that need each other together: they are replaced\n"
+                       "as 'fleetctl apply' does it. See docs/updates.md.\n"
                        "\n"
                        "A folder that is applied again brings its own contents back.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
-        .min_args = 1,
         .max_args = COMMAND_ARGS_ANY,
-        .args_message = "No units given",
-        .args_exit = EXIT_FAILED,
         .run = run,
 };

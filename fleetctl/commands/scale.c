@@ -7,11 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fleetctl/apply/carry-out.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/folder/instances.h"
-#include "fleetctl/units/remove.h"
-#include "fleetctl/units/rollout.h"
+#include "fleetctl/rollout/run.h"
 #include "lib/unit/unit-name.h"
 
 static const Flag rows[] = {
@@ -23,6 +21,7 @@ static const Flag rows[] = {
           .kind = FLAG_COUNT },
         HEALTHY_FOR_FLAG(
                 "2", "An instance that fails within SECONDS after its start has failed to start"),
+        DEADLINE_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
@@ -87,13 +86,32 @@ static int want_instances(Intent *intent, const char *name, size_t count, Diag *
                                unit && unit->options ? unit->options : template->options,
                                JOB_STATE_LAUNCHED);
         }
+        for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++)
+                if (instances_number(name, intent->cluster.units.units[i].name) > count)
+                        r = strlist_add(&intent->gone, intent->cluster.units.units[i].name);
+        return r;
+}
+
+/* As in a folder, what a timer, socket or path starts is only loaded. */
+static int load_activated(Intent *intent) {
+        Folder *folder = &intent->folder;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
+                r = folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
+        for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++) {
+                const Unit *unit = &intent->cluster.units.units[i];
+
+                if (unit->options && unit_desired(unit) == JOB_STATE_LAUNCHED)
+                        r = folder_load_activated(folder, unit->name, unit->options);
+        }
         return r;
 }
 
 static int find_changes(Client *client, Scale *scale, Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         Intent *intent = &scale->intent;
-        int r = intent_read_cluster(client, &scale->prefixes, &intent->cluster, diag);
+        int r = snapshot_read(client, &scale->prefixes, &intent->cluster, diag);
 
         for (size_t i = 0; r == 0 && i < scale->templates.n_items; i++)
                 r = want_instances(intent, scale->templates.items[i], scale->counts[i], diag);
@@ -101,46 +119,24 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
                 return r;
 
         folder_sort(&intent->folder);
-        r = changes_find(&intent->folder, &intent->cluster, &(ChangesOptions){ 0 },
-                         &intent->changes, &faults);
+        r = load_activated(intent);
+        if (r == 0)
+                r = changes_find(&intent->folder, &intent->cluster,
+                                 &(ChangesOptions){ .gone = &intent->gone, .starts_ended = true },
+                                 &intent->changes, &faults);
         return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
 }
 
-static int compare_last_first(const void *a, const void *b) {
-        return strverscmp(((const Unit *)b)->name, ((const Unit *)a)->name);
-}
-
-/* Returns the exit code. */
-static int destroy_beyond(const Cli *cli, const Page *page, const char *template, size_t count) {
-        _cleanup_(freep) Unit *units = calloc(page->n_units, sizeof(*units));
-        const size_t n_parallel = cli->options.parallel.value;
-        size_t n = 0;
-
-        if (!units)
-                return cli_fail("Out of memory");
-        for (const Unit *unit = page->units; unit < page->units + page->n_units; unit++)
-                if (instances_number(template, unit->name) > count)
-                        units[n++] = (Unit){ .name = unit->name, .machine_id = unit->machine_id };
-        qsort(units, n, sizeof(*units), compare_last_first);
-
-        for (size_t i = 0; i < n; i += n_parallel)
-                if (remove_units(cli, units + i, n - i < n_parallel ? n - i : n_parallel) !=
-                    EXIT_OK)
-                        return EXIT_FAILED;
-        (void)printf("%s is scaled to %zu.\n", template, count);
-        return EXIT_OK;
-}
-
 static int scale_carry_out(const Cli *cli, const Scale *scale) {
-        const Changes *changes = &scale->intent.changes;
-        const How how = { .n_parallel = 1,
-                          .healthy_ms = (uint64_t)cli->options.healthy_for.value * 1000 };
-        int code = changes->n_unchanged < changes->n_items ? carry_out(cli, changes, &how)
-                                                           : EXIT_OK;
+        RolloutPolicy policy = rollout_policy(&cli->options);
+        int code;
 
+        policy.runs = RUNS_ARE_LEFT;
+        policy.watches_always = true;
+        policy.n_pruned_at_once = policy.parallel.value;
+        code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
-                code = destroy_beyond(cli, &scale->intent.cluster.units, scale->templates.items[i],
-                                      scale->counts[i]);
+                (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);
         return code;
 }
 
@@ -148,7 +144,7 @@ static int run(Cli *cli) {
         _cleanup_(scale_done) Scale scale = { .counts = calloc(cli->args.n_items, sizeof(size_t)) };
         Diag diag = { 0 };
         Client *client;
-        int r = scale.counts ? rollout_check(cli, &diag) : -ENOMEM;
+        int r = scale.counts ? rollout_check_flags(&cli->options, &diag) : -ENOMEM;
 
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++)
                 r = read_word(&scale, cli->args.items[i], &diag);
@@ -164,7 +160,7 @@ static int run(Cli *cli) {
 
 const Command cmd_scale = {
         .name = "scale",
-        .usage = "[--parallel=N] [--healthy-for=SECONDS] TEMPLATE=NUMBER...",
+        .usage = "[--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] TEMPLATE=NUMBER...",
         .summary = "Set the number of a template's instances",
         .description = "'fleetctl scale web@.service=5' makes web@1.service to web@5.service\n"
                        "run. Missing ones get the content of the cluster's template; those\n"

@@ -2,8 +2,8 @@
 
 /* start: runs units. Also restarts a unit that has died. */
 
-#include "fleetctl/units/bring-up.h"
-#include "fleetctl/units/rollout.h"
+#include "fleetctl/commands/bring-up.h"
+#include "fleetctl/rollout/policy.h"
 
 static int run(Cli *cli) {
         static const BringUp how = {
@@ -15,7 +15,7 @@ static int run(Cli *cli) {
         Diag diag = { 0 };
         int r;
 
-        r = rollout_check(cli, &diag);
+        r = rollout_check_flags(&cli->options, &diag);
         return r < 0 ? cli_fail_usage(cli, r, &diag) : bring_up(cli, &how);
 }
 
@@ -35,17 +35,10 @@ const Command cmd_start = {
                        "--block-attempts sets how long to wait. The cluster keeps looking\n"
                        "for a machine. A global unit is waited for on each machine.\n"
                        "\n"
-                       "With --replace, running instances of one template are replaced one\n"
-                       "after the other: the next one follows once this one has been active\n"
-                       "for 2 seconds. If one fails, the command ends, and the remaining\n"
-                       "ones run on with their old content. Other units are replaced at\n"
-                       "the same time.\n"
-                       "\n"
-                       "A running global unit is replaced machine by machine. If the new\n"
-                       "content fails on one, that machine gets the former content back\n"
-                       "and runs it again (with --parallel, all that had their turn with\n"
-                       "it). Machines that are done keep the new content, the others the\n"
-                       "former one; the same command goes on from there.\n",
+                       "With --replace, running instances of a template are replaced one after\n"
+                       "the other, and a global unit machine by machine. If one fails, the\n"
+                       "command ends, and the others run on with their old content. The same\n"
+                       "command goes on from there. See docs/updates.md.\n",
         .flags = &start_flags,
         .args = COMMAND_ARGS_FILES,
         .min_args = 1,

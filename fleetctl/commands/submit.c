@@ -2,7 +2,7 @@
 
 /* submit: adds units to the cluster without placing them on machines. */
 
-#include "fleetctl/units/bring-up.h"
+#include "fleetctl/commands/bring-up.h"
 
 static int run(Cli *cli) {
         static const BringUp how = {

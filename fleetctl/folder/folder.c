@@ -199,26 +199,42 @@ static const char *name_in_folder(const Builder *builder, const char *name, Quad
         return name;
 }
 
+int folder_load_activated(Folder *folder, const char *name, const UnitFile *file) {
+        _cleanup_(freep) char *service = NULL;
+        FolderUnit *unit;
+        const char *twin;
+        QuadletName room;
+        int r = unit_activates(file, name, &service);
+
+        if (r < 0 || !service || unit_name_is_template(service))
+                return r;
+        unit = find_unit(folder, service);
+        for (size_t i = 0; !unit && (twin = quadlet_twin(service, i, &room)); i++)
+                unit = find_unit(folder, twin);
+        if (unit)
+                unit->desired = JOB_STATE_LOADED;
+        return 0;
+}
+
 /* Marks the units that others activate. Those that systemd would make from a template at that
  * moment are appended to `ret_missing`: a machine of the cluster has no templates. */
 static int mark_activated(Builder *builder, StrList *ret_missing) {
-        const Folder *folder = builder->folder;
+        Folder *folder = builder->folder;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
                 _cleanup_(freep) char *service = NULL;
                 const char *name;
                 QuadletName room;
-                FolderUnit *unit;
 
-                r = unit_activates(folder->units[i].file, folder->units[i].name, &service);
+                r = folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
+                if (r == 0)
+                        r = unit_activates(folder->units[i].file, folder->units[i].name, &service);
                 if (r < 0 || !service || unit_name_is_template(service))
                         continue;
                 name = name_in_folder(builder, service, &room);
-                unit = find_unit(folder, name);
-                if (unit)
-                        unit->desired = JOB_STATE_LOADED;
-                else if (is_possible(&builder->tree, name) && !strlist_has(ret_missing, name))
+                if (!find_unit(folder, name) && is_possible(&builder->tree, name) &&
+                    !strlist_has(ret_missing, name))
                         r = strlist_add(ret_missing, name);
         }
         return r;

@@ -24,6 +24,7 @@ typedef struct FolderUnit {
         UnitFile *file; /* owned; with drop-ins, without Instances= */
         JobState desired; /* launched; loaded if another unit of the folder activates it; inactive
                              for a template, and for what containers take along */
+        bool keeps_set;   /* it is only updated with the folder, and does not join its set */
 } FolderUnit;
 
 /* The folder's content. A zeroed one is empty. */
@@ -51,6 +52,10 @@ const FolderUnit *folder_find(const Folder *folder, const char *name);
  * after the last one. Returns 0 or -ENOMEM. */
 int folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
                JobState desired);
+
+/* If the unit `name` with this file activates one of the sorted folder, have that loaded instead of launched. Returns 0
+ * or -ENOMEM. */
+int folder_load_activated(Folder *folder, const char *name, const UnitFile *file);
 
 /* Bring the units into the order of their names. */
 void folder_sort(Folder *folder);

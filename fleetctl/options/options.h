@@ -51,6 +51,7 @@ typedef struct Options {
         const char *prune;     /* destroy what the folder lacks: NULL = no, "" or "all" */
         const char *out;       /* file for the plan, or NULL */
         const char *by;        /* who brings new contents; NULL = the user */
+        Count canary;          /* how many instances of each service to update */
         Count to;              /* number of the version to return to */
         bool show_values;      /* show the values of directives, too */
         bool exit_code;        /* exit with 3 if there is something to do */

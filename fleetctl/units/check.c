@@ -19,6 +19,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
+#include "lib/unit/update.h"
 
 enum {
         MACHINE_ID_BYTES = 32,      /* length, machine-id(5) */
@@ -234,7 +235,8 @@ static int check_combination(const UnitFile *file, StrList *ret_findings) {
         int r;
 
         r = requirements_new(&requirements, file, NULL);
-        if (r < 0 || requirements_check(requirements, file, &finding) == 0)
+        if (r < 0 || (requirements_check(requirements, file, &finding) == 0 &&
+                      update_options_read(file, &(UpdateOptions){ 0 }, &finding) == 0))
                 return r;
         return add(ret_findings, &finding);
 }

@@ -39,6 +39,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
+#include "lib/unit/update.h"
 
 void plan_done(Plan *plan) {
         for (size_t i = 0; i < plan->n_entries; i++) {
@@ -430,7 +431,9 @@ static int check_options(const UnitFile *file, Diag *diag) {
         /* Without the unit's name, as the server checks it (section 4.6 of
          * docs/compatibility.md). */
         r = requirements_new(&requirements, file, NULL);
-        return r < 0 ? r : requirements_check(requirements, file, diag);
+        if (r == 0)
+                r = requirements_check(requirements, file, diag);
+        return r < 0 ? r : update_options_read(file, &(UpdateOptions){ 0 }, diag);
 }
 
 static int note_spelling(Plan *plan, const PlanEntry *entry) {

@@ -59,10 +59,11 @@ static int request(Client *client, const Unit *units, size_t n_units, Removed *r
         return 0;
 }
 
-static int finish(const Cli *cli, const Removed *removed, Diag *diag) {
+static int finish(const Cli *cli, const Removed *removed, uint64_t timeout_ms, Diag *diag) {
         const WaitSpec spec = {
                 .state = "gone",
                 .done = "destroyed",
+                .timeout_ms = cli->options.block_attempts.is_given ? 0 : timeout_ms,
                 .block_attempts = { cli->options.block_attempts.value, true },
         };
 
@@ -74,14 +75,14 @@ static int finish(const Cli *cli, const Removed *removed, Diag *diag) {
         return 0;
 }
 
-int remove_units(const Cli *cli, const Unit *units, size_t n_units) {
+int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms) {
         Removed removed = { 0 };
         Diag diag = { 0 };
         int r;
 
         r = request(cli->client, units, n_units, &removed, &diag);
         if (r == 0)
-                r = finish(cli, &removed, &diag);
+                r = finish(cli, &removed, timeout_ms, &diag);
         free(removed.units);
 
         if (r != 0)

@@ -30,7 +30,8 @@ enum {
 /* One unit to wait for. */
 typedef struct Awaited {
         HashNode node;    /* in Wait.awaited */
-        WaitEnd end;      /* its final outcome, once that has arrived */
+        WaitItem *item;   /* borrowed */
+        bool is_over;     /* its final outcome has arrived */
         bool is_unplaced; /* its latest outcome is that no machine takes it */
 } Awaited;
 
@@ -49,10 +50,10 @@ static const Goal goals[] = {
         { "gone", "inactive", "Destroyed ", "", false },
 };
 
-static const Goal *find_goal(const WaitSpec *spec) {
+static const Goal *find_goal(const char *state) {
         const Goal *goal = goals;
 
-        while (!streq(goal->word, spec->state)) {
+        while (!streq(goal->word, state)) {
                 goal++;
                 assert(goal < goals + ELEMENTSOF(goals));
         }
@@ -73,6 +74,7 @@ typedef struct Wait {
         size_t n_unplaced;         /* of the open units */
         int error;                 /* negative errno of handling an outcome, or 0 */
         uint64_t only_unplaced_us; /* since when no machine takes any open unit; 0 = not so */
+        bool is_cut_short;         /* for news, or by the caller */
         Progress progress;
 } Wait;
 
@@ -121,55 +123,73 @@ static void print_timeout(const Wait *wait, const WaitResult *result) {
                 result->why ? result->why : "");
 }
 
-static void print_failed(const WaitResult *result) {
+void wait_print_failed(const char *name, const char *machine, const char *address,
+                       const char *why) {
         _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        const WaitResult result = { .machine_id = machine, .primary_ip = address };
 
-        (void)fprintf(stderr, "Unit %s failed%s: %s\n", result->name, where(result, &place),
-                      result->why ? result->why : "its machine gave no reason");
+        (void)fprintf(stderr, "Unit %s failed%s: %s\n", name, where(&result, &place),
+                      why ? why : "its machine gave no reason");
 }
 
-static void print_unplaced(const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
-
-        (void)fprintf(stderr, "Unit %s%s: %s\n", result->name,
-                      result->machine_id ? where(result, &place) : " cannot be placed",
-                      result->why ? result->why : "no machine fits");
+/* Each wait for the item is told the same again. */
+static bool is_news(WaitItem *item, const char *why) {
+        if (item->told && streq(item->told, why))
+                return false;
+        free(item->told);
+        item->told = strdup(why);
+        return true;
 }
 
-static void print_waiting(const WaitResult *result) {
+static void print_unplaced(WaitItem *item, const WaitResult *result) {
         _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        const char *why = result->why ? result->why : "no machine fits";
 
-        (void)fprintf(stderr, "Unit %s%s %s\n", result->name, where(result, &place),
-                      result->why ? result->why : "waits");
+        if (item->voice != WAIT_SAYS_TIMEOUTS && is_news(item, why))
+                (void)fprintf(stderr, "Unit %s%s: %s\n", result->name,
+                              result->machine_id ? where(result, &place) : " cannot be placed",
+                              why);
+}
+
+static void print_waiting(WaitItem *item, const WaitResult *result) {
+        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        const char *why = result->why ? result->why : "waits";
+
+        if (is_news(item, why))
+                (void)fprintf(stderr, "Unit %s%s %s\n", result->name, where(result, &place), why);
 }
 
 /* --- outcomes --- */
 
-static void settle(Wait *wait, Awaited *unit, bool is_well) {
+static void settle(Wait *wait, Awaited *unit, WaitEnd end) {
         if (unit->is_unplaced)
                 wait->n_unplaced--;
         unit->is_unplaced = false;
-        unit->end = is_well ? WAIT_END_REACHED : WAIT_END_MISSED;
+        unit->is_over = true;
+        unit->item->end = end;
         wait->n_done++;
-        wait->n_failed += !is_well;
+        wait->n_failed += end != WAIT_END_REACHED;
 }
 
 static void on_reached(Wait *wait, Awaited *unit, const WaitResult *result) {
         if (wait->spec->ret_machines && result->why)
-                print_unplaced(result);
-        else if (!wait->spec->ret_machines && !wait->spec->is_quiet)
+                print_unplaced(unit->item, result);
+        else if (!wait->spec->ret_machines && unit->item->voice == WAIT_SAYS_ALL)
                 print_reached(wait, result);
-        settle(wait, unit, true);
+        settle(wait, unit, WAIT_END_REACHED);
 }
 
 static void on_failed(Wait *wait, Awaited *unit, const WaitResult *result) {
-        print_failed(result);
-        settle(wait, unit, false);
+        if (unit->item->voice != WAIT_SAYS_TIMEOUTS)
+                wait_print_failed(result->name, result->machine_id, result->primary_ip,
+                                  result->why);
+        settle(wait, unit, result->is_silent ? WAIT_END_SILENT : WAIT_END_FAILED);
 }
 
 static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
-        print_timeout(wait, result);
-        settle(wait, unit, false);
+        if (!unit->item->outlasts_wait)
+                print_timeout(wait, result);
+        settle(wait, unit, unit->item->outlasts_wait ? WAIT_END_NONE : WAIT_END_TIMEOUT);
 }
 
 static void on_unknown(Wait *wait, Awaited *unit, const WaitResult *result) {
@@ -179,25 +199,27 @@ static void on_unknown(Wait *wait, Awaited *unit, const WaitResult *result) {
                 print_reached(wait, result);
         else
                 (void)fprintf(stderr, "Unit %s was destroyed meanwhile\n", result->name);
-        settle(wait, unit, is_well);
+        settle(wait, unit, is_well ? WAIT_END_REACHED : WAIT_END_FAILED);
 }
 
 static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
         if (wait->spec->unplaced_is_done) {
                 (void)printf("Unit %s inactive\n", result->name);
                 (void)fflush(stdout);
-                settle(wait, unit, true);
+                settle(wait, unit, WAIT_END_REACHED);
                 return;
         }
 
-        print_unplaced(result);
+        print_unplaced(unit->item, result);
         if (!unit->is_unplaced)
                 wait->n_unplaced++;
         unit->is_unplaced = true;
+        if (unit->item->ends_unplaced)
+                settle(wait, unit, WAIT_END_UNPLACED);
 }
 
 static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
-        print_waiting(result);
+        print_waiting(unit->item, result);
         if (unit->is_unplaced)
                 wait->n_unplaced--;
         unit->is_unplaced = false;
@@ -226,7 +248,7 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
         HashNode *node = hash_map_get(&wait->awaited, result->name);
         Awaited *unit = node ? container_of(node, Awaited, node) : NULL;
 
-        if (!unit || unit->end != WAIT_END_NONE)
+        if (!unit || unit->is_over)
                 return 0;
 
         /* Outcomes that only later versions know are not final, so they are ignored. */
@@ -288,7 +310,10 @@ static int wait_on_tick(ClientWaiter *waiter) {
         int r;
 
         progress_show(&wait->progress, wait->spec->n_before + wait->n_done);
-        if (has_news(wait))
+        wait->is_cut_short = has_news(wait) ||
+                             (wait->spec->on_tick &&
+                              wait->spec->on_tick(&wait->progress, wait->spec->userdata));
+        if (wait->is_cut_short)
                 return WAIT_OVER;
 
         if (wait->spec->block_attempts.is_given || wait->n_unplaced == 0 ||
@@ -320,34 +345,79 @@ static void wait_on_break(ClientWaiter *waiter, const Diag *cause, uint64_t resu
 
 /* --- the wait --- */
 
-static int wait_track(Wait *wait, const Unit *units) {
-        int r = 0;
-
-        wait->all = calloc(wait->n_units, sizeof(*wait->all));
-        if (!wait->all)
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < wait->n_units; i++)
-                r = hash_map_put(&wait->awaited, &wait->all[i].node, units[i].name);
-        return r;
+static void wait_done(Wait *wait) {
+        hash_map_done(&wait->awaited);
+        free(wait->all);
 }
 
-/* The results of all waits. */
-typedef struct Tally {
-        size_t n_missed;
-        size_t n_unplaced;  /* how many of them no machine takes */
-        const char *missed; /* borrowed; the unit, if there is only one */
-} Tally;
+/* The request has the longest healthy period, which is all that an earlier version of fleetd reads. */
+static void request_add_units(WaitRequest *request, WaitItem *const *items, size_t n_items) {
+        for (size_t i = 0; i < n_items; i++)
+                if (items[i]->unit.healthy_ms > request->healthy_ms)
+                        request->healthy_ms = items[i]->unit.healthy_ms;
+        for (size_t i = 0; i < n_items; i++) {
+                Unit *unit = &request->units[request->n_units++];
 
-static void tally_add(Tally *tally, const Wait *wait, const Unit *units) {
-        size_t n_missed = wait->n_failed + wait->n_units - wait->n_done;
-
-        tally->n_missed += n_missed;
-        tally->n_unplaced += wait->n_unplaced;
-        if (n_missed > 0)
-                tally->missed = units[0].name;
+                *unit = items[i]->unit;
+                /* 0 would stand for the request's. */
+                if (unit->healthy_ms == request->healthy_ms)
+                        unit->healthy_ms = 0;
+                else if (unit->healthy_ms == 0)
+                        unit->healthy_ms = 1;
+        }
 }
 
-static int summarise(const WaitSpec *spec, const Tally *tally, size_t n_units, Diag *diag) {
+int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
+                   Diag *diag) {
+        _cleanup_(freep) Unit *units = calloc(n_items + 1, sizeof(*units));
+        _cleanup_(wait_done) Wait wait = {
+                .waiter = { wait_on_result, wait_on_tick, wait_on_break },
+                .client = client,
+                .spec = spec,
+                .goal = find_goal(spec->state),
+                .diag = diag,
+                .all = calloc(n_items + 1, sizeof(Awaited)),
+                .n_units = n_items,
+                .progress = progress_begin(spec->done, spec->n_before + n_items + spec->n_after),
+        };
+        WaitRequest request = {
+                .state = spec->state,
+                .timeout_ms = spec->timeout_ms ?: spec->block_attempts.value * WAIT_ATTEMPT_MS,
+                .wants_machines = spec->ret_machines != NULL,
+                .units = units,
+        };
+        int r = units && wait.all ? 0 : -ENOMEM;
+
+        assert(n_items <= WAIT_MAX_UNITS);
+
+        for (size_t i = 0; r == 0 && i < n_items; i++) {
+                wait.all[i].item = items[i];
+                r = hash_map_put(&wait.awaited, &wait.all[i].node, items[i]->unit.name);
+        }
+        if (r < 0)
+                return r;
+
+        request_add_units(&request, items, n_items);
+        r = client_wait_units(client, &request, &wait.waiter, diag);
+        progress_clear(&wait.progress);
+
+        /* Otherwise the wait has ended because no machine takes the units that are open. */
+        for (size_t i = 0; r >= 0 && !wait.is_cut_short && i < n_items; i++)
+                if (!wait.all[i].is_over)
+                        items[i]->end = WAIT_END_UNPLACED;
+        return r < 0 ? r : 0;
+}
+
+void wait_tally_add(WaitTally *tally, const WaitItem *item) {
+        tally->n_units++;
+        if (item->end == WAIT_END_REACHED)
+                return;
+        tally->n_missed++;
+        tally->n_unplaced += item->end == WAIT_END_UNPLACED;
+        tally->missed = item->unit.name;
+}
+
+int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag) {
         if (tally->n_missed == 0)
                 return 0;
 
@@ -356,59 +426,32 @@ static int summarise(const WaitSpec *spec, const Tally *tally, size_t n_units, D
                             "--block-attempts=0 waits for "
                             "that, 'fleetctl unload' takes it back.\n",
                             stderr);
-        if (n_units == 1)
+        if (tally->n_units == 1)
                 return diag_set(diag, WAIT_E_UNITS, "unit %s did not reach state %s", tally->missed,
-                                find_goal(spec)->state);
+                                find_goal(state)->state);
         return diag_set(diag, WAIT_E_UNITS, "%zu of %zu units did not reach state %s",
-                        tally->n_missed, n_units, find_goal(spec)->state);
+                        tally->n_missed, tally->n_units, find_goal(state)->state);
 }
 
 /* Waits for the units of one request. */
-static int wait_run(Wait *wait, const Unit *units, Diag *diag) {
-        const WaitSpec *spec = wait->spec;
-        WaitRequest request = {
-                .state = spec->state,
-                .timeout_ms = spec->block_attempts.value * WAIT_ATTEMPT_MS,
-                .healthy_ms = spec->healthy_ms,
-                .wants_machines = spec->ret_machines != NULL,
-                .units = (Unit *)units,
-                .n_units = wait->n_units,
-        };
+static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
+                         WaitTally *tally, Diag *diag) {
+        _cleanup_(freep) WaitItem *items = calloc(n_units, sizeof(*items));
+        _cleanup_(freep) WaitItem **pointers = calloc(n_units, sizeof(*pointers));
         int r;
 
-        wait->diag = diag;
-        r = wait_track(wait, units);
-        if (r < 0)
-                return r;
+        if (!items || !pointers)
+                return -ENOMEM;
+        for (size_t i = 0; i < n_units; i++) {
+                items[i].unit = (Unit){ .name = units[i].name, .machine_id = units[i].machine_id };
+                pointers[i] = &items[i];
+        }
 
-        r = client_wait_units(wait->client, &request, &wait->waiter, diag);
-        progress_clear(&wait->progress);
-        return r < 0 ? r : 0;
-}
-
-static void wait_done(Wait *wait) {
-        hash_map_done(&wait->awaited);
-        free(wait->all);
-}
-
-static Wait wait_make(Client *client, const WaitSpec *spec, size_t n_units) {
-        return (Wait){
-                .waiter = { wait_on_result, wait_on_tick, wait_on_break },
-                .client = client,
-                .spec = spec,
-                .goal = find_goal(spec),
-                .n_units = n_units,
-                .progress = progress_begin(spec->done, spec->n_before + n_units + spec->n_after),
-        };
-}
-
-/* Waits for the units of one request, whose names are distinct. */
-static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
-                         Tally *tally, Diag *diag) {
-        _cleanup_(wait_done) Wait wait = wait_make(client, spec, n_units);
-        int r = wait_run(&wait, units, diag);
-
-        tally_add(tally, &wait, units);
+        r = wait_for_items(client, spec, pointers, n_units, diag);
+        for (size_t i = 0; i < n_units; i++) {
+                wait_tally_add(tally, &items[i]);
+                free(items[i].told);
+        }
         return r;
 }
 
@@ -422,59 +465,20 @@ static size_t count_distinct(const Unit *units, size_t n_units) {
         return n;
 }
 
-/* Watches over units of several requests that have all been reported as launched. They have run
- * together, so only the first request has to take the whole time. */
-static int wait_for_health(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
-                           Tally *tally, Diag *diag) {
-        WaitSpec watch = *spec;
-        int r = 0;
-
-        watch.is_quiet = true;
-        for (size_t i = 0, n; r == 0 && i < n_units; i += n) {
-                n = count_distinct(units + i, n_units - i);
-                r = wait_for_some(client, &watch, units + i, n, tally, diag);
-                watch.healthy_ms = 1;
-        }
-        return r;
-}
-
 int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                    Diag *diag) {
-        WaitSpec arrival = *spec;
         Diag unwanted = { 0 };
-        Tally tally = { 0 };
+        WaitTally tally = { 0 };
         int r = 0;
 
         assert(client);
         diag = diag ? diag : &unwanted; /* its message is also printed during the wait */
 
-        if (n_units > 0 && count_distinct(units, n_units) < n_units)
-                arrival.healthy_ms = 0;
         for (size_t i = 0, n; r == 0 && i < n_units; i += n) {
                 n = count_distinct(units + i, n_units - i);
-                r = wait_for_some(client, &arrival, units + i, n, &tally, diag);
+                r = wait_for_some(client, spec, units + i, n, &tally, diag);
         }
-        if (r == 0 && tally.n_missed == 0 && arrival.healthy_ms < spec->healthy_ms)
-                r = wait_for_health(client, spec, units, n_units, &tally, diag);
-        return r < 0 ? r : summarise(spec, &tally, n_units, diag);
-}
-
-int wait_for_news(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
-                  WaitEnd *ret_ends, Diag *diag) {
-        _cleanup_(wait_done) Wait wait = wait_make(client, spec, n_units);
-        int r;
-
-        assert(n_units <= WAIT_MAX_UNITS);
-
-        r = wait_run(&wait, units, diag);
-        if (r < 0)
-                return r;
-        /* Without news, the wait ended because no machine takes the units that are open. */
-        for (size_t i = 0; i < n_units; i++)
-                ret_ends[i] = wait.all[i].end == WAIT_END_NONE && !has_news(&wait)
-                                      ? WAIT_END_MISSED
-                                      : wait.all[i].end;
-        return 0;
+        return r < 0 ? r : wait_tally_summarise(&tally, spec->state, diag);
 }
 
 int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
@@ -482,7 +486,6 @@ int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
         const Unit unit = { .name = name };
         WaitSpec search = *spec;
 
-        search.healthy_ms = 0;
         search.ret_machines = ret_machines;
         return wait_for_units(client, &search, &unit, 1, diag);
 }

@@ -10,6 +10,7 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/options.h"
+#include "fleetctl/print/progress.h"
 #include "lib/base/diag.h"
 
 enum {
@@ -27,10 +28,30 @@ enum {
 typedef enum WaitEnd {
         WAIT_END_NONE, /* it is still on its way */
         WAIT_END_REACHED,
-        WAIT_END_MISSED,
+        WAIT_END_FAILED,
+        WAIT_END_SILENT, /* its machine has stopped answering */
+        WAIT_END_UNPLACED,
+        WAIT_END_TIMEOUT,
 } WaitEnd;
 
-/* When a wait for news is over, at the latest once all units have an outcome. */
+/* Which final outcomes of a unit are printed. */
+typedef enum WaitVoice {
+        WAIT_SAYS_ALL,
+        WAIT_SAYS_FAILURES,
+        WAIT_SAYS_TIMEOUTS,
+} WaitVoice;
+
+/* A unit that may be awaited several times. */
+typedef struct WaitItem {
+        Unit unit; /* only `name`, `machine_id`, `healthy_ms` and `must_run` count */
+        WaitVoice voice;
+        bool ends_unplaced; /* give it up at once if no machine takes it */
+        bool outlasts_wait; /* its own deadline is later than the wait's */
+        char *told; /* owned by the caller: what was last printed of it, which is not repeated */
+        WaitEnd end;
+} WaitItem;
+
+/* When a wait for items is over, at the latest once all units have an outcome. */
 typedef enum WaitUntil {
         WAIT_UNTIL_ALL,    /* not before */
         WAIT_UNTIL_MISSED, /* once a unit has missed the state */
@@ -41,15 +62,19 @@ typedef enum WaitUntil {
 typedef struct WaitSpec {
         const char *state; /* "inactive", "loaded", "launched" or "gone" */
         const char *done;  /* word for finished units in the progress line: "launched", "stopped" */
-        uint64_t healthy_ms;   /* for "launched": a unit has failed if it does within this time */
+        uint64_t timeout_ms;   /* if not 0, in place of `block_attempts` */
         StrList *ret_machines; /* see wait_find_machines(); else NULL */
-        WaitUntil until;       /* for wait_for_news() */
+        WaitUntil until;       /* for wait_for_items() */
         size_t n_before;       /* other units that the progress line counts as finished... */
         size_t n_after;        /* ...and as unfinished */
-        bool is_quiet;         /* print no successes */
         bool unplaced_is_done; /* a unit that no machine takes counts as finished */
         Count block_attempts; /* how long to wait; if not given, give up units that no machine takes
                                  after WAIT_UNPLACED_MS */
+
+        /* Called several times a second, or NULL. It may use the client, and must call `progress_clear` before
+         * it prints. Returns whether to end the wait. */
+        bool (*on_tick)(Progress *progress, void *userdata);
+        void *userdata;
 } WaitSpec;
 
 /* The rows of --no-block and --block-attempts with their help texts, for commands that wait. */
@@ -78,11 +103,27 @@ extern const FlagTable down_flags;
 int wait_for_units(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                    Diag *diag);
 
-/* Wait for at most WAIT_MAX_UNITS units of different names, print what happens in the same way, and
- * write what is known of each to `ret_ends`. Units that no machine takes have missed the state in the
- * end. Returns 0, or a negative errno with a message. */
-int wait_for_news(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
-                  WaitEnd *ret_ends, Diag *diag);
+/* Wait for at most WAIT_MAX_UNITS items of different names, print what happens in the same way, and set the
+ * `end` of those that have one. Returns 0, or a negative errno with a message. */
+int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
+                   Diag *diag);
+
+/* What the waits for some units have come to. */
+typedef struct WaitTally {
+        size_t n_units;
+        size_t n_missed;
+        size_t n_unplaced;  /* how many of these no machine takes */
+        const char *missed; /* borrowed; one of those that missed the state */
+} WaitTally;
+
+/* Count an item that has an end. */
+void wait_tally_add(WaitTally *tally, const WaitItem *item);
+
+/* Returns 0 if all have reached `state`; else WAIT_E_UNITS with a summary in `diag`, after printing advice. */
+int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
+
+/* Print that a unit has failed; `machine` and `address` may be NULL. */
+void wait_print_failed(const char *name, const char *machine, const char *address, const char *why);
 
 /* Wait until it is known which machines shall have a global unit, and add their IDs. If there are
  * none, the reason is printed, but that is no failure: machines that fit may join. An older daemon

@@ -137,6 +137,7 @@ int wait_result_encode(const WaitResult *result, Buf *out) {
         json_out_string(&json, "name", result->name);
         json_out_string(&json, "outcome", result->outcome);
         json_out_string(&json, "primaryIP", result->primary_ip);
+        json_out_true(&json, "silent", result->is_silent);
         json_out_string(&json, "state", result->state);
         json_out_string(&json, "why", result->why);
         json_out_close(&json, '}');
@@ -153,6 +154,8 @@ static int wait_result_read(const json_t *root, WaitResult *result, Diag *diag) 
                 r = json_in_require_string(root, "outcome", &result->outcome, diag);
         if (r == 0)
                 r = json_in_get_string(root, "primaryIP", &result->primary_ip, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "silent", &result->is_silent, diag);
         if (r == 0)
                 r = json_in_get_string(root, "state", &result->state, diag);
         if (r == 0)

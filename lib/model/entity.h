@@ -182,7 +182,8 @@ typedef struct WaitResult {
         const char *state;   /* current state in fleet, or NULL */
         const char *machine_id; /* or NULL */
         const char *primary_ip; /* of that machine, or NULL */
-        const char *why;        /* reason for anything but "reached", or NULL */
+        bool is_silent;  /* "silent": it has failed because its machine has stopped answering */
+        const char *why; /* reason for anything but "reached", or NULL */
 } WaitResult;
 
 /* Free the members and zero them; append as JSON; read from JSON. As described above. */

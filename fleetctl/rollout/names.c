@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/names.h"
+#include "fleetctl/rollout/names.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/apply/set-log.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/client/sets.h"
+#include "lib/base/log.h"
+
+enum { DIGEST_MAX_BYTES = 16 * 1024 * 1024 };
+
+void set_log_done(SetLog *log) {
+        set_record_done(&log->record);
+        set_record_done(&log->former);
+}
+
+/* The same for each apply of one folder, however far the ones before have come. */
+static int digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTES]) {
+        _cleanup_(buf_done) Buf text = buf_make(DIGEST_MAX_BYTES);
+        int r = buf_append_string(&text, "\n");
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                if (changes->items[i].file)
+                        r = buf_printf(&text, "%s %s\n", changes->items[i].name,
+                                       changes->items[i].becomes);
+        if (r == 0)
+                unit_text_hash(text.data, text.n_bytes, ret_digest);
+        return r;
+}
+
+static int add_changed(SetRecord *record, const char *unit, const char *former) {
+        SetChange *changed = &record->changed[record->n_changed++];
+
+        memcpy(changed->former, former, UNIT_HASH_BYTES);
+        changed->unit = strdup(unit);
+        return changed->unit ? 0 : -ENOMEM;
+}
+
+static int add_change(SetRecord *record, const Change *change) {
+        if (change->kind == CHANGE_CREATE || change->kind == CHANGE_PRUNE)
+                return strlist_add(change->kind == CHANGE_CREATE ? &record->created
+                                                                 : &record->pruned,
+                                   change->name);
+        if (change->kind != CHANGE_CONTENT || !change->current->options)
+                return 0;
+        /* Of a global unit with two contents, the one that all machines had. */
+        return add_changed(record, change->name,
+                           change->current->former && unit_hash_is_valid(change->current->former)
+                                   ? change->current->former
+                                   : change->replaces);
+}
+
+static int add_names(const StrList *names, StrList *ret_names) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < names->n_items; i++)
+                if (!strlist_has(ret_names, names->items[i]))
+                        r = strlist_add(ret_names, names->items[i]);
+        return r;
+}
+
+static int add_unfinished(SetRecord *record, const SetRecord *unfinished, const Changes *changes) {
+        int r = add_names(&unfinished->created, &record->created);
+
+        if (r == 0)
+                r = add_names(&unfinished->pruned, &record->pruned);
+        for (size_t i = 0; r == 0 && i < unfinished->n_changed; i++) {
+                const SetChange *earlier = &unfinished->changed[i];
+                const Change *change = changes_get(changes, earlier->unit);
+
+                if (change && change->kind != CHANGE_CONTENT)
+                        r = add_changed(record, earlier->unit, earlier->former);
+        }
+        return r;
+}
+
+static int make_record(SetLog *log, const Changes *changes, const char *by) {
+        SetRecord *record = &log->record;
+        int r = digest_folder(changes, record->folder);
+
+        record->changed = calloc(changes->n_items + log->former.n_changed + 1, sizeof(SetChange));
+        record->by = by ? strdup(by) : NULL;
+        if (!record->changed || (by && !record->by))
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                r = add_change(record, &changes->items[i]);
+        return r == 0 && streq(log->former.folder, record->folder)
+                       ? add_unfinished(record, &log->former, changes)
+                       : r;
+}
+
+static void warn(const char *set, int error, const Diag *diag) {
+        if (error < 0 && error != -EOPNOTSUPP)
+                log_line(LOG_WARNING,
+                         "Cannot record this apply for 'fleetctl rollback --set=%s': %s", set,
+                         diag->message[0] ? diag->message : strerror(-error));
+}
+
+void set_log_begin(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {
+        Diag diag = { 0 };
+        int r;
+
+        if (!set || !set[0] ||
+            changes_count(changes, CHANGE_CONTENT) + changes_count(changes, CHANGE_CREATE) +
+                            changes_count(changes, CHANGE_PRUNE) ==
+                    0)
+                return;
+
+        log->client = cli->client;
+        r = sets_get(log->client, set, &log->former, &diag);
+        log->has_former = r == 0;
+        if (r == 0 || r == -ENOENT)
+                r = make_record(log, changes, cli->options.by);
+        if (r == 0)
+                r = sets_put(log->client, set, &log->record, &diag);
+        log->set = r == 0 ? set : NULL;
+        warn(set, r, &diag);
+}
+
+void set_log_end(SetLog *log, bool has_changed, bool is_complete) {
+        Diag diag = { 0 };
+        int r = 0;
+
+        if (!log->set)
+                return;
+        if (!has_changed)
+                r = log->has_former ? sets_put(log->client, log->set, &log->former, &diag)
+                                    : sets_delete(log->client, log->set, &diag);
+        else if (is_complete) {
+                /* No later apply continues this one. */
+                log->record.folder[0] = '\0';
+                r = sets_put(log->client, log->set, &log->record, &diag);
+        }
+        warn(log->set, r, &diag);
+}

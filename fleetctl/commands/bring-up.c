@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Plans, and makes a change of each unit for the rollout. The desired state is sent even if the unit already has it,
+ * because that starts a unit that has died. */
+
+#include "fleetctl/commands/bring-up.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/rollout/run.h"
+#include "fleetctl/units/offer.h"
+#include "fleetctl/units/wait.h"
+#include "lib/base/log.h"
+
+#define REPLACE_FLAG(help_text)                                                               \
+        {                                                                                     \
+                .name = "replace", .help = (help_text), .offset = offsetof(Options, replace), \
+                .kind = FLAG_BOOL                                                             \
+        }
+#define SIGN_FLAG \
+        { .name = "sign", .offset = offsetof(Options, sign), .kind = FLAG_BOOL }
+
+static const char block_help[] = "Wait at most N times 2 seconds; 0 waits forever, even if no "
+                                 "machine fits yet";
+static const char replace_help[] = "Replace units whose local file differs; running ones are "
+                                   "stopped first, and stay on their machines";
+
+static const Flag submit_rows[] = {
+        REPLACE_FLAG("Replace units whose local file differs, if they are inactive"),
+        SIGN_FLAG,
+};
+
+static const Flag load_rows[] = {
+        NO_BLOCK_FLAG(NO_BLOCK_HELP),
+        BLOCK_ATTEMPTS_FLAG(block_help),
+        REPLACE_FLAG(replace_help),
+        SIGN_FLAG,
+};
+
+static const Flag start_rows[] = {
+        NO_BLOCK_FLAG(NO_BLOCK_HELP),
+        BLOCK_ATTEMPTS_FLAG(block_help),
+        REPLACE_FLAG(replace_help),
+        { .name = "parallel",
+          .metavar = "N",
+          .fallback = "1",
+          .help = "With --replace, replace N running instances of a template at a time, "
+                  "and global units on N machines at a time",
+          .offset = offsetof(Options, parallel),
+          .kind = FLAG_COUNT },
+        HEALTHY_FOR_FLAG(
+                NULL,
+                "A unit that fails within SECONDS after its start has failed to "
+                "start; by default HealthyFor=, or 2 if running units are replaced, otherwise 0"),
+        SIGN_FLAG,
+};
+
+const FlagTable submit_flags = { submit_rows, ELEMENTSOF(submit_rows) };
+const FlagTable load_flags = { load_rows, ELEMENTSOF(load_rows) };
+const FlagTable start_flags = { start_rows, ELEMENTSOF(start_rows) };
+
+static void print_findings(const Plan *plan) {
+        for (size_t i = 0; i < plan->spelling.n_items; i++)
+                log_line(LOG_WARNING, "%s", plan->spelling.items[i]);
+        for (size_t i = 0; i < plan->warnings.n_items; i++)
+                (void)fprintf(stderr, "%s\n", plan->warnings.items[i]);
+        for (size_t i = 0; i < plan->notes.n_items; i++)
+                (void)puts(plan->notes.items[i]);
+}
+
+/* One invocation of a command. */
+typedef struct Work {
+        const Cli *cli;     /* borrowed */
+        const BringUp *how; /* borrowed */
+        Plan plan;
+        Snapshot snapshot; /* only read if something is replaced */
+        Changes changes;
+} Work;
+
+static void work_done(Work *work) {
+        changes_done(&work->changes);
+        snapshot_done(&work->snapshot);
+        plan_done(&work->plan);
+}
+
+/* Does the command set this entry's desired state? Not for a template that it replaces. */
+static bool is_brought_up(const Work *work, const PlanEntry *entry) {
+        bool is_swapped = entry->is_template && entry->current.name && work->cli->options.replace;
+
+        return work->how->target && !is_swapped;
+}
+
+static ChangeKind kind_of(const PlanEntry *entry, JobState desired) {
+        if (entry->action != PLAN_KEEP)
+                return entry->action == PLAN_CREATE ? CHANGE_CREATE : CHANGE_CONTENT;
+        /* If it is loaded already and nothing is wrong with it, a request would only stop it if its timer or socket
+         * has started it. */
+        return desired == JOB_STATE_LOADED && unit_desired(&entry->current) == desired &&
+                               !entry->current.why
+                       ? CHANGE_AWAIT
+                       : CHANGE_STATE;
+}
+
+/* A unit that is replaced without being brought up, by submit or as a template, was inactive before. */
+static int add_entry(Work *work, const PlanEntry *entry) {
+        const bool is_up = is_brought_up(work, entry);
+        const JobState desired = is_up ? job_state_from_string(work->how->target)
+                                       : JOB_STATE_INACTIVE;
+
+        if (!is_up && entry->action == PLAN_KEEP)
+                return 0;
+        return changes_add(
+                &work->changes,
+                &(Change){
+                        .name = entry->name,
+                        .kind = kind_of(entry, desired),
+                        .current = entry->current.name ? &entry->current : NULL,
+                        .file = entry->content ? entry->content : entry->current.options,
+                        .desired = desired,
+                        .news = entry->action == PLAN_CREATE || !is_up ? "inactive" : NULL,
+                        .is_triggered = is_up && (entry->is_global || work->cli->options.no_block),
+                });
+}
+
+/* Instances keep the desired states that they have. */
+static int add_instance(Work *work, const PlanInstance *instance) {
+        return changes_add(&work->changes, &(Change){
+                                                   .name = instance->unit->name,
+                                                   .kind = CHANGE_CONTENT,
+                                                   .current = instance->unit,
+                                                   .file = instance->template->content,
+                                                   .desired = unit_desired(instance->unit),
+                                                   .news = "replaced",
+                                           });
+}
+
+static int gather_changes(Work *work, bool takes_instances) {
+        const Plan *plan = &work->plan;
+        int r = changes_make(plan->n_entries + plan->n_instances, &work->changes);
+
+        for (size_t i = 0; r == 0 && i < plan->n_entries; i++)
+                r = add_entry(work, &plan->entries[i]);
+        for (size_t i = 0; r == 0 && takes_instances && i < plan->n_instances; i++)
+                r = add_instance(work, &plan->instances[i]);
+        return r;
+}
+
+static int bring_up_planned(Work *work, Diag *diag) {
+        const Options *options = &work->cli->options;
+        const RolloutWords words = {
+                .verb = work->how->verb,
+                .undone = "replaced",
+                .ask_error = work->how->error,
+                .wait_error = "Error waiting for unit states, exit status",
+        };
+        RolloutPolicy policy = rollout_policy(options);
+        RolloutResult result;
+        bool takes_instances;
+        int r, code;
+
+        print_findings(&work->plan);
+        takes_instances = offer_instances(&work->plan);
+        r = gather_changes(work, takes_instances);
+        if (r == 0 && options->replace && !options->no_block)
+                r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
+        if (r == 0)
+                r = changes_examine(&work->changes, &work->snapshot);
+        if (r < 0)
+                return cli_fail_because(work->how->error, r, diag);
+
+        policy.order = ROLLOUT_BY_TEMPLATE;
+        policy.on_failure = FAILURE_STOPS_ALL;
+        policy.runs = RUNS_MAY_END;
+        policy.is_update = options->replace;
+        policy.words = &words;
+        code = rollout_run(work->cli, &work->changes, &work->snapshot, &policy, &result);
+        if (!takes_instances && result.has_asked)
+                offer_tell_kept(&work->plan);
+        return code;
+}
+
+int bring_up(Cli *cli, const BringUp *how) {
+        _cleanup_(work_done) Work work = { .cli = cli, .how = how };
+        const PlanOptions options = { .replace = cli->options.replace,
+                                      .only_inactive = !how->target,
+                                      .skip_templates = how->target != NULL };
+        Diag diag = { 0 };
+        Client *client;
+        int r;
+
+        r = cli_client(cli, &client);
+        if (r < 0)
+                return EXIT_FAILED;
+
+        r = plan_make(client, &cli->args, &options, &work.plan, &diag);
+        return r < 0 ? cli_fail_because("Error creating units", r, &diag)
+                     : bring_up_planned(&work, &diag);
+}

@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The waits of a rollout.
+ *
+ * One wait covers all copies that are to reach the same state. It ends early if another step may have its turn then,
+ * or if a unit has failed and waits for its former content. Meanwhile the states are read now and then, because a wait
+ * does not watch the copies that have passed already. */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fleetctl/client/patience.h"
+#include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/observe.h"
+#include "fleetctl/rollout/run-private.h"
+#include "lib/base/env.h"
+
+enum {
+        FEW_UNITS = 16,     /* which fleetd watches each by itself */
+        LOOK_US = US_PER_S, /* between two readings of the states... */
+        LOOK_SHARE = 10,    /* ...or so many times as long as one takes */
+        LOOK_RETRY_MS = 30 * 1000,
+        FIRST_REPORT_US = 10 * US_PER_S, /* until a wait says what it is waiting for... */
+        REPORT_US = 60 * US_PER_S,       /* ...and again */
+        REPORTED_MAX = 5,
+        LAST_CHANCE_MS = 500, /* for a copy whose deadline has passed during another wait */
+        SHARE_US = US_PER_S,  /* of a wait while others are due */
+        SILENCE_US =
+                6 *
+                US_PER_S, /* within which fleetd notices that a machine has not confirmed a period */
+};
+
+static uint64_t now_us(void) {
+        return env_now_us(env_system());
+}
+
+/* The copies that the step is waiting for are among these. */
+static const Copies *awaited_copies(const Step *step) {
+        static const Copies none;
+
+        if (step_has_ended(step) && step->state != STEP_DONE)
+                return &none;
+        return step->state == STEP_PREPARING || step->state == STEP_RESTORING ? &step->others
+                                                                              : &step->copies;
+}
+
+static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
+        const uint64_t passed_ms = (at_us - copy->since_us) / US_PER_MS;
+
+        return passed_ms < step->timeout_ms ? step->timeout_ms - passed_ms : 0;
+}
+
+/* --- states --- */
+
+static void on_failure(const UnitState *state, const char *why, void *userdata) {
+        Run *run = userdata;
+
+        wait_print_failed(state->name, state->machine_id, NULL, why);
+        run->tally = (WaitTally){ .n_units = 1, .n_missed = 1 };
+        FOREACH_STEP (step, &run->rollout)
+                if (!run->tally.missed || streq(step->change->name, state->name))
+                        run->tally.missed = step->change->name;
+        run->tally_goal = JOB_STATE_LAUNCHED;
+        run->is_tally_final = true;
+}
+
+static void report_copy(const Step *step, const Copy *copy, const Page *states) {
+        const Unit *unit = &copy->wait.unit;
+        const UnitState *state = states_find(states, unit->name, unit->machine_id);
+        const uint64_t left_s = left_ms(step, copy, now_us()) / 1000;
+        const char *what;
+
+        if (copy->wait.voice == WAIT_SAYS_TIMEOUTS)
+                what = "to end its run";
+        else if (copy->goal != JOB_STATE_LAUNCHED)
+                what = copy->goal == JOB_STATE_LOADED ? "to be loaded" : "to stop";
+        else if (step->change->workload == WORKLOAD_JOB)
+                what = "to finish";
+        else
+                what = state && health_is_up(unit_state_health(state, EXPECT_START).health)
+                               ? "to stay healthy"
+                               : "to start";
+
+        (void)fprintf(stderr, "Waiting for %s %s", unit->name, what);
+        if (state && state->machine_id && state->active && state->sub)
+                (void)fprintf(stderr, "; it is %s (%s) on %.8s...", state->active, state->sub,
+                              state->machine_id);
+        if (step->timeout_ms > 0 && left_s > 0)
+                (void)fprintf(stderr, "; %" PRIu64 " s left", left_s);
+        (void)fputc('\n', stderr);
+}
+
+/* Says what the rollout has been waiting for for some time. Returns whether there is anything. */
+static bool report(const Run *run, const Page *states) {
+        size_t n = 0;
+
+        FOREACH_STEP (step, &run->rollout) {
+                const Copies *copies = awaited_copies(step);
+
+                for (const Copy *copy = copies->items;
+                     copy && copy < copies->items + copies->n_items; copy++)
+                        if ((copy->stage == STAGE_AWAITED || copy->stage == STAGE_POLLED) &&
+                            copy->wait.end == WAIT_END_NONE && copy->since_us > 0 &&
+                            now_us() - copy->since_us >= FIRST_REPORT_US && n++ < REPORTED_MAX &&
+                            states)
+                                report_copy(step, copy, states);
+        }
+        if (states && n > REPORTED_MAX)
+                (void)fprintf(stderr, "Waiting for %zu more\n", n - REPORTED_MAX);
+        return n > 0;
+}
+
+/* Returns 1 if the rollout has news, 0, or a negative errno with a message. `progress` may be NULL. */
+static int look(Run *run, Progress *progress, Diag *diag) {
+        const uint64_t begin_us = now_us();
+        const bool reports = run->rollout.policy->is_update && begin_us >= run->next_report_us &&
+                             report(run, NULL);
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        int r = rollout_list_observed(&run->rollout, reports, &prefixes);
+        uint64_t pause_us;
+
+        if (r == 0 && prefixes.n_items > 0)
+                r = client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &prefixes },
+                                &states, diag);
+        pause_us = (now_us() - begin_us) * LOOK_SHARE;
+        run->next_look_us = now_us() + (pause_us > LOOK_US ? pause_us : LOOK_US);
+        if (r < 0 || prefixes.n_items == 0)
+                return r;
+
+        if (progress)
+                progress_clear(progress);
+        if (reports && report(run, &states))
+                run->next_report_us = now_us() + REPORT_US;
+        return rollout_observe(&run->rollout, &states, on_failure, run);
+}
+
+int run_observe(Run *run, Diag *diag) {
+        const Patience patience = patience_begin(LOOK_RETRY_MS);
+        int r;
+
+        do
+                r = look(run, NULL, diag);
+        while (patience_retries(&patience, r));
+        return r < 0 ? r : 0;
+}
+
+/* --- one wait --- */
+
+/* Copies that are awaited together. */
+typedef struct Group {
+        Run *run;           /* borrowed */
+        Copy **copies;      /* owned array */
+        const Step **steps; /* owned array, parallel */
+        WaitItem **items;   /* owned array, parallel */
+        HashNode *nodes;    /* owned array, parallel */
+        HashMap names;
+        size_t n_copies;
+        uint64_t end_us; /* when other waits have their turn; 0 = none is due */
+        bool has_news;
+} Group;
+
+static void group_done(Group *group) {
+        hash_map_done(&group->names);
+        free(group->copies);
+        free(group->steps);
+        free(group->items);
+        free(group->nodes);
+}
+
+static size_t count_awaited(const Rollout *rollout, JobState goal, bool with_machine) {
+        size_t n = 0;
+
+        FOREACH_STEP (step, rollout) {
+                const Copies *copies = awaited_copies(step);
+                const char *last = NULL;
+
+                for (size_t i = 0; i < copies->n_items; i++) {
+                        const Copy *copy = &copies->items[i];
+
+                        if (copy->stage != STAGE_AWAITED || copy->goal != goal ||
+                            !copy->wait.unit.machine_id == with_machine ||
+                            copy->wait.unit.name == last)
+                                continue;
+                        last = copy->wait.unit.name;
+                        n++;
+                }
+        }
+        return n;
+}
+
+static int group_add(Group *group, const Step *step, Copy *copy) {
+        const size_t i = group->n_copies;
+        int r = hash_map_put(&group->names, &group->nodes[i], copy->wait.unit.name);
+
+        /* A wait names each unit once. */
+        if (r < 0)
+                return r == -EEXIST ? 0 : r;
+        group->copies[i] = copy;
+        group->steps[i] = step;
+        group->items[i] = &copy->wait;
+        group->n_copies++;
+        return 0;
+}
+
+static int group_gather(Group *group, JobState goal) {
+        const Rollout *rollout = &group->run->rollout;
+        const size_t n_plain = count_awaited(rollout, goal, false);
+        const size_t n_all = n_plain + count_awaited(rollout, goal, true);
+        /* In a wait for many units, a copy of a global unit counts as missing until its machine reports it. So
+         * copies are awaited when few other units are, or none. */
+        const bool has_copies = n_plain == 0 || n_all <= FEW_UNITS;
+        int r = 0;
+
+        group->copies = calloc(n_all + 1, sizeof(Copy *));
+        group->steps = calloc(n_all + 1, sizeof(Step *));
+        group->items = calloc(n_all + 1, sizeof(WaitItem *));
+        group->nodes = calloc(n_all + 1, sizeof(HashNode));
+        if (!group->copies || !group->steps || !group->items || !group->nodes)
+                return -ENOMEM;
+
+        FOREACH_STEP (step, rollout) {
+                const Copies *copies = awaited_copies(step);
+
+                for (size_t i = 0;
+                     r == 0 && i < copies->n_items && group->n_copies < WAIT_MAX_UNITS; i++) {
+                        Copy *copy = &copies->items[i];
+
+                        if (copy->stage == STAGE_AWAITED && copy->goal == goal &&
+                            (has_copies || !copy->wait.unit.machine_id))
+                                r = group_add(group, step, copy);
+                }
+        }
+        return r;
+}
+
+/* The wait lasts until the first deadline. Returns that time, or 0 if there is none. */
+static uint64_t group_set_deadlines(const Group *group) {
+        const uint64_t at_us = now_us();
+        uint64_t first_ms = UINT64_MAX;
+
+        for (size_t i = 0; i < group->n_copies; i++) {
+                Copy *copy = group->copies[i];
+
+                copy->since_us = copy->since_us ?: at_us;
+                if (group->steps[i]->timeout_ms > 0 &&
+                    left_ms(group->steps[i], copy, at_us) < first_ms)
+                        first_ms = left_ms(group->steps[i], copy, at_us);
+        }
+        first_ms = first_ms > LAST_CHANCE_MS ? first_ms : LAST_CHANCE_MS;
+        for (size_t i = 0; i < group->n_copies; i++)
+                group->items[i]->outlasts_wait = group->steps[i]->timeout_ms == 0 ||
+                                                 left_ms(group->steps[i], group->copies[i], at_us) >
+                                                         first_ms;
+        return first_ms == UINT64_MAX ? 0 : first_ms;
+}
+
+/* A wait that is begun again may begin the healthy periods again, so its share is long enough for them. */
+static uint64_t group_share_us(const Group *group) {
+        uint64_t healthy_us = 0;
+
+        for (size_t i = 0; i < group->n_copies; i++)
+                if ((uint64_t)group->items[i]->unit.healthy_ms * US_PER_MS > healthy_us)
+                        healthy_us = (uint64_t)group->items[i]->unit.healthy_ms * US_PER_MS;
+        return healthy_us > 0 ? healthy_us + SILENCE_US : SHARE_US + WAIT_UNPLACED_MS * US_PER_MS;
+}
+
+static bool on_tick(Progress *progress, void *userdata) {
+        Group *group = userdata;
+        Diag diag = { 0 };
+
+        /* After an error, the wait itself finds out what is wrong. */
+        if (now_us() >= group->run->next_look_us && look(group->run, progress, &diag) > 0)
+                group->has_news = true;
+        return group->has_news || (group->end_us > 0 && now_us() >= group->end_us);
+}
+
+static WaitSpec wait_spec(const Run *run, JobState goal) {
+        const RolloutPolicy *policy = run->rollout.policy;
+        const char *state = job_state_to_string(goal);
+        WaitSpec spec = { .state = state,
+                          .done = policy->words && policy->words->done ? policy->words->done
+                                                                       : state,
+                          .block_attempts.is_given = policy->block_attempts.is_given };
+
+        FOREACH_STEP (step, &run->rollout) {
+                spec.n_before += step_has_ended(step);
+                spec.n_after += step->state == STEP_WAITING;
+        }
+        if (policy->order == ROLLOUT_BY_DEPENDENCIES)
+                spec.until = spec.n_after > 0 ? WAIT_UNTIL_ANY : WAIT_UNTIL_MISSED;
+        FOREACH_STEP (step, &run->rollout) {
+                /* These have more to do once they have an outcome. */
+                if (step->state == STEP_PREPARING || step->state == STEP_REVERTING ||
+                    (step->state == STEP_UNDER_WAY && step->global.phase != GLOBAL_NONE))
+                        spec.until = WAIT_UNTIL_ANY;
+                /* The former content must be back before the failover. */
+                if (spec.until == WAIT_UNTIL_ALL && step->state == STEP_UNDER_WAY &&
+                    step->change->kind == CHANGE_CONTENT && step->healthy_ms > 0)
+                        spec.until = WAIT_UNTIL_MISSED;
+        }
+        return spec;
+}
+
+static void group_conclude(const Group *group, JobState goal) {
+        Run *run = group->run;
+
+        for (size_t i = 0; i < group->n_copies; i++) {
+                const WaitItem *item = group->items[i];
+
+                /* A copy that is awaited again counts once. */
+                if (item->end != WAIT_END_NONE &&
+                    (item->voice == WAIT_SAYS_ALL || item->end != WAIT_END_REACHED) &&
+                    !(item->ends_unplaced && item->end == WAIT_END_UNPLACED) &&
+                    group->steps[i]->state == STEP_UNDER_WAY && !run->is_tally_final) {
+                        wait_tally_add(&run->tally, item);
+                        run->tally_goal = item->end != WAIT_END_REACHED ? goal : run->tally_goal;
+                }
+                copy_conclude(group->copies[i]);
+        }
+}
+
+/* Returns 1 if there was something to wait for, 0, or a negative errno with a message. */
+static int await_goal(Run *run, JobState goal, bool is_alone, Diag *diag) {
+        _cleanup_(group_done) Group group = { .run = run };
+        WaitSpec spec = wait_spec(run, goal);
+        int r = group_gather(&group, goal);
+
+        if (r < 0 || group.n_copies == 0)
+                return r;
+
+        spec.timeout_ms = group_set_deadlines(&group);
+        spec.on_tick = on_tick;
+        spec.userdata = &group;
+        group.end_us = is_alone ? 0 : now_us() + group_share_us(&group);
+        r = wait_for_items(run->cli->client, &spec, group.items, group.n_copies, diag);
+        group_conclude(&group, goal);
+        return r < 0 ? r : 1;
+}
+
+/* --- all of them --- */
+
+/* Gives up the runs that have not ended in time. Returns whether any is awaited. */
+static bool check_polled(Run *run) {
+        bool any = false;
+
+        FOREACH_STEP (step, &run->rollout) {
+                Copy *copy = copies_find(awaited_copies(step), STAGE_POLLED);
+
+                if (!copy)
+                        continue;
+                any = true;
+                copy->since_us = copy->since_us ?: now_us();
+                if (step->timeout_ms == 0 || left_ms(step, copy, now_us()) > 0)
+                        continue;
+                (void)cli_fail(
+                        "Error waiting for units: timed out waiting for the run of %s to end",
+                        step->change->name);
+                copy->wait.end = WAIT_END_TIMEOUT;
+                copy_conclude(copy);
+        }
+        return any;
+}
+
+int run_await(Run *run, Diag *diag) {
+        static const JobState goals[] = { JOB_STATE_INACTIVE, JOB_STATE_LOADED,
+                                          JOB_STATE_LAUNCHED };
+        size_t n_kinds = check_polled(run);
+        bool has_waited = false;
+
+        for (size_t i = 0; i < ELEMENTSOF(goals); i++)
+                n_kinds += count_awaited(&run->rollout, goals[i], false) +
+                                   count_awaited(&run->rollout, goals[i], true) >
+                           0;
+        run->next_look_us = now_us() + LOOK_US;
+        for (size_t i = 0; i < ELEMENTSOF(goals); i++) {
+                int r = await_goal(run, goals[i], n_kinds == 1, diag);
+
+                if (r < 0)
+                        return r;
+                has_waited |= r > 0;
+        }
+        if (!has_waited)
+                patience_rest(SHARE_US / US_PER_MS / 4);
+        return 0;
+}
+
+int run_locate(Run *run, Step *step, Diag *diag) {
+        const JobState goal = step->change->desired;
+        _cleanup_(strlist_done) StrList machines = { 0 };
+        WaitSpec spec = wait_spec(run, goal);
+        int r;
+
+        spec.timeout_ms = step->timeout_ms;
+        spec.until = WAIT_UNTIL_ALL;
+        r = wait_find_machines(run->cli->client, &spec, step->change->name, &machines, diag);
+        if (r < 0)
+                return r;
+        if (r == WAIT_E_UNITS) {
+                run->tally =
+                        (WaitTally){ .n_units = 1, .n_missed = 1, .missed = step->change->name };
+                run->tally_goal = goal;
+                run->is_tally_final = true;
+        }
+        return step_take_machines(step, run->rollout.policy, r == 0 ? &machines : NULL,
+                                  &run->snapshot->states);
+}

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/change.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lib/base/hash-map.h"
+#include "lib/unit/activation.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/once.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/requirements.h"
+#include "lib/unit/unit-name.h"
+
+int service_name(const char *unit, char **ret_name) {
+        if (unit_name_is_instance(unit))
+                return unit_name_template(unit, ret_name);
+        *ret_name = strdup(unit);
+        return *ret_name ? 0 : -ENOMEM;
+}
+
+/* --- the list --- */
+
+int changes_make(size_t n_max, Changes *ret_changes) {
+        ret_changes->items = calloc(n_max + 1, sizeof(Change));
+        return ret_changes->items ? 0 : -ENOMEM;
+}
+
+void changes_done(Changes *changes) {
+        for (size_t i = 0; i < changes->n_items; i++) {
+                strlist_done(&changes->items[i].containers);
+                strlist_done(&changes->items[i].predecessors);
+                free(changes->items[i].why_unplaced);
+        }
+        free(changes->items);
+        *changes = (Changes){ 0 };
+}
+
+static int hash_or_none(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]) {
+        memcpy(ret_hash, "none", sizeof("none"));
+        return file ? unit_file_hash(file, ret_hash) : 0;
+}
+
+static int file_is_global(const UnitFile *file, const char *name, bool *ret_is_global) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        int r = file ? requirements_new(&requirements, file, name) : 0;
+
+        *ret_is_global = requirements && requirements->global;
+        return r;
+}
+
+int changes_add(Changes *changes, const Change *change) {
+        const UnitFile *file = change->file || !change->current ? change->file
+                                                                : change->current->options;
+        Change *added = &changes->items[changes->n_items++];
+        int r;
+
+        *added = *change;
+        (void)update_options_read(file ? file : &(UnitFile){ 0 }, &added->options, NULL);
+        r = hash_or_none(added->current ? added->current->options : NULL, added->replaces);
+        if (r == 0)
+                r = hash_or_none(added->file, added->becomes);
+        return r < 0 ? r : file_is_global(added->file, added->name, &added->is_global);
+}
+
+size_t changes_count(const Changes *changes, ChangeKind kind) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < changes->n_items; i++)
+                n += changes->items[i].kind == kind;
+        return n;
+}
+
+int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
+                          Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                const Change *change = &changes->items[i];
+                const JobState desired = unit_desired(change->current);
+
+                if (desired == JOB_STATE_INACTIVE)
+                        continue;
+                /* Any unit may activate it, or join it. */
+                if ((desired == JOB_STATE_LOADED && change->kind == CHANGE_CONTENT) ||
+                    quadlet_kind(change->name) == QUADLET_POD)
+                        return snapshot_read(client, NULL, ret_snapshot, diag);
+                r = strlist_add(&names, change->name);
+        }
+        return r == 0 && names.n_items > 0 ? snapshot_read(client, &names, ret_snapshot, diag) : r;
+}
+
+/* --- what activates a unit --- */
+
+/* A unit that timers, sockets or paths start. */
+typedef struct Activated {
+        HashNode node;         /* by `name` */
+        char *name;            /* owned */
+        const Unit *activator; /* a socket or path that is launched, or NULL */
+        bool has_timer;
+} Activated;
+
+static void activations_done(HashMap *activations) {
+        for (HashNode *node = hash_map_first(activations), *next; node; node = next) {
+                Activated *activated = container_of(node, Activated, node);
+
+                next = hash_map_next(activations, node);
+                free(activated->name);
+                free(activated);
+        }
+        hash_map_done(activations);
+}
+
+static int activations_add(HashMap *activations, const char *name, const UnitFile *file,
+                           const Unit *current) {
+        _cleanup_(freep) char *other = NULL;
+        Activated *activated;
+        HashNode *node;
+        int r = file ? unit_activates(file, name, &other) : 0;
+
+        if (r < 0 || !other)
+                return r;
+
+        node = hash_map_get(activations, other);
+        activated = node ? container_of(node, Activated, node) : calloc(1, sizeof(*activated));
+        if (!activated)
+                return -ENOMEM;
+        if (!node && hash_map_put(activations, &activated->node, other) < 0) {
+                free(activated);
+                return -ENOMEM;
+        }
+        if (!node)
+                activated->name = TAKE(other);
+
+        if (streq(strrchr(name, '.'), ".timer"))
+                activated->has_timer = true;
+        else if (unit_desired(current) == JOB_STATE_LAUNCHED)
+                activated->activator = current;
+        return 0;
+}
+
+static int activations_find(const Changes *changes, const Page *units, HashMap *ret_activations) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < units->n_units; i++)
+                r = activations_add(ret_activations, units->units[i].name, units->units[i].options,
+                                    &units->units[i]);
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                r = activations_add(ret_activations, changes->items[i].name, changes->items[i].file,
+                                    NULL);
+        return r;
+}
+
+static Workload workload_of(const UnitFile *file, JobState desired, const Activated *activated) {
+        const bool runs_once = file && unit_runs_once(file);
+
+        if (desired == JOB_STATE_LAUNCHED && runs_once)
+                return WORKLOAD_JOB;
+        if (desired != JOB_STATE_LOADED)
+                return WORKLOAD_SERVICE;
+        if (runs_once || (activated && activated->has_timer))
+                return WORKLOAD_TRIGGERED;
+        return activated ? WORKLOAD_ON_DEMAND : WORKLOAD_SERVICE;
+}
+
+static void examine_workload(Change *change, const HashMap *activations) {
+        QuadletName room;
+        HashNode *node = hash_map_get(activations, quadlet_service(change->name, &room));
+        const Activated *activated = node ? container_of(node, Activated, node) : NULL;
+
+        change->workload = workload_of(change->file, change->desired, activated);
+        change->former_workload = workload_of(change->current ? change->current->options : NULL,
+                                              unit_desired(change->current), activated);
+        change->activator = activated ? activated->activator : NULL;
+}
+
+/* --- how a unit fares --- */
+
+Expectation change_expectation(const Change *change) {
+        if (unit_desired(change->current) != JOB_STATE_LAUNCHED)
+                return EXPECT_NOTHING;
+        return change->former_workload == WORKLOAD_JOB ? EXPECT_FINISH : EXPECT_START;
+}
+
+static void examine_health(Change *change, const Snapshot *snapshot) {
+        const Expectation expectation = change_expectation(change);
+        const UnitState *best = states_find(&snapshot->states, change->name, change->machine);
+        const Unit *listed = snapshot_unit(snapshot, change->name);
+        size_t n_states;
+        const UnitState *states = states_of_unit(&snapshot->states, change->name, &n_states);
+
+        change->has_state = best;
+        change->health = best ? unit_state_health(best, expectation).health
+                         : expectation == EXPECT_NOTHING ? HEALTH_IDLE
+                                                         : HEALTH_WAITING;
+        for (size_t i = 0; !change->machine && i < n_states; i++)
+                change->has_failed |= health_is_failing(
+                        unit_state_health(&states[i], expectation).health);
+        change->is_marked = listed && listed->has_failed;
+        change->is_unconfirmed = listed && listed->healthy_ms > 0;
+}
+
+static bool does_its_work(const Change *change, bool was_global) {
+        if (change->former_workload == WORKLOAD_ON_DEMAND)
+                return health_is_up(change->health);
+        if (unit_desired(change->current) != JOB_STATE_LAUNCHED)
+                return false;
+        /* Where a global unit has failed, others of its copies may run. */
+        if (was_global && change->former_workload == WORKLOAD_SERVICE)
+                return true;
+        return health_is_up(change->health) ||
+               (!change->has_failed && change->health != HEALTH_ENDED);
+}
+
+static int examine_content(Change *change) {
+        const UnitFile *old_file = change->current->options;
+        bool was_global;
+        int r = file_is_global(old_file, change->name, &was_global);
+
+        change->runs = does_its_work(change, was_global);
+        if (r < 0 || change->kind != CHANGE_CONTENT || !old_file)
+                return r;
+
+        change->difference = unit_file_change(old_file, change->file);
+        change->may_move = unit_file_may_move(old_file, change->file);
+        change->is_by_machine = was_global && change->is_global &&
+                                (change->runs || change->current->former) &&
+                                change->desired == unit_desired(change->current);
+        return 0;
+}
+
+/* Restarting a pod restarts the containers that have joined it. */
+static int add_container(Changes *changes, const Snapshot *snapshot, const Unit *unit) {
+        const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
+        _cleanup_(strlist_done) StrList named = { 0 };
+        int r = 0;
+
+        if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !unit->options || !state ||
+            unit_desired(unit) != JOB_STATE_LAUNCHED || unit_runs_once(unit->options))
+                return 0;
+        if (quadlet_named(unit->options, unit->name, &named) == -ENOMEM)
+                return -ENOMEM;
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                Change *pod = &changes->items[i];
+
+                /* After a failed or interrupted update of the pod, they are why it is looked at again. */
+                if (quadlet_kind(pod->name) == QUADLET_POD && strlist_has(&named, pod->name) &&
+                    (health_is_up(unit_state_health(state, EXPECT_START).health) || !pod->runs ||
+                     pod->is_marked || pod->is_unconfirmed))
+                        r = strlist_add(&pod->containers, unit->name);
+        }
+        return r;
+}
+
+int changes_examine(Changes *changes, const Snapshot *snapshot) {
+        _cleanup_(activations_done) HashMap activations = { 0 };
+        int r = activations_find(changes, &snapshot->units, &activations);
+        bool has_pods = false;
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                Change *change = &changes->items[i];
+
+                examine_workload(change, &activations);
+                examine_health(change, snapshot);
+                if (change->current)
+                        r = examine_content(change);
+                has_pods |= change->current && quadlet_kind(change->name) == QUADLET_POD;
+        }
+        for (size_t i = 0; r == 0 && has_pods && i < snapshot->units.n_units; i++)
+                r = add_container(changes, snapshot, &snapshot->units.units[i]);
+        return r;
+}
+
+bool change_keeps_running(const Change *change, bool runs_jobs) {
+        if (change->kind != CHANGE_CONTENT && change->kind != CHANGE_STATE)
+                return false;
+
+        switch (change->workload) {
+        case WORKLOAD_JOB:
+                return change->kind == CHANGE_CONTENT && change->former_workload == WORKLOAD_JOB &&
+                       (!runs_jobs || (change->runs && change->difference != UNIT_CHANGE_RESTART));
+        case WORKLOAD_TRIGGERED:
+                return change->former_workload == WORKLOAD_TRIGGERED ||
+                       change->former_workload == WORKLOAD_JOB;
+        case WORKLOAD_ON_DEMAND:
+                return change->kind == CHANGE_CONTENT &&
+                       change->former_workload == WORKLOAD_ON_DEMAND &&
+                       change->difference != UNIT_CHANGE_RESTART && !change->current->former;
+        default:
+                return false;
+        }
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What a command wants of each unit, and what is known of that unit in the cluster. Every command that
+ * brings units up makes such a list, and hands it to the rollout (run.h). */
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "fleetctl/rollout/snapshot.h"
+#include "lib/unit/change.h"
+#include "lib/unit/update.h"
+
+/* What happens to a unit. */
+typedef enum ChangeKind {
+        CHANGE_NONE,    /* it is as it should be */
+        CHANGE_LATER,   /* it differs, and is left for after the canaries */
+        CHANGE_SET,     /* only the set that it belongs to changes */
+        CHANGE_AWAIT,   /* all has been requested; it is not there yet */
+        CHANGE_STATE,   /* it gets another desired state, or is started again after a failure */
+        CHANGE_RESTART, /* it is restarted with the content that it has */
+        CHANGE_CONTENT, /* its content changes, and perhaps the rest */
+        CHANGE_CREATE,  /* the cluster does not have it */
+        CHANGE_PRUNE,   /* it is destroyed once all else has gone well */
+} ChangeKind;
+
+/* How a unit does its work. */
+typedef enum Workload {
+        WORKLOAD_SERVICE,   /* it keeps running once it is launched */
+        WORKLOAD_JOB,       /* it is launched, and runs once for each request */
+        WORKLOAD_TRIGGERED, /* it is loaded, and has runs: a timer's service, or a oneshot */
+        WORKLOAD_ON_DEMAND, /* it is loaded, and a socket or path starts it to keep running */
+} Workload;
+
+/* One unit. Unless noted, what it points to is borrowed from the command and the snapshot. */
+typedef struct Change {
+        const char *name;
+        const char *path;    /* of its file, for messages */
+        const char *machine; /* for CHANGE_RESTART: only this copy of a global unit; or NULL */
+        const char *news;    /* printed after the name once the request is accepted, or NULL */
+        UnitFile *file;      /* its content afterwards; NULL if it is pruned, or damaged */
+        const Unit *current; /* NULL for CHANGE_CREATE */
+        JobState desired;
+        ChangeKind kind;
+        UpdateOptions options;          /* of `file` */
+        bool is_triggered;              /* print "Triggered unit X" when it begins */
+        bool is_global;                 /* afterwards */
+        bool changes_set;               /* it belongs to another set afterwards, or to one at all */
+        char replaces[UNIT_HASH_BYTES]; /* hash of the present content, or "none" */
+        char becomes[UNIT_HASH_BYTES];  /* hash of the content afterwards, or "none" */
+
+        /* Found by changes_examine(). */
+        Workload workload, former_workload;
+        Health health; /* of its best copy; HEALTH_WAITING if it should run and has no state */
+        UnitChange difference; /* between the two contents */
+        bool may_move;         /* the new content may not fit its machine */
+        bool has_state;        /* a machine reports it */
+        bool has_failed;       /* on any machine */
+        bool is_marked;        /* the last update to its present content has failed... */
+        bool is_unconfirmed;   /* ...or was interrupted before its verdict */
+        bool runs;             /* it does its work; a job has not failed */
+        bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
+        const Unit *activator; /* the socket or path of the cluster that starts it, or NULL */
+        StrList containers;    /* owned; of a pod: those that are up */
+
+        /* Found by apply. */
+        const char *
+                unfinished_job; /* one of the cluster that it is After=, and that is not among the changes */
+        char *why_unplaced;   /* owned; why it will fit on no machine, or NULL */
+        StrList predecessors; /* owned; pruned units that must go before it fits */
+} Change;
+
+/* A list. A zeroed one is empty. */
+typedef struct Changes {
+        Change *items; /* owned array */
+        size_t n_items;
+} Changes;
+
+/* Make room for `n_max` changes. Returns 0 or -ENOMEM. */
+int changes_make(size_t n_max, Changes *ret_changes);
+
+/* Free everything and zero the struct. */
+void changes_done(Changes *changes);
+
+/* Append a change of which `name`, `kind`, `current`, `file` and `desired` are set, and work out its
+ * hashes and options. Returns 0 or -ENOMEM. */
+int changes_add(Changes *changes, const Change *change);
+
+/* Find out how each unit fares and works. The snapshot must outlive the changes. Returns 0 or -ENOMEM. */
+int changes_examine(Changes *changes, const Snapshot *snapshot);
+
+/* Read what changes_examine() needs, which includes the units that activate or join
+ * those that change. Returns as snapshot_read(). */
+int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
+                          Diag *diag);
+
+/* How many changes are of this kind? */
+size_t changes_count(const Changes *changes, ChangeKind kind);
+
+/* Does the unit get other content, or its first? */
+static inline bool change_brings_content(const Change *change) {
+        return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;
+}
+
+/* What the new content costs the unit as it is: nothing, unless it runs. */
+static inline UnitChange change_cost(const Change *change) {
+        return change->runs ? change->difference : UNIT_CHANGE_NOTHING;
+}
+
+/* What is expected of the unit with its present content. */
+Expectation change_expectation(const Change *change);
+
+/* Can the unit take the new content without a run being ended, begun or repeated? A job is run if it has
+ * failed or needs a restart, but only with `runs_jobs`. */
+bool change_keeps_running(const Change *change, bool runs_jobs);
+
+/* The name of the service that a unit is an instance or the template of, or else its own name. The
+ * caller frees it. Returns 0 or -ENOMEM. */
+int service_name(const char *unit, char **ret_name);

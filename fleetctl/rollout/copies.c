@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/copies.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+void copies_done(Copies *copies) {
+        for (size_t i = 0; i < copies->n_items; i++) {
+                free_text(copies->items[i].wait.unit.machine_id);
+                free(copies->items[i].wait.told);
+        }
+        free(copies->items);
+        *copies = (Copies){ 0 };
+}
+
+Copy *copies_add(Copies *copies, const char *name, const char *machine, JobState goal) {
+        Copy *items = reallocarray(copies->items, copies->n_items + 1, sizeof(*items));
+        char *id;
+
+        if (!items)
+                return NULL;
+        copies->items = items;
+        id = machine ? strdup(machine) : NULL;
+        if (machine && !id)
+                return NULL;
+
+        items[copies->n_items] = (Copy){ .wait.unit = { .name = name, .machine_id = id },
+                                         .goal = goal };
+        return &items[copies->n_items++];
+}
+
+Copy *copies_find(const Copies *copies, CopyStage stage) {
+        for (size_t i = 0; i < copies->n_items; i++)
+                if (copies->items[i].stage == stage)
+                        return &copies->items[i];
+        return NULL;
+}
+
+/* --- outcomes --- */
+
+void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet) {
+        copy->stage = STAGE_AWAITED;
+        copy->since_us = 0;
+        copy->wait.unit.healthy_ms = healthy_ms;
+        copy->wait.end = WAIT_END_NONE;
+        copy->wait.voice = is_quiet ? WAIT_SAYS_FAILURES : WAIT_SAYS_ALL;
+}
+
+void copy_conclude(Copy *copy) {
+        const WaitEnd end = copy->wait.end;
+
+        if (end == WAIT_END_NONE)
+                return;
+        if (end != WAIT_END_REACHED)
+                copy->stage = copy->was_deferred && copy->wait.unit.machine_id ? STAGE_EXCUSED
+                                                                               : STAGE_FAILED;
+        else if (copy->wait.unit.healthy_ms == 0 && copy->healthy_ms > 0)
+                copy->stage = STAGE_ARRIVED;
+        else
+                copy->stage = STAGE_PASSED;
+}
+
+/* A wait names each unit once, so the copies of a global unit are awaited one after the other. They have
+ * come up together, so only the first has to take the whole period. */
+static bool await_periods(Copies *copies) {
+        bool is_first = true;
+
+        for (Copy *copy = copies->items; copy < copies->items + copies->n_items; copy++) {
+                if (copy->stage != STAGE_ARRIVED)
+                        continue;
+                copy_await(copy, is_first ? copy->healthy_ms : 1, true);
+                is_first = false;
+        }
+        return !is_first;
+}
+
+static bool await_containers(Copies *copies) {
+        Copy *copy;
+        bool any = false;
+
+        while ((copy = copies_find(copies, STAGE_QUEUED))) {
+                copy_await(copy, copy->healthy_ms, true);
+                any = true;
+        }
+        return any;
+}
+
+CopiesOutcome copies_advance(Copies *copies) {
+        if (copies_find(copies, STAGE_AWAITED) || copies_find(copies, STAGE_POLLED))
+                return COPIES_OPEN;
+        if (copies_find(copies, STAGE_FAILED))
+                return COPIES_FAILED;
+        return await_periods(copies) || await_containers(copies) ? COPIES_OPEN : COPIES_PASSED;
+}
+
+/* --- machines --- */
+
+static size_t copies_per_machine(const Step *step) {
+        return 1 + step->change->containers.n_items;
+}
+
+size_t step_count_machines(const Step *step) {
+        return step->copies.n_items / copies_per_machine(step);
+}
+
+Copy *step_copy(const Step *step, size_t i_machine) {
+        return &step->copies.items[i_machine * copies_per_machine(step)];
+}
+
+int step_add_machine(Step *step, const char *machine, Health health) {
+        const Change *change = step->change;
+
+        for (size_t i = 0; i < copies_per_machine(step); i++) {
+                Copy *copy = copies_add(&step->copies,
+                                        i == 0 ? change->name : change->containers.items[i - 1],
+                                        machine, i == 0 ? change->desired : JOB_STATE_LAUNCHED);
+
+                if (!copy)
+                        return -ENOMEM;
+                copy->health = health;
+        }
+        return 0;
+}
+
+void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage) {
+        for (Copy *copy = step_copy(step, begin); copy < step_copy(step, end); copy++)
+                copy->stage = stage;
+}
+
+/* --- what is expected of a copy --- */
+
+static bool is_condition(const UnitOption *option) {
+        return begins_with(option->name, "Condition") || streq(option->name, "ExecCondition");
+}
+
+/* Has `file` a condition that `other` lacks? `other` may be NULL. */
+static bool has_other_condition(const UnitFile *file, const UnitFile *other) {
+        for (size_t i = 0; file && i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+                bool is_shared = false;
+
+                for (size_t k = 0; is_condition(option) && other && k < other->n_options; k++)
+                        is_shared |= streq(other->options[k].name, option->name) &&
+                                     streq(other->options[k].value, option->value);
+                if (is_condition(option) && !is_shared)
+                        return true;
+        }
+        return false;
+}
+
+/* Has the copy failed if it ends cleanly? To systemd, a unit that a condition skips looks the same. */
+static bool must_run(const Step *step, const Copy *copy) {
+        const Change *change = step->change;
+        const Service *service = step->service;
+
+        if (change->workload != WORKLOAD_SERVICE || change->desired != JOB_STATE_LAUNCHED)
+                return false;
+        /* A new condition is one way to take a global unit off some machines. */
+        if (health_is_up(copy->health))
+                return !change->is_global ||
+                       !has_other_condition(change->file,
+                                            change->current ? change->current->options : NULL);
+        if (has_other_condition(change->file, NULL))
+                return false;
+        /* It shows what the running replicas would do; or it has ended in an update before. */
+        return (service->is_replaced && service->had_replicas) ||
+               (copy->health == HEALTH_ENDED && (change->is_marked || change->is_unconfirmed));
+}
+
+/* Is the copy started, so that it has a healthy period? */
+static bool is_started(const Step *step, const Copy *copy) {
+        if (step->change->workload == WORKLOAD_ON_DEMAND)
+                return step->change->kind == CHANGE_AWAIT ||
+                       step_request(step, &(RolloutPolicy){ 0 }, copy->health).starts_once;
+        return step->change->desired == JOB_STATE_LAUNCHED;
+}
+
+static void queue_containers(const Step *step, Copy *pod, bool must_keep_running) {
+        for (Copy *copy = pod + 1; copy < pod + copies_per_machine(step); copy++) {
+                copy->stage = pod->stage == STAGE_AWAITED && pod->goal == JOB_STATE_LAUNCHED
+                                      ? STAGE_QUEUED
+                                      : STAGE_UNTOUCHED;
+                copy->healthy_ms = pod->healthy_ms;
+                copy->wait.unit.must_run = must_keep_running;
+        }
+}
+
+void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t end) {
+        for (size_t i = begin; i < end; i++) {
+                Copy *copy = step_copy(step, i);
+
+                copy->healthy_ms = is_started(step, copy) ? step->healthy_ms : 0;
+                copy->wait.unit.must_run = policy->is_update && must_run(step, copy);
+                if (copy->was_deferred)
+                        copy->stage = STAGE_DEFERRED;
+                else
+                        copy_await(copy, end - begin > 1 ? 0 : copy->healthy_ms, false);
+                queue_containers(step, copy, copy->wait.unit.must_run);
+        }
+}
+
+void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms) {
+        for (size_t i = begin; i < end; i++) {
+                Copy *copy = step_copy(step, i);
+                const bool is_global = step->global.phase != GLOBAL_NONE;
+
+                copy->healthy_ms = healthy_ms;
+                copy->wait.unit.must_run &= health_is_up(copy->health);
+                /* The former content did not run on this machine, and may not even fit it. */
+                if (is_global && !health_is_up(copy->health))
+                        copy->stage = STAGE_UNTOUCHED;
+                else
+                        copy_await(copy, healthy_ms, is_global);
+                queue_containers(step, copy, copy->wait.unit.must_run);
+        }
+}

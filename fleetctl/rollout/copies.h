@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The copies of a step: which are awaited, how strictly, and what their outcomes add up to. Pure. */
+
+#include "fleetctl/rollout/step.h"
+
+/* What the copies of a step add up to. */
+typedef enum CopiesOutcome {
+        COPIES_OPEN,
+        COPIES_PASSED, /* none has failed; some may be deferred or excused */
+        COPIES_FAILED,
+} CopiesOutcome;
+
+/* Free the array and zero the struct. */
+void copies_done(Copies *copies);
+
+/* Append an untouched copy. `name` is borrowed; `machine` is copied, and may be NULL. Pointers to
+ * the others become invalid. Returns the copy, or NULL if out of memory. */
+Copy *copies_add(Copies *copies, const char *name, const char *machine, JobState goal);
+
+/* The first copy at this stage, or NULL. */
+Copy *copies_find(const Copies *copies, CopyStage stage);
+
+/* Judge the copies, and await those whose time has come. */
+CopiesOutcome copies_advance(Copies *copies);
+
+/* Await a copy, with this period. A quiet one's success is not printed. */
+void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet);
+
+/* The wait for a copy has ended as `wait.end` says. */
+void copy_conclude(Copy *copy);
+
+/* Append the copies of the step's unit and its containers on one machine, or with NULL anywhere. Returns 0 or -ENOMEM. */
+int step_add_machine(Step *step, const char *machine, Health health);
+
+/* The number of the step's machines, and the copy of its own unit on one of them. */
+size_t step_count_machines(const Step *step);
+Copy *step_copy(const Step *step, size_t i_machine);
+
+/* Await the copies on the machines from `begin` to `end`, which have been given the new content; or the former one. */
+void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t end);
+void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms);
+
+/* Take the copies on these machines as they are: as untouched, or as having passed earlier. */
+void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage);

@@ -1,0 +1,415 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The cluster's record of the unit says up to which machine the new content goes (docs/api.md). This
+ * moves it on, `n_parallel` machines at a time:
+ *
+ *     new -> [taking back other content] -> begun -> advancing -> ended, or paused after the canaries
+ *                                                       |
+ *                                                       v
+ *                                                  giving back, from the last machine down
+ *
+ * What is left to do is always read from the cluster, so whoever is interrupted can begin again.
+ *
+ * A machine on which the unit had failed before says nothing about the new content. It is looked at
+ * last; else it would keep all others from any new version. */
+
+#include "fleetctl/rollout/global.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/rollout/copies.h"
+
+static size_t min_size(size_t a, size_t b) {
+        return a < b ? a : b;
+}
+
+int global_init(Step *step) {
+        const Change *change = step->change;
+        const Unit *current = change->current;
+        Global *global = &step->global;
+
+        if (current->former && !unit_hash_is_valid(current->former))
+                return -EBADMSG;
+        global->phase = GLOBAL_NEW;
+        memcpy(global->former, current->former ? current->former : change->replaces,
+               UNIT_HASH_BYTES);
+        memcpy(global->content, change->replaces, UNIT_HASH_BYTES);
+        global->upto = current->former && current->upto ? strdup(current->upto) : NULL;
+        return current->former && current->upto && !global->upto ? -ENOMEM : 0;
+}
+
+/* --- machines --- */
+
+static const char *machine_id(const Step *step, size_t i_machine) {
+        return step_copy(step, i_machine)->wait.unit.machine_id;
+}
+
+static int compare_ids(const void *a, const void *b) {
+        return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static int add_machine(Step *step, const char *machine, const Page *states) {
+        const UnitState *state = states_find(states, step->change->name, machine);
+        const bool is_reached = step->global.upto && strcmp(machine, step->global.upto) <= 0;
+        /* A machine that the first list lacks is one that the new content adds. */
+        Health health = step->global.phase == GLOBAL_NEW ? HEALTH_UP : HEALTH_IDLE;
+        Copy *copy;
+        int r;
+
+        if (state)
+                health = unit_state_health(state, change_expectation(step->change)).health;
+        r = step_add_machine(step, machine, health);
+        if (r < 0)
+                return r;
+
+        copy = step_copy(step, step_count_machines(step) - 1);
+        copy->was_seen = state;
+        copy->was_deferred = health_is_failing(health) &&
+                             !(is_reached && step->global.phase == GLOBAL_NEW);
+        step->global.n_reached += is_reached;
+        return 0;
+}
+
+int global_take_machines(Step *step, const StrList *machines, const Page *states) {
+        _cleanup_(strlist_done) StrList sorted = { 0 };
+        int r = strlist_copy(machines, &sorted);
+
+        if (sorted.n_items > 0)
+                qsort(sorted.items, sorted.n_items, sizeof(char *), compare_ids);
+        copies_done(&step->copies);
+        step->global.n_reached = 0;
+        for (size_t i = 0; r == 0 && i < sorted.n_items; i++)
+                r = add_machine(step, sorted.items[i], states);
+
+        /* No copy runs that could be spared. */
+        if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
+                step->global.phase = GLOBAL_NONE;
+        return r;
+}
+
+/* --- requests --- */
+
+/* Lets the new content reach so many machines. `i_machine` is the one that gets other content by that. */
+static int request_reach(Step *step, const RolloutPolicy *policy, size_t n_reached,
+                         size_t i_machine, Requests *requests) {
+        Global *global = &step->global;
+        Unit unit = { .name = step->change->name,
+                      .replaces = global->content,
+                      .former = global->former,
+                      .upto = n_reached > 0 ? machine_id(step, n_reached - 1) : NULL };
+
+        if (i_machine < step_count_machines(step)) {
+                const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
+
+                unit.starts_once = whole.starts_once;
+                unit.healthy_ms = n_reached > global->n_reached ? whole.healthy_ms : 0;
+        }
+        global->n_reached = n_reached;
+        step->is_requested = true;
+        return requests_add(requests, step, REQUEST_OTHER, &unit);
+}
+
+/* Each machine that gets other content needs a request of its own. */
+static int move_to(Step *step, const RolloutPolicy *policy, size_t n_reached, Requests *requests) {
+        const Global *global = &step->global;
+        int r = 0;
+
+        while (r == 0 && global->n_reached < n_reached)
+                r = request_reach(step, policy, global->n_reached + 1, global->n_reached, requests);
+        while (r == 0 && global->n_reached > n_reached)
+                r = request_reach(step, policy, global->n_reached - 1, global->n_reached - 1,
+                                  requests);
+        return r;
+}
+
+/* Gives the machines from `begin` on the former content. With none left, the record is as it was. */
+static int move_back(Step *step, const RolloutPolicy *policy, size_t begin, Requests *requests) {
+        if (step->global.n_reached == 0)
+                return request_reach(step, policy, 0, SIZE_MAX, requests);
+        return move_to(step, policy, begin, requests);
+}
+
+static size_t last_turn(const Step *step, size_t n_kept) {
+        const size_t n_reached = step->global.n_reached;
+
+        return n_reached - min_size(step->n_parallel, n_reached - n_kept);
+}
+
+/* Is the step bringing back the former content, after all machines had the new one? */
+static bool is_revert(const Step *step) {
+        return step->former;
+}
+
+static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+        const size_t n_reached = global->n_reached > 0 && !is_revert(step) ? global->n_reached : 1;
+        Unit unit = step_request(step, policy, step_copy(step, 0)->health);
+
+        unit.replaces = n_reached == global->n_reached && !is_revert(step) ? step->change->replaces
+                                                                           : global->former;
+        free(global->upto);
+        global->upto = strdup(machine_id(step, n_reached - 1));
+        if (!global->upto)
+                return -ENOMEM;
+        memcpy(global->content, is_revert(step) ? step->former_hash : step->change->becomes,
+               UNIT_HASH_BYTES);
+        unit.options = is_revert(step) ? step->former : unit.options;
+        unit.former = global->former;
+        unit.upto = global->upto;
+
+        step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
+        global->phase = GLOBAL_BEGUN;
+        global->n_reached = n_reached;
+        global->n_kept = 0;
+        step->question = QUESTION_RECORD;
+        step->is_requested = true;
+        return requests_add(requests, step, is_revert(step) ? REQUEST_REVERT : REQUEST_OTHER,
+                            &unit);
+}
+
+void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit) {
+        const Change *change = step->change;
+
+        step->question = QUESTION_NONE;
+        if (!unit->former) {
+                /* An earlier version of fleetd has given it to all machines at once. */
+                step->global.phase = GLOBAL_ENDED;
+                step_await(step, policy, 0, step_count_machines(step));
+        } else if (change->may_move || change->current->former)
+                step->question = QUESTION_MACHINES;
+}
+
+/* --- failures --- */
+
+static int give_back_turn(Step *step, const RolloutPolicy *policy, size_t first,
+                          Requests *requests) {
+        step_await_former(step, first, step->global.n_reached, 0);
+        return move_back(step, policy, first, requests);
+}
+
+static void note_failure(Step *step) {
+        const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
+        Global *global = &step->global;
+        size_t i = 0;
+
+        while (failed && i + 1 < step_count_machines(step) && step_copy(step, i + 1) <= failed)
+                i++;
+        step->failure = failed ? failed->wait.end : WAIT_END_UNPLACED;
+        step->service->has_failed = true;
+        step->state = STEP_FAILED;
+        global->n_touched = global->n_reached;
+        global->i_failed = min_size(i, global->i_turn);
+        global->n_failed = i < global->i_turn ? 1 : global->n_reached - global->i_turn;
+}
+
+/* All machines have the content that has failed, so the former one has to be rolled out like any other. */
+static int revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const Change *change = step->change;
+
+        if (policy->on_failure != FAILURE_REVERTS || change->current->former ||
+            step->global.n_reached < step_count_machines(step))
+                return 0;
+
+        for (size_t i = 0; i < step_count_machines(step); i++)
+                step_copy(step, i)->was_deferred |= step_copy(step, i)->stage == STAGE_FAILED;
+        step->state = STEP_REVERTING;
+        step->former = change->current->options;
+        memcpy(step->global.former, change->becomes, UNIT_HASH_BYTES);
+        return begin(step, policy, requests);
+}
+
+static int fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+
+        if (is_revert(step)) {
+                step->state = STEP_FAILED;
+                return 0;
+        }
+        note_failure(step);
+        if (step->change->workload == WORKLOAD_JOB || global->phase == GLOBAL_TAKING_BACK)
+                return 0;
+        if (global->phase == GLOBAL_ENDED)
+                return revert_all(step, policy, requests);
+        if (policy->on_failure == FAILURE_STOPS_SERVICE && step->failure != WAIT_END_SILENT)
+                return 0;
+
+        global->n_kept = policy->on_failure == FAILURE_REVERTS
+                                 ? min_size(global->n_kept, global->i_failed)
+                                 : global->i_failed;
+        global->phase = GLOBAL_GIVING_BACK;
+        step->state = STEP_REVERTING;
+        step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
+        return give_back_turn(step, policy, global->i_turn, requests);
+}
+
+static int advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Copy *failed;
+
+        /* A machine that is lost gets the former content when it returns. */
+        while ((failed = copies_find(&step->copies, STAGE_FAILED)) &&
+               (failed->wait.end == WAIT_END_UNPLACED || failed->wait.end == WAIT_END_SILENT))
+                failed->stage = STAGE_EXCUSED;
+        if (!failed && step->global.n_reached > step->global.n_kept)
+                return give_back_turn(step, policy, last_turn(step, step->global.n_kept), requests);
+
+        step->state = failed || copies_find(&step->copies, STAGE_EXCUSED) ? STEP_FAILED
+                                                                          : STEP_REVERTED;
+        return 0;
+}
+
+/* --- going on --- */
+
+static size_t count_wanted(const Step *step, const RolloutPolicy *policy) {
+        const size_t n_machines = step_count_machines(step);
+
+        return policy->n_canaries > 0 && !is_revert(step) ? min_size(policy->n_canaries, n_machines)
+                                                          : n_machines;
+}
+
+/* The turn has the machines from `first` on, and at least those that have the new content. */
+static int take_turn(Step *step, const RolloutPolicy *policy, size_t first, Requests *requests) {
+        Global *global = &step->global;
+        size_t end = min_size(first + step->n_parallel, count_wanted(step, policy));
+        int r = end > global->n_reached ? move_to(step, policy, end, requests) : 0;
+
+        global->phase = GLOBAL_ADVANCING;
+        global->i_turn = first;
+        step_await(step, policy, first, global->n_reached);
+        return r;
+}
+
+/* Nobody may have looked at the last machines of an unfinished replacement. The others are watched. */
+static void resume(Step *step, const RolloutPolicy *policy) {
+        Global *global = &step->global;
+
+        global->phase = GLOBAL_ADVANCING;
+        global->i_turn = last_turn(step, 0);
+        global->n_kept = step->change->is_unconfirmed ? 0 : global->n_reached;
+        for (size_t i = 0; i < global->i_turn; i++)
+                step_await(step, policy, i, i + 1);
+        step_set_stage(step, 0, global->i_turn, STAGE_PASSED);
+        step_await(step, policy, global->i_turn, global->n_reached);
+}
+
+static int take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+
+        global->phase = GLOBAL_TAKING_BACK;
+        global->i_turn = last_turn(step, 0);
+        step_await(step, policy, global->i_turn, global->n_reached);
+        return move_back(step, policy, global->i_turn, requests);
+}
+
+static int advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const Change *change = step->change;
+
+        if (step->global.n_reached > 0)
+                return take_back_turn(step, policy, requests);
+        if (!streq(step->global.former, change->becomes))
+                return begin(step, policy, requests);
+
+        /* It is the former content that is wanted. */
+        step->global.phase = GLOBAL_ENDED;
+        if (!change->changes_set)
+                return 0;
+        return requests_add(requests, step, REQUEST_OTHER,
+                            &(Unit){ .name = change->name, .set = policy->set });
+}
+
+static int end(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+        const Unit unit = { .name = step->change->name,
+                            .replaces = global->content,
+                            .former = global->content,
+                            .set = step->change->changes_set && step->change->current->former
+                                           ? policy->set
+                                           : NULL };
+        Copy *copy;
+
+        while ((copy = copies_find(&step->copies, STAGE_DEFERRED)))
+                copy_await(copy, copy->healthy_ms, false);
+        global->phase = policy->n_canaries > 0 && !is_revert(step) ? GLOBAL_PAUSED : GLOBAL_ENDED;
+        step->is_requested = true;
+        return global->phase == GLOBAL_ENDED ? requests_add(requests, step, REQUEST_OTHER, &unit)
+                                             : 0;
+}
+
+/* A copy that has failed with the new content, and was left so, gets another chance. */
+static int restart_failed(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        int r = 0;
+
+        for (size_t i = step->global.i_turn; r == 0 && i < step->global.n_reached; i++) {
+                const Copy *copy = step_copy(step, i);
+
+                if (step->change->is_marked && copy->goal == JOB_STATE_LAUNCHED &&
+                    (health_is_failing(copy->health) || copy->health == HEALTH_ENDED))
+                        r = requests_add(
+                                requests, step, REQUEST_OTHER,
+                                &(Unit){ .name = step->change->name,
+                                         .machine_id = machine_id(step, i),
+                                         .restart = true,
+                                         .healthy_ms = step_request(step, policy, copy->health)
+                                                               .healthy_ms });
+        }
+        return r;
+}
+
+static int advance_new(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const bool is_other = !streq(step->global.content, step->change->becomes);
+
+        /* Taking a job back would run its old version. */
+        if (!step->change->current->former || (is_other && step->change->workload == WORKLOAD_JOB))
+                return begin(step, policy, requests);
+        if (is_other)
+                return take_back_turn(step, policy, requests);
+        resume(step, policy);
+        return restart_failed(step, policy, requests);
+}
+
+/* Takes one decision. */
+static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcome,
+                   Requests *requests) {
+        const Global *global = &step->global;
+
+        if (global->phase == GLOBAL_GIVING_BACK)
+                return advance_giving_back(step, policy, requests);
+        if (outcome == COPIES_FAILED || step->copies.n_items == 0)
+                return fail(step, policy, requests);
+
+        switch (global->phase) {
+        case GLOBAL_NEW:
+                return advance_new(step, policy, requests);
+        case GLOBAL_TAKING_BACK:
+                return advance_taking_back(step, policy, requests);
+        case GLOBAL_BEGUN:
+                return take_turn(step, policy, 0, requests);
+        case GLOBAL_ADVANCING:
+                return global->n_reached < count_wanted(step, policy)
+                               ? take_turn(step, policy, global->n_reached, requests)
+                               : end(step, policy, requests);
+        default:
+                step->state = is_revert(step)                             ? STEP_REVERTED
+                              : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
+                                                                          : STEP_DONE;
+                return 0;
+        }
+}
+
+int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        int r = 0;
+
+        /* A copy that is watched needs another look, or has failed. */
+        if (step->state == STEP_DONE && copies_advance(&step->copies) != COPIES_PASSED)
+                step->state = STEP_UNDER_WAY;
+
+        while (r == 0 && step->question == QUESTION_NONE &&
+               (step->state == STEP_UNDER_WAY || step->state == STEP_REVERTING)) {
+                CopiesOutcome outcome = copies_advance(&step->copies);
+
+                if (outcome == COPIES_OPEN)
+                        break;
+                r = advance(step, policy, outcome, requests);
+        }
+        return r;
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The step of a running global unit, which gets its new content machine by machine. Pure. */
+
+#include "fleetctl/rollout/step.h"
+
+/* Make the step one of this kind. Returns 0, or -EBADMSG if the cluster names no valid former content. */
+int global_init(Step *step);
+
+/* As step_advance() and step_take_machines(). */
+int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
+int global_take_machines(Step *step, const StrList *machines, const Page *states);
+
+/* Answer QUESTION_RECORD with the unit as the cluster has it after the first request. */
+void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit);

@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Makes the steps of a rollout: their services, their pace, and what each waits for. */
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/rollout/global.h"
+#include "fleetctl/rollout/rollout.h"
+#include "lib/unit/activation.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/quadlet.h"
+
+enum { MS_PER_S = 1000 };
+
+void rollout_done(Rollout *rollout) {
+        for (size_t i = 0; i < rollout->n_steps; i++)
+                step_done(&rollout->steps[i]);
+        for (size_t i = 0; i < rollout->n_services; i++)
+                free(rollout->services[i].name);
+        hash_map_done(&rollout->steps_by_name);
+        hash_map_done(&rollout->services_by_name);
+        free(rollout->steps);
+        free(rollout->services);
+        *rollout = (Rollout){ 0 };
+}
+
+/* --- services --- */
+
+/* Finds the service of a unit, or adds it. */
+static int find_service(Rollout *rollout, const char *unit, Service **ret_service) {
+        _cleanup_(freep) char *name = NULL;
+        HashNode *node;
+        Service *service;
+        int r = service_name(unit, &name);
+
+        if (r < 0)
+                return r;
+        node = hash_map_get(&rollout->services_by_name, name);
+        if (node) {
+                *ret_service = container_of(node, Service, node);
+                return 0;
+        }
+
+        service = *ret_service = &rollout->services[rollout->n_services++];
+        *service = (Service){ .name = TAKE(name), .group = service };
+        return hash_map_put(&rollout->services_by_name, &service->node, service->name);
+}
+
+static Step step_make(const Change *change, const RolloutPolicy *policy) {
+        Step step = { .change = change, .health = change->health, .has_state = change->has_state };
+
+        if (policy->runs != RUNS_MAY_END || change->workload == WORKLOAD_ON_DEMAND)
+                step.keeps_running = change_keeps_running(change, policy->runs == RUNS_GATE);
+        memcpy(step.former_hash, change->replaces, UNIT_HASH_BYTES);
+        return step;
+}
+
+static int note_service(Rollout *rollout, const Change *change) {
+        const Step step = step_make(change, rollout->policy);
+        Service *service;
+        int r = find_service(rollout, change->name, &service);
+
+        if (r < 0)
+                return r;
+        service->is_replaced |= step_is_at_stake(&step, rollout->policy);
+        service->had_replicas |= health_is_up(change->health);
+        return 0;
+}
+
+/* --- steps --- */
+
+/* Is something at stake, so that what is started has to show more than that it starts? */
+static bool raises_stakes(const Change *change) {
+        if (change->kind == CHANGE_PRUNE)
+                return unit_desired(change->current) != JOB_STATE_INACTIVE;
+        if (change->kind == CHANGE_CONTENT && change->runs)
+                return true;
+        /* What has failed must not pass the next time just because nobody watches. */
+        return change->kind > CHANGE_SET &&
+               (change->is_marked || change->is_unconfirmed ||
+                (change->has_failed && change_expectation(change) != EXPECT_NOTHING));
+}
+
+static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
+        const UpdateOptions *options = &step->change->options;
+        const uint64_t healthy_s = policy->healthy_for.value;
+
+        if (policy->healthy_for.is_given)
+                step->healthy_ms = healthy_s < UPDATE_HEALTHY_MAX_MS / MS_PER_S
+                                           ? (uint32_t)healthy_s * MS_PER_S
+                                           : UPDATE_HEALTHY_MAX_MS;
+        else if (options->has_healthy || has_stakes)
+                step->healthy_ms = options->healthy_ms;
+        if (step->change->workload == WORKLOAD_JOB)
+                step->healthy_ms = 0;
+
+        if (policy->block_attempts.is_given)
+                step->timeout_ms = policy->block_attempts.value * WAIT_ATTEMPT_MS;
+        else if (policy->is_update)
+                step->timeout_ms = options->timeout_ms;
+        step->n_parallel = policy->parallel.is_given ? policy->parallel.value : options->n_parallel;
+}
+
+static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
+        const RolloutPolicy *policy = rollout->policy;
+        Step *step = &rollout->steps[rollout->n_steps];
+        Service *service;
+        int r = find_service(rollout, change->name, &service);
+
+        if (r < 0 || change->kind == CHANGE_PRUNE || change->kind == CHANGE_LATER ||
+            (change->kind == CHANGE_NONE && !service->is_replaced && !change->is_marked))
+                return r;
+        /* Only a service can show that it works by now. */
+        if (change->kind == CHANGE_NONE && !service->is_replaced && !health_is_up(change->health))
+                return 0;
+
+        *step = step_make(change, policy);
+        step->service = service;
+        rollout->n_steps++;
+        set_pace(step, policy, has_stakes);
+        if (change->is_by_machine && policy->is_update && !policy->no_block &&
+            !step->keeps_running && change->predecessors.n_items == 0)
+                r = global_init(step);
+        /* The copies of a global unit that are restarted one by one have one name. */
+        if (r == 0 && !change->machine)
+                r = hash_map_put(&rollout->steps_by_name, &step->node, change->name);
+        return r;
+}
+
+/* --- dependencies --- */
+
+static Step *find_step(const Rollout *rollout, const char *name) {
+        HashNode *node = unit_find_meant(&rollout->steps_by_name, name);
+
+        return node ? container_of(node, Step, node) : NULL;
+}
+
+static void add_dependencies(const Rollout *rollout, Step *step, const StrList *names,
+                             bool must_succeed) {
+        for (size_t i = 0; i < names->n_items; i++) {
+                Step *other = find_step(rollout, names->items[i]);
+
+                if (other && other != step)
+                        step->dependencies[step->n_dependencies++] = (Dependency){
+                                other, must_succeed || step_is_gate(other, rollout->policy)
+                        };
+        }
+}
+
+static int find_dependencies(const Rollout *rollout, Step *step) {
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        _cleanup_(strlist_done) StrList after = { 0 };
+        const Change *change = step->change;
+        int r = unit_needs_after(change->file, change->name, &after);
+
+        if (r == 0)
+                r = unit_needs(change->file, change->name, &needs);
+        if (r == 0 && quadlet_named(change->file, change->name, &needs.to_start) == -ENOMEM)
+                r = -ENOMEM;
+        if (r < 0)
+                return r;
+
+        step->dependencies = calloc(after.n_items + needs.to_start.n_items + 1, sizeof(Dependency));
+        if (!step->dependencies)
+                return -ENOMEM;
+        add_dependencies(rollout, step, &needs.to_start, true);
+        add_dependencies(rollout, step, &after, false);
+        return 0;
+}
+
+static void join_group(const Rollout *rollout, const Step *step, const char *name) {
+        const Step *other = find_step(rollout, name);
+        Service *old = other ? other->service->group : NULL;
+
+        for (size_t i = 0; old && old != step->service->group && i < rollout->n_services; i++)
+                if (rollout->services[i].group == old)
+                        rollout->services[i].group = step->service->group;
+}
+
+/* A pod stops its containers, and a socket its service. */
+static int find_group(const Rollout *rollout, const Step *step) {
+        const Change *change = step->change;
+        _cleanup_(freep) char *activated = NULL;
+        int r = 0;
+
+        if (!step->service->is_replaced)
+                return 0;
+        for (size_t i = 0; i < change->containers.n_items; i++)
+                join_group(rollout, step, change->containers.items[i]);
+        if (streq(strrchr(change->name, '.'), ".socket"))
+                r = unit_activates(change->file, change->name, &activated);
+        if (activated)
+                join_group(rollout, step, activated);
+        return r;
+}
+
+/* New units are created together, so that they may name each other. But a job runs after what it names, and
+ * what waits for a job must not start, nor what would make systemd start that. These are only loaded at first. */
+static bool must_be_staged(const Rollout *rollout, const Step *step) {
+        if (step->change->unfinished_job)
+                return true;
+        for (size_t i = 0; i < step->n_dependencies; i++) {
+                const Dependency *dependency = &step->dependencies[i];
+
+                if (step_is_gate(step, rollout->policy) ||
+                    step_is_gate(dependency->step, rollout->policy) ||
+                    (dependency->must_succeed && (dependency->step->is_staged ||
+                                                  dependency->step->change->predecessors.n_items)))
+                        return true;
+        }
+        return false;
+}
+
+static void find_staged(Rollout *rollout) {
+        for (bool any = true; any;) {
+                any = false;
+                for (Step *step = rollout->steps; step < rollout->steps + rollout->n_steps;
+                     step++) {
+                        if (step->is_staged || step->change->kind != CHANGE_CREATE ||
+                            step->change->desired == JOB_STATE_INACTIVE ||
+                            step->change->predecessors.n_items > 0 ||
+                            !must_be_staged(rollout, step))
+                                continue;
+                        any = step->is_staged = true;
+                }
+        }
+}
+
+int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout) {
+        Rollout *rollout = ret_rollout;
+        bool has_stakes = policy->watches_always;
+        int r = 0;
+
+        *rollout = (Rollout){ .policy = policy,
+                              .changes = changes,
+                              .steps = calloc(changes->n_items + 1, sizeof(Step)),
+                              .services = calloc(changes->n_items + 1, sizeof(Service)) };
+        if (!rollout->steps || !rollout->services)
+                return -ENOMEM;
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+                has_stakes |= raises_stakes(&changes->items[i]);
+                r = note_service(rollout, &changes->items[i]);
+        }
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                r = add_step(rollout, &changes->items[i], has_stakes);
+        for (size_t i = 0; r == 0 && i < rollout->n_steps; i++) {
+                Step *step = &rollout->steps[i];
+
+                if (step->change->file)
+                        r = find_group(rollout, step);
+                if (r == 0 && step->change->file && policy->order == ROLLOUT_BY_DEPENDENCIES)
+                        r = find_dependencies(rollout, step);
+        }
+        if (r == 0)
+                find_staged(rollout);
+        return r;
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/observe.h"
+
+#include "fleetctl/rollout/copies.h"
+
+/* One look at the states. */
+typedef struct Observer {
+        const Page *states;
+        RolloutOnFailure on_failure;
+        void *userdata;
+        bool has_news;
+} Observer;
+
+/* Must the copy go on as it has passed? One that runs on with the process that it had is not the rollout's doing. */
+static bool is_watched(const Step *step, const Copy *copy) {
+        const Change *change = step->change;
+
+        if ((step->state != STEP_UNDER_WAY && step->state != STEP_DONE &&
+             step->state != STEP_DEFERRED) ||
+            step->global.phase == GLOBAL_TAKING_BACK ||
+            (copy->stage != STAGE_PASSED && copy->stage != STAGE_DEFERRED) ||
+            (copy->stage == STAGE_DEFERRED && copy->was_deferred))
+                return false;
+        if (change->kind == CHANGE_CONTENT && change->runs && !change->may_move &&
+            change->difference == UNIT_CHANGE_NOTHING && !change->current->former)
+                return false;
+        return copy->healthy_ms > 0 || copy->wait.unit.must_run;
+}
+
+static bool is_observed(const Step *step, const RolloutPolicy *policy) {
+        if (!policy->is_update)
+                return false;
+        if (step->state == STEP_WAITING)
+                return step->service->is_replaced || step->change->workload == WORKLOAD_ON_DEMAND;
+        for (size_t i = 0; i < step->copies.n_items; i++)
+                if (is_watched(step, &step->copies.items[i]))
+                        return true;
+        return copies_find(&step->others, STAGE_POLLED);
+}
+
+/* One query has all instances of a template. */
+static int add_prefix(StrList *prefixes, const char *name) {
+        const size_t n_bytes = strchr(name, '@') ? strcspn(name, "@") + 1 : strlen(name);
+        const char *last = prefixes->n_items > 0 ? prefixes->items[prefixes->n_items - 1] : NULL;
+
+        if (last && strlen(last) == n_bytes && begins_with(name, last))
+                return 0;
+        return strlist_add_bytes(prefixes, name, n_bytes);
+}
+
+int rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes) {
+        int r = 0;
+
+        FOREACH_STEP (step, rollout) {
+                const StrList *containers = &step->change->containers;
+
+                if (!is_observed(step, rollout->policy) &&
+                    !(and_awaited && step->state != STEP_WAITING && !step_has_ended(step)))
+                        continue;
+                r = add_prefix(ret_prefixes, step->change->name);
+                for (size_t i = 0; r == 0 && i < containers->n_items; i++)
+                        r = add_prefix(ret_prefixes, containers->items[i]);
+                if (r < 0)
+                        break;
+        }
+        return r;
+}
+
+static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
+        const Unit *unit = &copy->wait.unit;
+        const UnitState *state = states_find(observer->states, unit->name, unit->machine_id);
+        HealthVerdict verdict = { HEALTH_WAITING };
+
+        /* Somebody else has changed it since, which send.c notices. */
+        if (state && unit->name == step->change->name &&
+            !streq_optional(state->hash, step->change->becomes))
+                return;
+        /* A deferred copy may have found a machine, and not be started yet. */
+        if (state)
+                verdict = unit_state_health(state, unit->must_run && copy->stage == STAGE_PASSED
+                                                           ? EXPECT_RUNNING
+                                                           : EXPECT_STABLE);
+        copy->was_seen |= state != NULL;
+
+        if (verdict.health == HEALTH_FAILED) {
+                observer->on_failure(state, verdict.why, observer->userdata);
+                copy->wait.end = WAIT_END_FAILED;
+                copy->stage = STAGE_FAILED;
+                observer->has_news = true;
+        } else if (copy->stage == STAGE_PASSED && copy->was_seen && !health_is_up(verdict.health) &&
+                   verdict.health != HEALTH_ENDED) {
+                /* It moves, or its machine is lost: a wait can tell. */
+                copy->was_seen = false;
+                copy_await(copy, copy->healthy_ms, true);
+                observer->has_news = true;
+        }
+}
+
+static bool has_run_in_progress(const Page *states, const char *name) {
+        size_t n_states;
+        const UnitState *state = states_of_unit(states, name, &n_states);
+
+        for (size_t i = 0; i < n_states; i++) {
+                Health health = unit_state_health(&state[i], EXPECT_FINISH).health;
+
+                if (health == HEALTH_STARTING ||
+                    (health_is_up(health) && !streq_optional(state[i].sub, "exited")))
+                        return true;
+        }
+        return false;
+}
+
+static void observe_step(Observer *observer, Step *step) {
+        const Change *change = step->change;
+        const Expectation expectation = change_expectation(change);
+        Copy *polled = copies_find(&step->others, STAGE_POLLED);
+
+        if (polled && !has_run_in_progress(observer->states, change->name)) {
+                polled->stage = STAGE_PASSED;
+                observer->has_news = true;
+        }
+        if (step->state == STEP_WAITING && change->current) {
+                const UnitState *state = states_find(observer->states, change->name,
+                                                     change->machine);
+
+                if (state || step->has_state)
+                        step->health = state ? unit_state_health(state, expectation).health
+                                             : HEALTH_WAITING;
+                step->has_state = state;
+        }
+        for (size_t i = 0; i < step->copies.n_items; i++)
+                if (is_watched(step, &step->copies.items[i]))
+                        observe_passed(observer, step, &step->copies.items[i]);
+}
+
+bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
+                     void *userdata) {
+        Observer observer = { states, on_failure, userdata };
+
+        FOREACH_STEP (step, rollout)
+                if (is_observed(step, rollout->policy))
+                        observe_step(&observer, step);
+        return observer.has_news;
+}

@@ -1,0 +1,395 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Decides whose turn it is. What a step then does is in step.c. */
+
+#include "fleetctl/rollout/rollout.h"
+
+#include <stdlib.h>
+
+#include "fleetctl/rollout/copies.h"
+#include "lib/unit/unit-name.h"
+
+/* --- counting --- */
+
+static Rank rank_of(const Step *step, const RolloutPolicy *policy) {
+        if (policy->order == ROLLOUT_BY_DEPENDENCIES && unit_name_is_template(step->change->name))
+                return RANK_TEMPLATE;
+        return step_is_at_stake(step, policy) ? RANK_AT_STAKE : RANK_FIRST;
+}
+
+static bool is_under_way(const Step *step) {
+        return step->state != STEP_WAITING && !step_has_ended(step);
+}
+
+/* Has the step ended with a replica down that has a machine? */
+static bool has_left_down(const Step *step) {
+        const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
+
+        if (step->state == STEP_LEFT)
+                return health_is_failing(step->health) &&
+                       change_expectation(step->change) == EXPECT_START;
+        return step->state == STEP_FAILED && !(failed && (failed->wait.end == WAIT_END_UNPLACED ||
+                                                          failed->wait.end == WAIT_END_SILENT));
+}
+
+static bool is_up(const Step *step) {
+        if (step->state == STEP_WAITING || step->state == STEP_LEFT)
+                return health_is_up(step->health);
+        return step->state == STEP_DONE && step->copies.n_items > 0;
+}
+
+static void count(Rollout *rollout) {
+        for (Service *service = rollout->services;
+             service < rollout->services + rollout->n_services; service++) {
+                memset(service->n_open, 0, sizeof(service->n_open));
+                service->n_up = service->n_busy = 0;
+                service->group->is_broken |= service->has_failed;
+        }
+        FOREACH_STEP (step, rollout) {
+                Service *service = step->service;
+
+                service->n_open[rank_of(step, rollout->policy)] += !step_has_ended(step);
+                service->n_up += is_up(step);
+                service->group->n_busy += is_under_way(step) || has_left_down(step);
+        }
+        /* Replicas that stay as they are have no steps. */
+        for (size_t i = 0; i < rollout->n_services; i++)
+                rollout->services[i].n_up += rollout->services[i].had_replicas &&
+                                             !rollout->services[i].is_replaced;
+}
+
+static bool any_step(const Rollout *rollout, bool (*is)(const Step *step)) {
+        FOREACH_STEP (step, rollout)
+                if (is(step))
+                        return true;
+        return false;
+}
+
+static bool has_gone_wrong(const Step *step) {
+        return step->service->has_failed || step->state == STEP_LEFT;
+}
+
+/* --- failures --- */
+
+static bool has_succeeded(const Step *step) {
+        return step->state == STEP_DONE || step->state == STEP_EXCUSED;
+}
+
+/* Has something failed that the step depends on? `has_failures` says whether anything has. */
+static bool is_hopeless(const Rollout *rollout, const Step *step, bool has_failures) {
+        const Change *change = step->change;
+
+        if (has_failures &&
+            (rollout->policy->on_failure == FAILURE_STOPS_ALL || change->predecessors.n_items > 0))
+                return true;
+        if (step->service->group->is_broken || change->unfinished_job)
+                return true;
+        for (size_t i = 0; i < step->n_dependencies; i++) {
+                const Step *other = step->dependencies[i].step;
+
+                if (!step->dependencies[i].must_succeed)
+                        continue;
+                if (other->service->has_failed || other->state == STEP_LEFT ||
+                    (other->state == STEP_EXCUSED && step_is_gate(other, rollout->policy)))
+                        return true;
+        }
+        return false;
+}
+
+/* One step that is left may make the next one hopeless, in any order of names. */
+static void leave_hopeless(Rollout *rollout) {
+        for (bool any = true; any;) {
+                const bool has_failures = any_step(rollout, has_gone_wrong);
+
+                any = false;
+                FOREACH_STEP (step, rollout) {
+                        if (step->state != STEP_WAITING ||
+                            !is_hopeless(rollout, step, has_failures))
+                                continue;
+                        step->state = STEP_LEFT;
+                        any = true;
+                }
+        }
+}
+
+/* Reverts the other instances of services that have failed: those that run in turns, and only after the failed ones. */
+static void revert_others(Rollout *rollout) {
+        FOREACH_STEP (step, rollout) {
+                Service *group = step->service->group;
+                const bool is_at_stake = step_is_at_stake(step, rollout->policy) ||
+                                         (is_up(step) &&
+                                          step->change->desired == JOB_STATE_LAUNCHED);
+
+                if (!step->service->has_failed || step->was_reverted ||
+                    (!has_succeeded(step) && step->state != STEP_DEFERRED) ||
+                    !step_can_revert(step, rollout->policy) ||
+                    (is_at_stake && group->n_busy >= step->n_parallel))
+                        continue;
+                step_revert(step);
+                group->n_busy++;
+        }
+}
+
+/* --- turns --- */
+
+static bool waits_for(const Step *step, const RolloutPolicy *policy, bool only_gates) {
+        for (size_t i = 0; i < step->n_dependencies; i++) {
+                const Step *other = step->dependencies[i].step;
+
+                if (step_is_gate(other, policy)
+                            ? !step_has_ended(other) || other->state == STEP_DEFERRED
+                            : !only_gates && !step_has_ended(other))
+                        return true;
+        }
+        return false;
+}
+
+/* Has the step its turn, as far as the other replicas are concerned? */
+static bool has_turn(const Step *step, const RolloutPolicy *policy) {
+        const Service *service = step->service;
+        const Rank rank = rank_of(step, policy);
+
+        for (Rank earlier = RANK_FIRST; earlier < rank; earlier++)
+                if (service->n_open[earlier] > 0)
+                        return false;
+        return rank != RANK_AT_STAKE || service->group->n_busy < step->n_parallel;
+}
+
+static bool is_due(const Step *step, const RolloutPolicy *policy) {
+        if (policy->no_block || (step->change->kind == CHANGE_CREATE && !step->is_staged &&
+                                 step->change->predecessors.n_items == 0))
+                return true;
+        return !waits_for(step, policy, false) && has_turn(step, policy);
+}
+
+/* One pass over the steps that wait. */
+typedef struct Turn {
+        Rollout *rollout;
+        Requests *requests;
+        const Step *first; /* that has begun, or NULL */
+        size_t n_begun;
+        int error;
+} Turn;
+
+static void turn_begin(Turn *turn, Step *step) {
+        const Rollout *rollout = turn->rollout;
+
+        if (turn->error == 0)
+                turn->error = step_begin(step, rollout->policy, rollout->changes, turn->requests);
+        step->service->group->n_busy += is_under_way(step);
+        turn->first = turn->first ? turn->first : step;
+        turn->n_begun++;
+}
+
+/* A restart takes all units in turns. Without --parallel, UpdateParallel= counts within its service. */
+static bool turn_has_room(const Turn *turn, const Step *step) {
+        const RolloutPolicy *policy = turn->rollout->policy;
+
+        if (policy->order != ROLLOUT_BY_COMMAND_LINE || policy->no_block || !turn->first)
+                return true;
+        return turn->n_begun < step->n_parallel &&
+               (policy->parallel.is_given || turn->first->service == step->service);
+}
+
+static void begin_plain(Turn *turn) {
+        FOREACH_STEP (step, turn->rollout) {
+                if (step->state != STEP_WAITING || step->global.phase != GLOBAL_NONE ||
+                    step->change->predecessors.n_items > 0 || !is_due(step, turn->rollout->policy))
+                        continue;
+                if (!turn_has_room(turn, step))
+                        return;
+                turn_begin(turn, step);
+        }
+}
+
+/* A global unit goes from machine to machine by itself. */
+static void begin_global(Turn *turn) {
+        FOREACH_STEP (step, turn->rollout)
+                if (turn->n_begun == 0 && step->state == STEP_WAITING &&
+                    step->global.phase != GLOBAL_NONE && is_due(step, turn->rollout->policy))
+                        turn_begin(turn, step);
+}
+
+/* What runs is pruned only when all else has passed. */
+static void begin_swaps(Turn *turn) {
+        FOREACH_STEP (step, turn->rollout)
+                if (step->state == STEP_WAITING && step->change->predecessors.n_items > 0 &&
+                    is_due(step, turn->rollout->policy))
+                        turn_begin(turn, step);
+}
+
+static void resume_deferred(Turn *turn) {
+        FOREACH_STEP (step, turn->rollout) {
+                if (step->state != STEP_DEFERRED)
+                        continue;
+                step_resume(step);
+                turn->n_begun++;
+        }
+}
+
+/* All that wait do so for each other, so one has to begin: if possible, one that takes no second replica down, and
+ * no unit before its job. */
+static void break_circle(Turn *turn) {
+        const RolloutPolicy *policy = turn->rollout->policy;
+        Step *best = NULL;
+        int best_score = -1;
+
+        FOREACH_STEP (step, turn->rollout) {
+                int score;
+
+                if (step->state != STEP_WAITING)
+                        continue;
+                score = 4 * !waits_for(step, policy, true) + 2 * step_is_gate(step, policy) +
+                        has_turn(step, policy);
+                if (score > best_score) {
+                        best = step;
+                        best_score = score;
+                }
+        }
+        if (best)
+                turn_begin(turn, best);
+}
+
+static int begin_turn(Rollout *rollout, Requests *requests) {
+        static void (*const when_idle[])(Turn * turn) = { begin_global, begin_swaps,
+                                                          resume_deferred, break_circle };
+        const bool is_idle = !any_step(rollout, is_under_way);
+        Turn turn = { .rollout = rollout, .requests = requests };
+
+        if (is_idle || rollout->policy->order == ROLLOUT_BY_DEPENDENCIES)
+                begin_plain(&turn);
+        for (size_t i = 0; is_idle && turn.n_begun == 0 && i < ELEMENTSOF(when_idle); i++)
+                when_idle[i](&turn);
+        rollout->n_turns += turn.n_begun > 0;
+        return turn.error;
+}
+
+/* --- all of it --- */
+
+/* After a stop, outcomes are still noted, but lead to no request. */
+static int advance_stopped(Rollout *rollout, Step *step) {
+        const Copies *awaited = step->state == STEP_PREPARING || step->state == STEP_RESTORING
+                                        ? &step->others
+                                        : &step->copies;
+        RolloutPolicy policy = *rollout->policy;
+        Requests dropped = { 0 };
+        int r;
+
+        if (!is_under_way(step) || step->question != QUESTION_NONE ||
+            copies_find(awaited, STAGE_AWAITED))
+                return 0;
+        if (step->global.phase != GLOBAL_NONE || step->state == STEP_PREPARING) {
+                step->state = STEP_INTERRUPTED;
+                return 0;
+        }
+
+        policy.on_failure = FAILURE_STOPS_SERVICE;
+        r = step_advance(step, &policy, rollout->changes, &dropped);
+        if (dropped.n_items > 0 || step->state == STEP_TO_REVERT) {
+                step->state = STEP_FAILED;
+                step->question = QUESTION_NONE;
+        }
+        free(dropped.items);
+        return r;
+}
+
+int rollout_decide(Rollout *rollout, Requests *requests) {
+        const RolloutPolicy *policy = rollout->policy;
+        int r = 0;
+
+        count(rollout);
+        FOREACH_STEP (step, rollout) {
+                if (rollout->is_stopped)
+                        r = advance_stopped(rollout, step);
+                else if (step->state == STEP_WAITING && step->is_staged && !step->is_requested)
+                        r = step_stage(step, policy, requests);
+                else
+                        r = step_advance(step, policy, rollout->changes, requests);
+                if (r < 0)
+                        return r;
+        }
+        if (rollout->is_stopped)
+                return 0;
+
+        count(rollout);
+        leave_hopeless(rollout);
+        count(rollout);
+        revert_others(rollout);
+        return begin_turn(rollout, requests);
+}
+
+void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent) {
+        rollout->is_stopped = true;
+        FOREACH_STEP (step, rollout)
+                rollout->has_further_turns |= step->state == STEP_WAITING;
+        for (size_t i = 0; i < n_unsent; i++) {
+                Step *step = unsent[i].step;
+
+                if (unsent[i].kind == REQUEST_CHANGE || step->state == STEP_WAITING) {
+                        step->state = STEP_LEFT;
+                        step->is_requested = step->is_staged && unsent[i].kind == REQUEST_CHANGE;
+                } else if (step->state != STEP_LEFT)
+                        step->state = unsent[i].kind == REQUEST_REVERT ? STEP_FAILED
+                                                                       : STEP_INTERRUPTED;
+                if (unsent[i].kind == REQUEST_REVERT)
+                        step->former = NULL;
+                step->question = QUESTION_NONE;
+                copies_done(&step->others);
+                if (step->global.phase == GLOBAL_NONE)
+                        copies_done(&step->copies);
+        }
+        FOREACH_STEP (step, rollout)
+                if (step->state == STEP_WAITING)
+                        step->state = STEP_LEFT;
+}
+
+/* The verdict ends the leader's delay of the failover, so the former content must be back by then. */
+static bool is_settled(const Step *step) {
+        if (step->state == STEP_REVERTING)
+                return step->global.phase == GLOBAL_NONE;
+        return step->state == STEP_REVERTED || step->state == STEP_FAILED;
+}
+
+StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_final) {
+        const Change *change = step->change;
+        const Unit request = step_request(step, rollout->policy, step->health);
+        const bool is_awaited = (step->is_requested &&
+                                 (request.healthy_ms > 0 || request.starts_once)) ||
+                                change->is_unconfirmed;
+
+        if (!rollout->policy->is_update || rollout->policy->no_block || !change->file ||
+            step->state == STEP_LEFT || step->state == STEP_INTERRUPTED ||
+            !(is_settled(step) || (is_final && step_has_ended(step))))
+                return VERDICT_NONE;
+        if (step->service->has_failed && step->global.phase != GLOBAL_TAKING_BACK &&
+            change->kind != CHANGE_RESTART && !step->is_overruled &&
+            (step->failure != WAIT_END_UNPLACED || step->was_reverted))
+                return VERDICT_FAILED;
+        /* Nothing is known of the content that was not known before. */
+        if (!has_succeeded(step) || rollout->is_stopped)
+                return !is_awaited || (rollout->is_stopped && !step->service->has_failed)
+                               ? VERDICT_NONE
+                       : change->is_marked && !change_brings_content(change) ? VERDICT_FAILED
+                                                                             : VERDICT_PASSED;
+        return is_awaited || change->is_marked ? VERDICT_PASSED : VERDICT_NONE;
+}
+
+static bool is_open(const Step *step) {
+        return !step_has_ended(step);
+}
+
+static bool is_deferred(const Step *step) {
+        return step->state == STEP_DEFERRED;
+}
+
+bool rollout_is_over(const Rollout *rollout) {
+        return !any_step(rollout, is_open) &&
+               (rollout->is_stopped || !any_step(rollout, is_deferred));
+}
+
+bool rollout_is_well(const Rollout *rollout, bool or_excused) {
+        FOREACH_STEP (step, rollout)
+                if (or_excused ? !has_succeeded(step) : step->state != STEP_DONE)
+                        return false;
+        return !rollout->is_stopped;
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The one rollout behind apply, rollback, scale, restart, start, load and submit (docs/updates.md): a state
+ * machine without I/O, which run.h drives.
+ *
+ *     rollout_decide() -> send the requests, answer the steps' questions -> wait for their copies
+ *            ^                                                                      |
+ *            +-------------- rollout_observe() with fresh states <------------------+
+ *
+ * Instances of one template are replicas: while some are replaced, the others do their work. One that does not
+ * run, or has the new content already, is not a loss if it fails. It goes first, and shows whether the new content
+ * is any good. So a rollout that has failed once breaks no further replica when it is repeated. */
+
+#include "fleetctl/rollout/step.h"
+
+/* A zeroed one is empty. */
+typedef struct Rollout {
+        const RolloutPolicy *policy; /* borrowed */
+        const Changes *changes;      /* borrowed */
+        Step *steps;                 /* owned array, in the order of the changes */
+        size_t n_steps;
+        Service *services; /* owned array */
+        size_t n_services;
+        HashMap steps_by_name, services_by_name;
+        size_t n_turns;         /* how often steps have begun */
+        bool has_further_turns; /* steps were waiting when it stopped */
+        bool is_stopped;        /* nothing more is requested */
+} Rollout;
+
+/* Loop over the steps. */
+#define FOREACH_STEP(step, rollout)                                                  \
+        for (Step *step = (rollout)->steps, *step##_end = step + (rollout)->n_steps; \
+             step < step##_end; step++)
+
+/* Make a step of each change that has something to do or to show. Returns 0, -ENOMEM, or as global_init(). The caller
+ * calls rollout_done(), even after an error. */
+int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout);
+
+/* Free everything and zero the struct. */
+void rollout_done(Rollout *rollout);
+
+/* Take every step as far as it can go, and append what has to be sent for that. Returns 0 or -ENOMEM. */
+int rollout_decide(Rollout *rollout, Requests *requests);
+
+/* These requests were not carried out, or with none, something else has gone wrong. What is under way is still awaited. */
+void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent);
+
+/* What the cluster is to note about the content that a step has brought, or has watched. */
+typedef enum StepVerdict {
+        VERDICT_NONE,
+        VERDICT_PASSED,
+        VERDICT_FAILED,
+} StepVerdict;
+
+/* A content has passed only when the rollout is over (`is_final`), and has failed for all instances if it has for one. */
+StepVerdict rollout_verdict(const Rollout *rollout, const Step *step, bool is_final);
+
+/* Have all steps ended? */
+bool rollout_is_over(const Rollout *rollout);
+
+/* Have all steps ended well? With `or_excused`, copies that were down before need not be up. */
+bool rollout_is_well(const Rollout *rollout, bool or_excused);

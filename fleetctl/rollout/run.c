@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The loop that is drawn in rollout.h, and what follows it: the verdicts, pruning, and the last words. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fleetctl/rollout/global.h"
+#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/rollout/summary.h"
+#include "fleetctl/units/remove.h"
+
+enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
+
+/* --- the steps' questions --- */
+
+static int read_unit(const Run *run, const char *name, Unit *ret_unit, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = strlist_add(&names, name);
+
+        return r < 0 ? r : client_get_units(run->cli->client, &names, ret_unit, diag);
+}
+
+static int answer_record(Run *run, Step *step, Diag *diag) {
+        _cleanup_(unit_done) Unit unit = { 0 };
+        int r = read_unit(run, step->change->name, &unit, diag);
+
+        if (r == 0)
+                global_take_record(step, run->rollout.policy, &unit);
+        return r;
+}
+
+/* The content that the unit ran by before an earlier command changed it, or NULL. */
+static UnitFile *read_former(const Run *run, Step *step) {
+        UnitVersions *versions = &step->versions;
+        Diag diag = { 0 };
+
+        if (client_get_versions(run->cli->client, step->change->name, versions, &diag) < 0)
+                return NULL;
+        for (size_t i = 1; i < versions->n_versions; i++)
+                if (!versions->versions[i].has_failed)
+                        return versions->versions[i].options;
+        return NULL;
+}
+
+/* What cannot be read does not hold up the revert. */
+static int answer_former(const Run *run, Step *step) {
+        const Change *change = step->change;
+        _cleanup_(unit_done) Unit unit = { 0 };
+        UnitFile *former = NULL;
+        Diag diag = { 0 };
+
+        if (change->kind == CHANGE_CONTENT)
+                former = change->current->options;
+        else if (change->current && change->predecessors.n_items == 0)
+                former = read_former(run, step);
+        if (read_unit(run, change->name, &unit, &diag) < 0)
+                return step_take_former(step, former, change->desired);
+        return step_take_former(step, unit.name ? former : NULL, unit_desired(&unit));
+}
+
+/* Returns 1 if a step had a question, 0, or a negative errno with a message. */
+static int answer_questions(Run *run, Diag *diag) {
+        bool any = false;
+
+        FOREACH_STEP (step, &run->rollout) {
+                int r = 0;
+
+                any |= step->question != QUESTION_NONE;
+                if (step->question == QUESTION_RECORD)
+                        r = answer_record(run, step, diag);
+                if (r == 0 && step->question == QUESTION_MACHINES)
+                        r = run_locate(run, step, diag);
+                if (r == 0 && step->question == QUESTION_FORMER)
+                        r = answer_former(run, step);
+                if (r < 0)
+                        return r;
+        }
+        return any;
+}
+
+/* --- the loop --- */
+
+static void stop(Run *run, const char *error, int r, const Diag *diag, const Request *unsent,
+                 size_t n_unsent) {
+        (void)fflush(stdout);
+        (void)cli_fail_because(error, r, diag);
+        rollout_stop(&run->rollout, unsent, n_unsent);
+}
+
+/* Where nothing is printed about each machine at once, fleet 1.0 says that the change has been set off. */
+static void print_triggered(Run *run) {
+        const RolloutPolicy *policy = run->rollout.policy;
+        const char *last = "";
+
+        FOREACH_STEP (step, &run->rollout) {
+                const Change *change = step->change;
+
+                if (step->is_announced || step->state == STEP_WAITING || step->state == STEP_LEFT)
+                        continue;
+                step->is_announced = true;
+                if (!policy->words || !change->is_triggered || streq(change->name, last))
+                        continue;
+                last = change->name;
+                (void)printf("Triggered %sunit %s %s\n", change->is_global ? "global " : "",
+                             change->name, policy->words->verb);
+        }
+        (void)fflush(stdout);
+}
+
+/* Does all that can be done without waiting. Returns a negative errno only if there is no point in waiting. */
+static int act(Run *run, Diag *diag) {
+        const RolloutWords *words = run->rollout.policy->words;
+
+        for (;;) {
+                Requests requests = { 0 };
+                const size_t n_turns = run->rollout.n_turns;
+                size_t n_sent = 0;
+                int r = rollout_decide(&run->rollout, &requests);
+                const bool has_acted = requests.n_items > 0 || run->rollout.n_turns != n_turns;
+
+                if (run->rollout.n_turns != n_turns && run->tally.n_missed == 0)
+                        run->tally = (WaitTally){ 0 };
+                if (r == 0)
+                        r = run_send(run, &requests, &n_sent, diag);
+                if (r < 0)
+                        stop(run, words ? words->ask_error : "Stopped", r, diag,
+                             requests.items ? requests.items + n_sent : NULL,
+                             requests.n_items - n_sent);
+                free(requests.items);
+
+                print_triggered(run);
+                run_send_verdicts(run, false);
+                r = answer_questions(run, diag);
+                if (r < 0 || (r == 0 && !has_acted))
+                        return r;
+        }
+}
+
+static void roll_out(Run *run) {
+        const RolloutWords *words = run->rollout.policy->words;
+        Diag diag = { 0 };
+        int r;
+
+        for (;;) {
+                r = act(run, &diag);
+                if (r < 0 || rollout_is_over(&run->rollout))
+                        break;
+                r = run_await(run, &diag);
+                if (r == 0 && !run->rollout.is_stopped)
+                        r = run_observe(run, &diag);
+                if (r < 0)
+                        break;
+        }
+        if (r < 0)
+                stop(run, words ? words->wait_error : "Stopped", r, &diag, NULL, 0);
+}
+
+/* --- the end --- */
+
+static int compare_last_first(const void *a, const void *b) {
+        return strverscmp(((const Unit *)b)->name, ((const Unit *)a)->name);
+}
+
+static int prune(Run *run) {
+        const Changes *changes = run->rollout.changes;
+        _cleanup_(freep) Unit *units = calloc(changes->n_items + 1, sizeof(*units));
+        size_t n_units = 0, n_at_once = run->rollout.policy->n_pruned_at_once;
+        uint64_t timeout_ms = 0;
+        int code = EXIT_OK;
+
+        if (!units)
+                return cli_fail("Out of memory");
+        for (const Change *change = changes->items; change < changes->items + changes->n_items;
+             change++) {
+                if (change->kind != CHANGE_PRUNE)
+                        continue;
+                units[n_units++] = (Unit){ .name = change->name,
+                                           .machine_id = change->current->machine_id,
+                                           .replaces = change->replaces };
+                if (change->options.timeout_ms > timeout_ms)
+                        timeout_ms = change->options.timeout_ms;
+        }
+        if (n_at_once > 0)
+                qsort(units, n_units, sizeof(*units), compare_last_first);
+
+        run->result.has_changed |= n_units > 0;
+        for (size_t i = 0, n; code == EXIT_OK && i < n_units; i += n) {
+                n = n_at_once > 0 && n_at_once < n_units - i ? n_at_once : n_units - i;
+                code = remove_units(run->cli, units + i, n, timeout_ms);
+        }
+        return code;
+}
+
+static bool has_changed(const Step *step) {
+        return step->is_accepted && change_brings_content(step->change) &&
+               (step->global.phase != GLOBAL_NONE && !step->former ? step->global.n_reached > 0
+                                                                   : !step->former);
+}
+
+/* The last words of start, load and restart, as fleet 1.0 has them. */
+static void print_failure(const Run *run) {
+        _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
+        const Rollout *rollout = &run->rollout;
+        const RolloutWords *words = rollout->policy->words;
+        Diag diag = { 0 };
+
+        if (summary_of_globals(rollout, "Error replacing unit", &text) == 0 && text.n_bytes > 0)
+                (void)fwrite(text.data, 1, text.n_bytes, stderr);
+        else if (!rollout->is_stopped &&
+                 wait_tally_summarise(&run->tally, job_state_to_string(run->tally_goal), &diag) !=
+                         0)
+                (void)cli_fail("%s: %s", words->wait_error, diag.message);
+
+        /* If the only request has failed, its message says it all. */
+        buf_clear(&text);
+        if ((run->result.has_asked || rollout->has_further_turns) &&
+            summary_of_left(rollout, &text) == 0 && text.n_bytes > 0)
+                (void)cli_fail("Not %s, because of that: %s", words->undone, text.data);
+}
+
+static void print_summary(const Run *run, bool is_pruned) {
+        _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
+        const Rollout *rollout = &run->rollout;
+
+        (void)fflush(stdout);
+        if (summary_of_globals(rollout, "Unit", &text) < 0 ||
+            summary_of_steps(rollout, is_pruned, &text) < 0)
+                (void)cli_fail("Out of memory");
+        else
+                (void)fwrite(text.data, 1, text.n_bytes,
+                             rollout_is_well(rollout, false) ? stdout : stderr);
+}
+
+static int conclude(Run *run) {
+        const Rollout *rollout = &run->rollout;
+        const bool is_well = rollout_is_well(rollout, false),
+                   prunes = rollout_is_well(rollout, true);
+        int code;
+
+        run_send_verdicts(run, true);
+        FOREACH_STEP (step, rollout)
+                run->result.has_changed |= has_changed(step);
+
+        code = prunes ? prune(run) : EXIT_OK;
+        if (rollout->policy->words && !is_well)
+                print_failure(run);
+        else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
+                print_summary(run, prunes);
+        return is_well ? code : EXIT_FAILED;
+}
+
+int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
+                const RolloutPolicy *policy, RolloutResult *ret_result) {
+        Run run = { .cli = cli, .snapshot = snapshot };
+        int r = rollout_make(changes, policy, &run.rollout), code;
+
+        if (r == 0)
+                roll_out(&run);
+        code = r == 0 ? conclude(&run) : cli_fail_because("Nothing was changed", r, NULL);
+        if (ret_result)
+                *ret_result = run.result;
+        rollout_done(&run.rollout);
+        return code;
+}

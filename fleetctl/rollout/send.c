@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The requests of a rollout.
+ *
+ * Each write of apply names the content that it replaces, so the later of two writes to one unit is refused.
+ * Instances are changed one by one, though. So before each further one, those that are done are read again: whoever
+ * began last continues, and the other one stops at once. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fleetctl/rollout/run-private.h"
+#include "fleetctl/units/plan.h"
+#include "lib/base/log.h"
+#include "lib/unit/quadlet.h"
+
+enum {
+        SEND_MAX_UNITS = 1024
+}; /* in one request, if the cluster is to keep their versions (docs/api.md) */
+
+/* --- another apply at the same time --- */
+
+/* Finds what this command has changed of the services that the requests go on with. */
+static int find_done(const Rollout *rollout, const Requests *requests, StrList *ret_names,
+                     const Step **ret_steps) {
+        _cleanup_(freep) bool *goes_on = calloc(rollout->n_services + 1, sizeof(bool));
+        int r = 0;
+
+        if (!goes_on)
+                return -ENOMEM;
+        for (size_t i = 0; i < requests->n_items; i++)
+                if (requests->items[i].kind == REQUEST_CHANGE)
+                        goes_on[requests->items[i].step->service - rollout->services] = true;
+        FOREACH_STEP (step, rollout) {
+                if (r < 0 || step->state != STEP_DONE || !step->is_accepted ||
+                    !change_brings_content(step->change) ||
+                    !goes_on[step->service - rollout->services])
+                        continue;
+                ret_steps[ret_names->n_items] = step;
+                r = strlist_add(ret_names, step->change->name);
+        }
+        return r;
+}
+
+static int check_unit(const Change *change, const Unit *unit, Diag *diag) {
+        char hash[UNIT_HASH_BYTES] = "none";
+        int r = unit->options ? unit_file_hash(unit->options, hash) : 0;
+
+        if (r < 0 || streq(hash, change->becomes))
+                return r;
+        return diag_set(diag, -ESTALE,
+                        "somebody else has changed %s meanwhile, and goes on with its service",
+                        change->name);
+}
+
+static int check_concurrent(const Run *run, const Requests *requests, Diag *diag) {
+        _cleanup_(freep) const Step **steps = calloc(run->rollout.n_steps + 1, sizeof(*steps));
+        _cleanup_(freep) Unit *units = calloc(run->rollout.n_steps + 1, sizeof(*units));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r;
+
+        if (!steps || !units)
+                return -ENOMEM;
+        r = find_done(&run->rollout, requests, &names, steps);
+        if (r == 0)
+                r = client_get_units(run->cli->client, &names, units, diag);
+        for (size_t i = 0; i < names.n_items; i++) {
+                if (r == 0)
+                        r = check_unit(steps[i]->change, &units[i], diag);
+                unit_done(&units[i]);
+        }
+        return r;
+}
+
+/* --- printing --- */
+
+static void print_stored(const Change *change) {
+        const char *note = "";
+
+        if (change->current && quadlet_kind(change->name) == QUADLET_IMAGE)
+                note = "; containers that name it get it when they are restarted";
+        else if (change->current && quadlet_is_resource(quadlet_kind(change->name)))
+                note = "; on machines that have it already, podman leaves it as it is";
+        else if (change->workload == WORKLOAD_JOB)
+                note = "; the job is not run";
+        (void)printf("Unit %s stored%s\n", change->name, note);
+}
+
+static void print_accepted(const Run *run, const Request *request) {
+        const Change *change = request->step->change;
+
+        if (request->kind == REQUEST_REVERT && request->unit.options)
+                (void)printf("Unit %s gets its former content back\n", change->name);
+        if (request->kind != REQUEST_CHANGE)
+                return;
+        if (change->news)
+                (void)printf("Unit %s %s\n", change->name, change->news);
+        else if (!run->rollout.policy->words && change_brings_content(change) &&
+                 request->step->state == STEP_DONE)
+                print_stored(change);
+}
+
+/* --- sending --- */
+
+/* How many of the next requests can go together? A request may contain each name only once. */
+static int count_distinct(const Request *requests, size_t n_requests, size_t *ret_n) {
+        _cleanup_(freep) HashNode *nodes = calloc(n_requests, sizeof(*nodes));
+        _cleanup_(hash_map_done) HashMap names = { 0 };
+        int r = nodes ? 0 : -ENOMEM;
+
+        for (*ret_n = 0; r == 0 && *ret_n < n_requests; *ret_n += r == 0)
+                r = hash_map_put(&names, &nodes[*ret_n], requests[*ret_n].unit.name);
+        return r == -EEXIST ? 0 : r;
+}
+
+static int send_together(Run *run, const Request *requests, size_t n_requests, size_t *n_sent,
+                         Diag *diag) {
+        const bool may_split = run->rollout.policy->order == ROLLOUT_BY_DEPENDENCIES;
+        _cleanup_(freep) Unit *units = calloc(n_requests, sizeof(*units));
+        int r = -E2BIG;
+
+        if (!units)
+                return -ENOMEM;
+        for (size_t i = 0; i < n_requests; i++)
+                units[i] = requests[i].unit;
+        if (!may_split || n_requests <= SEND_MAX_UNITS)
+                r = client_set_units(run->cli->client, units, n_requests, diag);
+        if (r == -E2BIG && may_split && n_requests > 1) {
+                *diag = (Diag){ 0 };
+                r = send_together(run, requests, n_requests / 2, n_sent, diag);
+                return r < 0 ? r
+                             : send_together(run, requests + n_requests / 2,
+                                             n_requests - n_requests / 2, n_sent, diag);
+        }
+        if (r < 0)
+                return r;
+
+        for (size_t i = 0; i < n_requests; i++) {
+                requests[i].step->is_accepted = true;
+                print_accepted(run, &requests[i]);
+        }
+        run->result.has_asked = true;
+        *n_sent += n_requests;
+        return 0;
+}
+
+int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag) {
+        int r = 0;
+
+        *ret_n_sent = 0;
+        if (requests->n_items > 0 && run->rollout.policy->order == ROLLOUT_BY_DEPENDENCIES)
+                r = check_concurrent(run, requests, diag);
+        while (r == 0 && *ret_n_sent < requests->n_items) {
+                const Request *next = requests->items + *ret_n_sent;
+                size_t n = requests->n_items - *ret_n_sent;
+
+                r = count_distinct(next, n < PLAN_MAX_UNITS ? n : PLAN_MAX_UNITS, &n);
+                if (r == 0)
+                        r = send_together(run, next, n, ret_n_sent, diag);
+        }
+        return r;
+}
+
+/* --- verdicts --- */
+
+void run_send_verdicts(Run *run, bool is_final) {
+        _cleanup_(freep)
+                VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        Diag diag = { 0 };
+        int r = verdicts ? 0 : -ENOMEM;
+
+        FOREACH_STEP (step, &run->rollout) {
+                const StepVerdict verdict = rollout_verdict(&run->rollout, step, is_final);
+
+                if (r < 0 || verdict == VERDICT_NONE || step->has_verdict)
+                        continue;
+                step->has_verdict = true;
+                /* The copies of a global unit that are restarted follow each other. */
+                if (names.n_items > 0 && streq(names.items[names.n_items - 1], step->change->name))
+                        continue;
+                memcpy(verdicts[names.n_items].hash, step->change->becomes, UNIT_HASH_BYTES);
+                verdicts[names.n_items].has_failed = verdict == VERDICT_FAILED;
+                r = strlist_add(&names, step->change->name);
+        }
+        if (r == 0)
+                r = client_put_verdicts(run->cli->client, &names, verdicts, &diag);
+        if (r < 0)
+                log_line(LOG_WARNING, "Cannot record in the history how the update has ended: %s",
+                         diag.message[0] ? diag.message : strerror(-r));
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/snapshot.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/client/order.h"
+#include "lib/unit/quadlet.h"
+
+int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag) {
+        const ListScope scope = { .units = prefixes };
+        Page *units = &ret_snapshot->units;
+        int r;
+
+        r = client_list(client, LIST_UNITS_AND_SETS, scope, units, diag);
+        if (r == 0)
+                r = client_list(client, LIST_STATES, scope, &ret_snapshot->states, diag);
+        if (r < 0)
+                return r;
+
+        return units->n_units > 0 && !units->units[0].name
+                       ? diag_set(diag, -EBADMSG, "fleet listed a unit without a name")
+                       : 0;
+}
+
+void snapshot_done(Snapshot *snapshot) {
+        page_done(&snapshot->units);
+        page_done(&snapshot->states);
+}
+
+const Unit *snapshot_unit(const Snapshot *snapshot, const char *name) {
+        const Unit key = { .name = name };
+
+        if (snapshot->units.n_units == 0)
+                return NULL;
+        return bsearch(&key, snapshot->units.units, snapshot->units.n_units, sizeof(key),
+                       order_units);
+}
+
+const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name) {
+        const Unit *unit = snapshot_unit(snapshot, name);
+        const char *twin;
+        QuadletName room;
+
+        for (size_t i = 0; !unit && (twin = quadlet_twin(name, i, &room)); i++)
+                unit = snapshot_unit(snapshot, twin);
+        return unit;
+}
+
+/* The position of the first state that is not before this one. */
+static size_t lower_bound(const Page *states, const char *name, const char *machine) {
+        const UnitState key = { .name = name, .machine_id = machine };
+        size_t low = 0, high = states->n_states;
+
+        while (low < high) {
+                size_t middle = low + (high - low) / 2;
+
+                if (order_states(&states->states[middle], &key) < 0)
+                        low = middle + 1;
+                else
+                        high = middle;
+        }
+        return low;
+}
+
+static bool is_of_unit(const Page *states, size_t i, const char *name) {
+        return i < states->n_states && streq_optional(states->states[i].name, name);
+}
+
+const UnitState *states_of_unit(const Page *states, const char *name, size_t *ret_n_states) {
+        size_t first = lower_bound(states, name, NULL), n = 0;
+
+        while (is_of_unit(states, first + n, name))
+                n++;
+        *ret_n_states = n;
+        return n > 0 ? &states->states[first] : NULL;
+}
+
+const UnitState *states_find(const Page *states, const char *name, const char *machine) {
+        size_t i = lower_bound(states, name, machine);
+
+        if (!is_of_unit(states, i, name))
+                return NULL;
+        if (machine)
+                return streq_optional(states->states[i].machine_id, machine) ? &states->states[i]
+                                                                             : NULL;
+        for (size_t k = i; is_of_unit(states, k, name); k++)
+                if (health_is_up(unit_state_health(&states->states[k], EXPECT_START).health))
+                        return &states->states[k];
+        return &states->states[i];
+}
+
+HealthVerdict unit_state_health(const UnitState *state, Expectation expectation) {
+        const StateRecord record = {
+                .active = state->active, .sub = state->sub, .why = state->why, .fell = state->fell
+        };
+
+        return health_judge(&record, expectation);
+}
+
+JobState unit_desired(const Unit *unit) {
+        JobState state = unit && unit->desired_state ? job_state_from_string(unit->desired_state)
+                                                     : JOB_STATE_INACTIVE;
+
+        return state < 0 ? JOB_STATE_INACTIVE : state;
+}

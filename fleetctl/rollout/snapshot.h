@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The units of the cluster and their states, as they were read at one time. */
+
+#include "fleetctl/client/client.h"
+#include "lib/model/health.h"
+
+/* A zeroed one is empty. */
+typedef struct Snapshot {
+        Page units;  /* sorted (order_units()) */
+        Page states; /* sorted (order_states()) */
+} Snapshot;
+
+/* Read at least the units whose names begin with one of `prefixes`, or with NULL all. Returns 0, or a
+ * negative errno with a message. The caller calls snapshot_done(), even after an error. */
+int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapshot, Diag *diag);
+
+/* Free both lists. */
+void snapshot_done(Snapshot *snapshot);
+
+/* The unit of this name, or NULL. */
+const Unit *snapshot_unit(const Snapshot *snapshot, const char *name);
+
+/* The same, but "db.service" also means db.container. */
+const Unit *snapshot_unit_meant(const Snapshot *snapshot, const char *name);
+
+/* The states of one unit in a sorted list. Returns the first, borrowed, and sets their number. */
+const UnitState *states_of_unit(const Page *states, const char *name, size_t *ret_n_states);
+
+/* The state of a unit on one machine. With NULL, that of any machine, and if possible one that is up: a
+ * unit has two while it moves. Returns NULL if there is none. */
+const UnitState *states_find(const Page *states, const char *name, const char *machine);
+
+/* Ask health_judge() about a state from the API. */
+HealthVerdict unit_state_health(const UnitState *state, Expectation expectation);
+
+/* The desired state of a unit; inactive for NULL, or if it is not known. */
+JobState unit_desired(const Unit *unit);

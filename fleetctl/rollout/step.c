@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Takes one unit through its states, which are drawn in step.h. Pure. */
+
+#include "fleetctl/rollout/step.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/global.h"
+#include "fleetctl/units/found.h"
+#include "lib/unit/unit-name.h"
+
+void step_done(Step *step) {
+        copies_done(&step->copies);
+        copies_done(&step->others);
+        unit_versions_done(&step->versions);
+        free(step->dependencies);
+        free(step->global.upto);
+}
+
+int requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit) {
+        if (requests->n_items == requests->n_allocated) {
+                size_t n = requests->n_allocated ? 2 * requests->n_allocated : 8;
+                Request *items = reallocarray(requests->items, n, sizeof(*items));
+
+                if (!items)
+                        return -ENOMEM;
+                requests->items = items;
+                requests->n_allocated = n;
+        }
+        requests->items[requests->n_items++] = (Request){ *unit, step, kind };
+        return 0;
+}
+
+/* --- what a step is --- */
+
+bool step_is_gate(const Step *step, const RolloutPolicy *policy) {
+        return policy->runs == RUNS_GATE && step->change->workload == WORKLOAD_JOB;
+}
+
+bool step_is_at_stake(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
+        if (change->predecessors.n_items > 0)
+                return true;
+        if (change->kind == CHANGE_RESTART)
+                return health_is_up(step->health);
+        if (change->kind != CHANGE_CONTENT ||
+            (change->difference == UNIT_CHANGE_NOTHING && !change->may_move))
+                return false;
+        /* A job that fails once is not run for the other instances. */
+        if (change->workload == WORKLOAD_JOB)
+                return change->runs && !step->keeps_running;
+        if (change->former_workload == WORKLOAD_ON_DEMAND)
+                return health_is_up(step->health);
+        /* `load` is meant to stop them. */
+        if (policy->order != ROLLOUT_BY_DEPENDENCIES && change->desired != JOB_STATE_LAUNCHED)
+                return false;
+        return unit_desired(change->current) == JOB_STATE_LAUNCHED && health_is_up(step->health);
+}
+
+static bool is_swap(const Step *step) {
+        return step->change->predecessors.n_items > 0;
+}
+
+/* --- requests --- */
+
+/* A service that its socket has started, or has tried to, is started again. An idle one is not. */
+static bool starts_once(const Step *step, Health health) {
+        const Change *change = step->change;
+
+        return change->workload == WORKLOAD_ON_DEMAND &&
+               change->former_workload == WORKLOAD_ON_DEMAND && !step->keeps_running &&
+               (health_is_up(health) || health_is_failing(health) || health == HEALTH_STARTING);
+}
+
+Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) {
+        const Change *change = step->change;
+        const bool has_content = change_brings_content(change) &&
+                                 !(step->is_staged && step->is_requested);
+        /* The leader holds back the failover of a watched unit, and this one's machine is lost already. */
+        const bool is_stranded = change->current && change->current->machine_id && !step->has_state;
+        Unit unit = {
+                .name = change->name,
+                .options = has_content ? change->file : NULL,
+                .restart = change->kind == CHANGE_RESTART,
+                .machine_id = change->machine,
+                .set = change->changes_set ? policy->set : NULL,
+                .by = has_content ? policy->by : NULL,
+                .keeps_running = step->keeps_running,
+                .starts_once = starts_once(step, health),
+        };
+
+        if (change->kind != CHANGE_SET && !unit.restart)
+                unit.desired_state = job_state_to_string(change->desired);
+        if (policy->order == ROLLOUT_BY_DEPENDENCIES)
+                unit.replaces = change->kind == CHANGE_CREATE && !has_content ? change->becomes
+                                                                              : change->replaces;
+        if (policy->is_update && !policy->no_block && change->kind != CHANGE_SET && !is_stranded &&
+            (change->desired == JOB_STATE_LAUNCHED || unit.starts_once))
+                unit.healthy_ms = step->healthy_ms;
+        return unit;
+}
+
+int step_stage(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Unit unit = step_request(step, policy, step->health);
+
+        unit.desired_state = job_state_to_string(JOB_STATE_LOADED);
+        unit.healthy_ms = 0;
+        step->is_requested = true;
+        return requests_add(requests, step, REQUEST_OTHER, &unit);
+}
+
+/* Makes the one copy of a unit that is not global, or asks for the machines of one that is. */
+static int locate(Step *step, bool is_global) {
+        copies_done(&step->copies);
+        if (!is_global || step->change->machine)
+                return step_add_machine(step, step->change->machine, step->health);
+        step->question = QUESTION_MACHINES;
+        return 0;
+}
+
+/* Should the instance not hold up the others if it finds no machine? */
+static bool may_lack_machine(const Step *step) {
+        return unit_name_is_instance(step->change->name) && !step->change->is_global &&
+               !step->has_state && !is_swap(step);
+}
+
+static int request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const Change *change = step->change;
+        const Unit unit = step_request(step, policy, step->health);
+        const bool needs_request = change->kind != CHANGE_NONE && change->kind != CHANGE_AWAIT;
+        int r = needs_request ? requests_add(requests, step, REQUEST_CHANGE, &unit) : 0;
+
+        step->is_requested |= needs_request;
+        /* A job that is only given its content has no outcome that the rollback could answer for. */
+        if (policy->no_block || change->kind == CHANGE_SET ||
+            change->desired == JOB_STATE_INACTIVE ||
+            (change->workload == WORKLOAD_JOB && policy->runs == RUNS_ARE_LEFT &&
+             (step->keeps_running || change->kind == CHANGE_NONE))) {
+                step->state = STEP_DONE;
+                return r;
+        }
+
+        step->state = STEP_UNDER_WAY;
+        if (r == 0)
+                r = locate(step, change->is_global);
+        if (r < 0 || step->question != QUESTION_NONE)
+                return r;
+
+        step_await(step, policy, 0, 1);
+        step_copy(step, 0)->was_seen = step->has_state;
+        step_copy(step, 0)->wait.ends_unplaced = may_lack_machine(step) &&
+                                                 step->service->is_replaced;
+        /* A global copy that had failed before blocks nothing. */
+        step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
+        return 0;
+}
+
+static int carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        copies_done(&step->others);
+        if (step->global.phase != GLOBAL_NEW)
+                return request_change(step, policy, requests);
+        step->state = STEP_UNDER_WAY;
+        step->question = QUESTION_MACHINES;
+        return 0;
+}
+
+/* --- preparing --- */
+
+static const Change *find_change(const Changes *changes, const char *name) {
+        for (size_t i = 0; i < changes->n_items; i++)
+                if (streq(changes->items[i].name, name))
+                        return &changes->items[i];
+        return NULL;
+}
+
+/* Unloads the step's predecessors, or gives them their desired states back, and awaits that. */
+static int request_predecessors(Step *step, const Changes *changes, bool is_return,
+                                Requests *requests) {
+        const StrList *names = &step->change->predecessors;
+        int r = 0;
+
+        copies_done(&step->others);
+        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+                const Change *old = find_change(changes, names->items[i]);
+                JobState goal = is_return ? unit_desired(old->current) : JOB_STATE_INACTIVE;
+                const Unit unit = { .name = old->name,
+                                    .desired_state = job_state_to_string(goal),
+                                    .replaces = old->replaces };
+                Copy *copy;
+
+                /* A job comes back without another run. */
+                if (is_return && old->former_workload == WORKLOAD_JOB)
+                        continue;
+                copy = copies_add(&step->others, old->name, NULL, goal);
+                if (!copy)
+                        return -ENOMEM;
+                copy_await(copy, 0, false);
+                r = requests_add(requests, step, REQUEST_OTHER, &unit);
+        }
+        return r;
+}
+
+/* If systemd reloads a running unit and misses the present command in the new file, it skips the rest of the list. */
+static bool has_several_commands(const UnitFile *file) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+
+                if (begins_with(option->name, "ExecStart"))
+                        n += strstr(option->value, " ; ") ? 2 : 1;
+        }
+        return n > 1;
+}
+
+/* Would the request end a run in progress, if there is one? */
+static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
+        return policy->runs != RUNS_MAY_END &&
+               (change->kind == CHANGE_CONTENT || change->kind == CHANGE_STATE) &&
+               (change->former_workload == WORKLOAD_JOB ||
+                change->former_workload == WORKLOAD_TRIGGERED) &&
+               (!step->keeps_running || change->may_move ||
+                (change->difference == UNIT_CHANGE_RESTART &&
+                 has_several_commands(change->current->options)));
+}
+
+static int await_run(Step *step) {
+        const Change *change = step->change;
+        Copy *copy = copies_add(&step->others, change->name, NULL, JOB_STATE_LAUNCHED);
+
+        if (!copy)
+                return -ENOMEM;
+        copy_await(copy, 0, true);
+        copy->wait.voice = WAIT_SAYS_TIMEOUTS;
+        copy->wait.ends_unplaced = true;
+        /* A wait also knows of a run that has been requested and has not begun. */
+        if (change->former_workload != WORKLOAD_JOB || !change->current->machine_id)
+                copy->stage = STAGE_POLLED;
+        return 0;
+}
+
+int step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes,
+               Requests *requests) {
+        if (!is_swap(step) && !would_end_run(step, policy))
+                return carry_out(step, policy, requests);
+
+        step->state = STEP_PREPARING;
+        return is_swap(step) ? request_predecessors(step, changes, false, requests)
+                             : await_run(step);
+}
+
+static int restore(Step *step, const Changes *changes, Requests *requests) {
+        step->state = STEP_RESTORING;
+        return request_predecessors(step, changes, true, requests);
+}
+
+static int advance_preparing(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                             Requests *requests) {
+        const CopiesOutcome outcome = copies_advance(&step->others);
+        const Copy *run = step->others.items;
+
+        if (outcome == COPIES_OPEN)
+                return 0;
+        if (is_swap(step) && outcome == COPIES_FAILED) {
+                step->service->has_failed = true;
+                return restore(step, changes, requests);
+        }
+        if (is_swap(step))
+                return carry_out(step, policy, requests);
+
+        /* Somebody else has run the failed job again, and it has succeeded. */
+        if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
+            step->change->workload == WORKLOAD_JOB && step->change->current->machine_id)
+                step->state = STEP_DONE;
+        else if (run->wait.end == WAIT_END_TIMEOUT) {
+                step->failure = WAIT_END_TIMEOUT;
+                step->state = STEP_LEFT;
+        } else
+                return carry_out(step, policy, requests);
+        return 0;
+}
+
+/* --- failing --- */
+
+bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+        const bool is_wanted = policy->on_failure == FAILURE_REVERTS;
+        const bool is_silent = step->failure == WAIT_END_SILENT;
+
+        if (is_swap(step))
+                return is_wanted;
+        /* A job is never reverted by running its old version. */
+        if (!change->current || change->kind == CHANGE_RESTART || change->kind == CHANGE_SET ||
+            change->workload == WORKLOAD_JOB || change->former_workload == WORKLOAD_JOB ||
+            step->global.phase != GLOBAL_NONE)
+                return false;
+
+        /* An earlier command, which was interrupted, may have brought the content. */
+        if (change->kind != CHANGE_CONTENT)
+                return (is_wanted || is_silent) && !change->is_global &&
+                       (change->is_unconfirmed ||
+                        (step->failure != WAIT_END_NONE && step->service->is_replaced));
+        if (!change->current->options)
+                return false;
+        if (is_silent)
+                return true;
+        if (unit_desired(change->current) < change->desired && !change->runs)
+                return false;
+        return is_wanted &&
+               (step->service->is_replaced || change->runs || change->desired == JOB_STATE_LOADED);
+}
+
+void step_revert(Step *step) {
+        step->state = STEP_TO_REVERT;
+        step->was_reverted = true;
+        step->question = QUESTION_FORMER;
+}
+
+static void fail(Step *step, const RolloutPolicy *policy, WaitEnd end) {
+        step->failure = end;
+        step->service->has_failed = true;
+        if (step_can_revert(step, policy))
+                step_revert(step);
+        else
+                step->state = STEP_FAILED;
+}
+
+int step_take_former(Step *step, UnitFile *former, JobState desired) {
+        step->question = QUESTION_NONE;
+        step->former = former;
+        step->is_overruled = desired != step->change->desired;
+        return former ? unit_file_hash(former, step->former_hash) : 0;
+}
+
+/* The desired state that goes with the former content. */
+static JobState former_desired(const Step *step) {
+        const Change *change = step->change;
+
+        if (is_swap(step) && (change->kind != CHANGE_CONTENT || !change->runs))
+                return JOB_STATE_INACTIVE;
+        return change->kind == CHANGE_CONTENT ? unit_desired(change->current) : change->desired;
+}
+
+static int await_former(Step *step, const Unit *unit, JobState goal) {
+        const Copy *before = step->copies.n_items > 0 ? step_copy(step, 0) : NULL;
+        const bool must_run = before && before->wait.unit.must_run;
+        bool is_global = false;
+        int r = goal != JOB_STATE_INACTIVE ? found_is_global(unit, &is_global) : 0;
+
+        if (r == 0)
+                r = locate(step, is_global);
+        if (r < 0 || step->question != QUESTION_NONE)
+                return r;
+
+        step_copy(step, 0)->goal = goal;
+        step_copy(step, 0)->wait.unit.must_run = must_run && goal == JOB_STATE_LAUNCHED;
+        step_copy(step, 0)->wait.ends_unplaced = may_lack_machine(step);
+        step_await_former(step, 0, 1,
+                          goal == JOB_STATE_LAUNCHED || unit->starts_once ? step->healthy_ms : 0);
+        return 0;
+}
+
+static int request_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const Change *change = step->change;
+        const JobState goal = former_desired(step);
+        const Unit unit = {
+                .name = change->name,
+                .options = step->former,
+                .desired_state = step->is_overruled ? NULL : job_state_to_string(goal),
+                .replaces = change->becomes,
+                .by = step->former ? policy->by : NULL,
+                .keeps_running = step->keeps_running,
+                .starts_once = starts_once(step, step->health) && !step->is_overruled,
+        };
+        int r;
+
+        if (!step->former && (!is_swap(step) || step->is_overruled)) {
+                step->state = step->failure != WAIT_END_NONE ? STEP_FAILED : STEP_DONE;
+                return 0;
+        }
+
+        step->state = STEP_REVERTING;
+        r = requests_add(requests, step, REQUEST_REVERT, &unit);
+        /* systemd gives a socket up when its service keeps failing. */
+        if (r == 0 && unit.starts_once && change->activator && step->failure != WAIT_END_NONE)
+                r = requests_add(requests, step, REQUEST_OTHER,
+                                 &(Unit){ .name = change->activator->name,
+                                          .desired_state = change->activator->desired_state });
+        if (r == 0 && !step->is_overruled && (goal != JOB_STATE_INACTIVE || is_swap(step)))
+                return await_former(step, &unit, goal);
+        copies_done(&step->copies);
+        return r;
+}
+
+/* --- outcomes --- */
+
+void step_resume(Step *step) {
+        Copy *copy = step_copy(step, 0);
+
+        step->state = STEP_UNDER_WAY;
+        copy->wait.ends_unplaced = false;
+        copy_await(copy, copy->healthy_ms, false);
+}
+
+static void advance_under_way(Step *step, const RolloutPolicy *policy) {
+        const CopiesOutcome outcome = copies_advance(&step->copies);
+        Copy *failed = copies_find(&step->copies, STAGE_FAILED);
+
+        if (outcome == COPIES_OPEN)
+                step->state = STEP_UNDER_WAY;
+        else if (outcome == COPIES_PASSED)
+                step->state = copies_find(&step->copies, STAGE_DEFERRED)  ? STEP_DEFERRED
+                              : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
+                                                                          : STEP_DONE;
+        else if (failed->wait.end != WAIT_END_UNPLACED || !may_lack_machine(step) ||
+                 (!failed->wait.ends_unplaced && step->service->n_up == 0))
+                fail(step, policy, failed->wait.end);
+        else if (failed->wait.ends_unplaced) {
+                failed->stage = STAGE_DEFERRED;
+                step->state = STEP_DEFERRED;
+        } else {
+                failed->stage = STAGE_EXCUSED;
+                step->state = STEP_EXCUSED;
+        }
+}
+
+static int advance_reverting(Step *step, const Changes *changes, Requests *requests) {
+        const CopiesOutcome outcome = copies_advance(&step->copies);
+
+        if (outcome == COPIES_OPEN)
+                return 0;
+        if (is_swap(step))
+                return restore(step, changes, requests);
+        step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
+        return 0;
+}
+
+int step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                 Requests *requests) {
+        CopiesOutcome outcome;
+
+        if (step->question != QUESTION_NONE)
+                return 0;
+        if (step->global.phase != GLOBAL_NONE && step->state != STEP_PREPARING)
+                return global_advance(step, policy, requests);
+
+        switch (step->state) {
+        case STEP_PREPARING:
+                return advance_preparing(step, policy, changes, requests);
+        case STEP_UNDER_WAY:
+                if (step->copies.n_items == 0 && step->change->is_by_machine && !step->is_requested)
+                        return request_change(step, policy, requests);
+                __attribute__((fallthrough));
+        case STEP_DEFERRED:
+        case STEP_DONE:
+                advance_under_way(step, policy);
+                return 0;
+        case STEP_TO_REVERT:
+                return request_revert(step, policy, requests);
+        case STEP_REVERTING:
+                return advance_reverting(step, changes, requests);
+        case STEP_RESTORING:
+                outcome = copies_advance(&step->others);
+                if (outcome != COPIES_OPEN)
+                        step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
+                return 0;
+        default:
+                return 0;
+        }
+}
+
+int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                       const Page *states) {
+        const Expectation expectation = change_expectation(step->change);
+        int r = 0;
+
+        step->question = QUESTION_NONE;
+        if (!machines) {
+                step->failure = WAIT_END_FAILED;
+                step->service->has_failed = true;
+                step->state = STEP_FAILED;
+                return 0;
+        }
+        if (step->global.phase != GLOBAL_NONE)
+                return global_take_machines(step, machines, states);
+
+        for (size_t i = 0; r == 0 && i < machines->n_items; i++) {
+                const UnitState *state = states_find(states, step->change->name,
+                                                     machines->items[i]);
+
+                r = step_add_machine(step, machines->items[i],
+                                     state ? unit_state_health(state, expectation).health
+                                           : HEALTH_IDLE);
+        }
+        if (r == 0 && step->state == STEP_REVERTING)
+                step_await_former(step, 0, machines->n_items, 0);
+        else if (r == 0)
+                step_await(step, policy, 0, machines->n_items);
+        /* What ran must run somewhere afterwards. */
+        if (step->state == STEP_UNDER_WAY && machines->n_items == 0 &&
+            step_is_at_stake(step, policy))
+                fail(step, policy, WAIT_END_UNPLACED);
+        return r;
+}

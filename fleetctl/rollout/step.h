@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The parts of a rollout (rollout.h): a step for each unit, its copies, and the service that it is a replica
+ * of. */
+
+#include "fleetctl/rollout/change.h"
+#include "fleetctl/rollout/policy.h"
+#include "fleetctl/units/wait.h"
+#include "lib/base/hash-map.h"
+#include "lib/model/entity-versions.h"
+
+typedef struct Service Service;
+typedef struct Step Step;
+
+/* How far a copy is. */
+typedef enum CopyStage {
+        STAGE_UNTOUCHED,
+        STAGE_AWAITED,
+        STAGE_POLLED, /* the end of its run is awaited, which only its state shows */
+        STAGE_ARRIVED, /* it is up; its healthy period is watched once the others of its turn are, too */
+        STAGE_QUEUED,   /* a container, which is awaited once its pod has passed */
+        STAGE_DEFERRED, /* it was down before, and is awaited last */
+        STAGE_PASSED,
+        STAGE_EXCUSED, /* it is still down, which says nothing about the new content */
+        STAGE_FAILED,
+} CopyStage;
+
+/* A unit on one machine, or wherever it is placed. */
+typedef struct Copy {
+        WaitItem
+                wait; /* what is awaited, and how that has ended; owns `unit.machine_id` and `told` */
+        JobState goal;
+        CopyStage stage;
+        Health health;       /* when it was last seen untouched; up once it has passed */
+        uint32_t healthy_ms; /* its period */
+        bool was_seen;       /* a machine has reported it */
+        bool was_deferred;
+        uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
+} Copy;
+
+/* An owned array. */
+typedef struct Copies {
+        Copy *items;
+        size_t n_items;
+} Copies;
+
+/* How far a unit is:
+ *
+ *     waiting -> [preparing] -> under way <-> done
+ *        |           |             |  |        |
+ *        v           v             |  +--> deferred --> excused
+ *       left        left           v           |
+ *                               to revert <----+
+ *                                  |
+ *                                  v
+ *                              reverting -> [restoring] -> reverted
+ *
+ * A step that fails and cannot be reverted, or whose former content fails too, ends as failed. */
+typedef enum StepState {
+        STEP_WAITING,
+        STEP_PREPARING, /* a run in progress is to end, or its predecessors are to go */
+        STEP_UNDER_WAY,
+        STEP_TO_REVERT,
+        STEP_REVERTING,
+        STEP_RESTORING, /* its predecessors come back */
+        STEP_DEFERRED,  /* it has the new content but no machine, and is looked at last */
+        STEP_DONE,      /* it is watched until the rollout ends */
+        STEP_EXCUSED,   /* it has the new content, and is down where it was down before */
+        STEP_REVERTED,
+        STEP_FAILED,
+        STEP_INTERRUPTED, /* the rollout has stopped in the middle of it */
+        STEP_LEFT,        /* it was not touched, because of another one */
+} StepState;
+
+/* What a step has to know before it can go on. */
+typedef enum StepQuestion {
+        QUESTION_NONE,
+        QUESTION_MACHINES, /* which shall have the global unit: step_take_machines() */
+        QUESTION_FORMER,   /* its former content: step_take_former() */
+        QUESTION_RECORD,   /* whether the daemon keeps two contents: global_take_record() */
+} StepQuestion;
+
+/* A step that another one waits for. */
+typedef struct Dependency {
+        Step *step;
+        bool must_succeed;
+} Dependency;
+
+/* How far the replacement of a global unit is (global.c). */
+typedef enum GlobalPhase {
+        GLOBAL_NONE, /* it is changed as a whole */
+        GLOBAL_NEW,
+        GLOBAL_TAKING_BACK, /* the other content of an unfinished replacement */
+        GLOBAL_BEGUN,
+        GLOBAL_ADVANCING,
+        GLOBAL_PAUSED, /* the canaries have it */
+        GLOBAL_ENDED,  /* all machines have it */
+        GLOBAL_GIVING_BACK,
+} GlobalPhase;
+
+/* Machines are counted in byte order of their IDs. */
+typedef struct Global {
+        GlobalPhase phase;
+        char former[UNIT_HASH_BYTES];  /* content of the machines whose turn is yet to come */
+        char content[UNIT_HASH_BYTES]; /* of the others */
+        char *upto;                    /* owned: the last of these when the machines were listed */
+        size_t n_reached;              /* how many they are */
+        size_t n_kept;                 /* how many of them keep it after a failure */
+        size_t i_turn;                 /* the first machine of the present turn */
+        size_t i_failed, n_failed;     /* where it has failed */
+        size_t n_touched;              /* n_reached at that moment */
+} Global;
+
+/* One unit. */
+struct Step {
+        HashNode node;        /* by name */
+        const Change *change; /* borrowed */
+        Service *service;
+        Dependency *dependencies; /* owned array */
+        size_t n_dependencies;
+        StepState state;
+        StepQuestion question;
+        Copies copies; /* for each machine: the unit, then its containers */
+        Copies others; /* what it awaits while preparing or restoring */
+        Global global;
+        Health health;         /* when it was last seen untouched */
+        WaitEnd failure;       /* how it has failed by itself; WAIT_END_NONE = it has not */
+        UnitFile *former;      /* borrowed: the content to revert to */
+        UnitVersions versions; /* owned: read if it had the new content before this command */
+        char former_hash[UNIT_HASH_BYTES]; /* or "none" */
+        uint32_t healthy_ms;
+        uint64_t timeout_ms; /* 0 = none */
+        size_t n_parallel;
+        bool has_state;     /* a machine reported it when it was last seen untouched */
+        bool keeps_running; /* change_keeps_running(), if the policy allows */
+        bool is_staged;     /* it is new, and only loaded until its turn comes */
+        bool is_requested;  /* the cluster has been asked for its change, or for its loading */
+        bool was_reverted;  /* that has been tried */
+        bool is_overruled;  /* somebody else has changed its desired state */
+        bool is_announced;  /* for run.c: that it has begun has been printed... */
+        bool is_accepted;   /* ...the cluster has accepted a request of it... */
+        bool has_verdict;   /* ...and has been told how it went */
+};
+
+/* A unit waits until those of earlier ranks in its service have ended. */
+typedef enum Rank {
+        RANK_FIRST,    /* nothing that runs is at stake: all at once */
+        RANK_AT_STAKE, /* `n_parallel` at a time */
+        RANK_TEMPLATE,
+        _RANK_MAX,
+} Rank;
+
+/* A template and its instances, or a unit by itself. */
+struct Service {
+        HashNode node;  /* by `name` */
+        char *name;     /* owned; the template's or the unit's */
+        Service *group; /* itself, or the one that it stops with: they count their turns together */
+        bool is_replaced;  /* running instances get other content, or are restarted */
+        bool had_replicas; /* an instance was up when the rollout began */
+        bool has_failed;
+
+        /* Counted anew for each decision. */
+        size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
+        size_t n_up;
+        size_t n_busy;  /* of a group: steps that are under way, or have left their unit down */
+        bool is_broken; /* a group with a service that has failed */
+};
+
+/* Why a request is sent. */
+typedef enum RequestKind {
+        REQUEST_CHANGE, /* the step's own change */
+        REQUEST_REVERT,
+        REQUEST_OTHER,
+} RequestKind;
+
+/* One unit of a request to the cluster. Its members are borrowed. */
+typedef struct Request {
+        Unit unit;
+        Step *step;
+        RequestKind kind;
+} Request;
+
+/* What is to be sent, in this order. A name may occur more than once. A zeroed one is empty. */
+typedef struct Requests {
+        Request *items; /* owned array */
+        size_t n_items, n_allocated;
+} Requests;
+
+/* Append a request. Returns 0 or -ENOMEM. */
+int requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit);
+
+/* Has the step nothing left to do, unless something fails? */
+static inline bool step_has_ended(const Step *step) {
+        return step->state >= STEP_DEFERRED;
+}
+
+/* Is it a job that the units After= it wait for? */
+bool step_is_gate(const Step *step, const RolloutPolicy *policy);
+
+/* Does carrying it out interrupt something that works? */
+bool step_is_at_stake(const Step *step, const RolloutPolicy *policy);
+
+/* The request for its change. `health` is that of the copy concerned. Members are borrowed. */
+Unit step_request(const Step *step, const RolloutPolicy *policy, Health health);
+
+/* Begin a waiting step; create a new unit as loaded, for its turn to come later. Return 0 or -ENOMEM. */
+int step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes, Requests *requests);
+int step_stage(Step *step, const RolloutPolicy *policy, Requests *requests);
+
+/* Draw the conclusions from what is known of its copies. Returns 0 or -ENOMEM. */
+int step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                 Requests *requests);
+
+/* May it be given its former content back, because it or another instance has failed? Then do so. */
+bool step_can_revert(const Step *step, const RolloutPolicy *policy);
+void step_revert(Step *step);
+
+/* Await a deferred step again. */
+void step_resume(Step *step);
+
+/* Answer QUESTION_MACHINES with IDs in any order, or with NULL if the unit is gone. `states` says how the copies
+ * fared before. Returns 0 or -ENOMEM. */
+int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                       const Page *states);
+
+/* Answer QUESTION_FORMER. `former` is borrowed, and NULL if it is not known. `desired` is the unit's desired state by
+ * now. Returns 0 or -ENOMEM. */
+int step_take_former(Step *step, UnitFile *former, JobState desired);
+
+/* Free what it owns. */
+void step_done(Step *step);

@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Units of one service that ended alike share a line. Versions are called by the first characters of
+ * their hashes, as list-unit-files shows them. */
+
+#include "fleetctl/rollout/summary.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "fleetctl/print/label.h"
+#include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/names.h"
+#include "lib/unit/unit-name.h"
+
+enum {
+        MACHINES_SHOWN_MAX = 8,
+        LEFT_SHOWN_MAX = 16,
+};
+
+/* --- steps --- */
+
+/* Has it the new content, although that has failed elsewhere in its service? */
+static bool is_not_reverted(const Step *step) {
+        return step->state == STEP_DONE && step->service->has_failed &&
+               step->change->kind == CHANGE_CONTENT && !unit_name_is_template(step->change->name);
+}
+
+/* A template that was left or reverted is omitted, since its instances are listed. */
+static bool is_listed(const Step *step) {
+        if (unit_name_is_template(step->change->name) && step->service->has_failed)
+                return false;
+        return step->state != STEP_DONE || is_not_reverted(step);
+}
+
+static bool is_alike(const Step *a, const Step *b) {
+        return a->service == b->service && a->state == b->state && a->failure == b->failure &&
+               streq(a->former_hash, b->former_hash) &&
+               streq(a->change->becomes, b->change->becomes);
+}
+
+/* The job that the step has waited for in vain, or NULL. */
+static const char *find_gate(const Step *step, const RolloutPolicy *policy) {
+        for (size_t i = 0; i < step->n_dependencies; i++) {
+                const Step *other = step->dependencies[i].step;
+
+                if (step_is_gate(other, policy) && other->state != STEP_DONE)
+                        return other->change->name;
+        }
+        return step->change->unfinished_job;
+}
+
+static int describe_left(const Step *step, const RolloutPolicy *policy, const char *verb,
+                         Buf *out) {
+        const Change *change = step->change;
+        const char *gate = find_gate(step, policy);
+        int r;
+
+        if (streq(change->replaces, "none"))
+                r = buf_printf(out, "%s not %s", verb, step->is_accepted ? "started" : "created");
+        else
+                r = buf_printf(out, "%s left alone, with %s version %.*s", verb,
+                               streq(change->replaces, change->becomes) ? "the" : "the former",
+                               UNIT_HASH_SHORT, change->replaces);
+        if (r == 0 && step->failure == WAIT_END_TIMEOUT)
+                return buf_append_string(out, ": a run of it has not ended");
+        return r == 0 && gate ? buf_printf(out, ": the job %s has not succeeded", gate) : r;
+}
+
+static int describe_reverted(const Step *step, bool is_one, Buf *out) {
+        const Change *change = step->change;
+
+        if (change->predecessors.n_items > 0)
+                return buf_printf(out, "could not take the place of %s, which %s back",
+                                  change->predecessors.items[0],
+                                  change->predecessors.n_items == 1 ? "is" : "with the others is");
+        if (step->failure == WAIT_END_NONE)
+                return buf_printf(out,
+                                  "had the new version %.*s, and %s the former version %.*s again",
+                                  UNIT_HASH_SHORT, change->becomes, is_one ? "has" : "have",
+                                  UNIT_HASH_SHORT, step->former_hash);
+        return buf_printf(
+                out, "failed with the new version %.*s, and run%s in the former version %.*s again",
+                UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
+                step->former_hash);
+}
+
+static int describe_global(const Step *step, Buf *out) {
+        const char *hash = step->change->becomes;
+
+        if (step->state == STEP_EXCUSED)
+                return buf_printf(
+                        out, "has the new version %.*s, and still fails where it had failed before",
+                        UNIT_HASH_SHORT, hash);
+        if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
+                return buf_printf(out,
+                                  "failed with the new version %.*s on a machine; above is which "
+                                  "version runs where",
+                                  UNIT_HASH_SHORT, hash);
+        return buf_printf(out, "may have the new version %.*s on some machines", UNIT_HASH_SHORT,
+                          hash);
+}
+
+static int describe(const Step *step, const RolloutPolicy *policy, bool is_one, Buf *out) {
+        const Change *change = step->change;
+        const char *is = is_one ? "is" : "are", *has = is_one ? "has" : "have";
+
+        if (step->state == STEP_LEFT || step->state == STEP_WAITING)
+                return describe_left(step, policy, is_one ? "was" : "were", out);
+        if (step->global.phase != GLOBAL_NONE)
+                return describe_global(step, out);
+
+        switch (step->state) {
+        case STEP_REVERTED:
+                return describe_reverted(step, is_one, out);
+        case STEP_DONE:
+                return buf_printf(out, "still %s the new version %.*s", has, UNIT_HASH_SHORT,
+                                  change->becomes);
+        case STEP_DEFERRED:
+        case STEP_EXCUSED:
+                return buf_printf(out, "%s version %.*s, but no machine", has, UNIT_HASH_SHORT,
+                                  change->becomes);
+        case STEP_FAILED:
+                if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)
+                        return buf_printf(out, "%s not finished in time, and may still run", has);
+                return buf_printf(out,
+                                  "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
+                                  change->workload == WORKLOAD_JOB ? has : is,
+                                  change->workload == WORKLOAD_JOB ? "succeeded" : "up");
+        default:
+                return buf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
+        }
+}
+
+/* Is there an earlier step whose line names this one, too? */
+static bool is_listed_before(const Rollout *rollout, const Step *step) {
+        for (const Step *other = step; other > rollout->steps; other--)
+                if (is_listed(other - 1) && is_alike(other - 1, step))
+                        return true;
+        return false;
+}
+
+static int append_line(const Rollout *rollout, const Step *step, const char **names, Buf *out) {
+        size_t n_names = 0;
+        int r = buf_append_string(out, "  ");
+
+        for (const Step *other = step; other < rollout->steps + rollout->n_steps; other++)
+                if (is_listed(other) && is_alike(step, other))
+                        names[n_names++] = other->change->name;
+        if (r == 0)
+                r = names_print(names, n_names, out);
+        if (r == 0)
+                r = buf_append_string(out, " ");
+        if (r == 0)
+                r = describe(step, rollout->policy, n_names == 1, out);
+        return r == 0 ? buf_append_string(out, "\n") : r;
+}
+
+static int append_total(const Rollout *rollout, Buf *out) {
+        const RolloutPolicy *policy = rollout->policy;
+        const size_t n_units = rollout->changes->n_items -
+                               changes_count(rollout->changes, CHANGE_PRUNE);
+        size_t n_other = changes_count(rollout->changes, CHANGE_LATER);
+        int r;
+
+        FOREACH_STEP (step, rollout)
+                n_other += step->state != STEP_DONE || step->global.phase == GLOBAL_PAUSED;
+        r = policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
+                                        n_units - n_other, n_units, policy->source)
+                           : buf_printf(out, "%zu of %zu units are as they should be.\n",
+                                        n_units - n_other, n_units);
+        if (r < 0 || policy->n_canaries == 0 || n_other == 0 || !rollout_is_well(rollout, false))
+                return r;
+        return buf_append_string(out,
+                                 "The canaries run. 'fleetctl apply' without --canary finishes "
+                                 "the update; 'fleetctl rollback' takes them back.\n");
+}
+
+int summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {
+        _cleanup_(freep) const char **names = calloc(rollout->n_steps + 1, sizeof(*names));
+        const size_t n_pruned = changes_count(rollout->changes, CHANGE_PRUNE);
+        int r = names ? 0 : -ENOMEM;
+
+        if (r == 0 && !rollout_is_well(rollout, false))
+                r = buf_append_string(out, "Not everything could be changed:\n");
+        FOREACH_STEP (step, rollout)
+                if (r == 0 && is_listed(step) && !is_listed_before(rollout, step))
+                        r = append_line(rollout, step, names, out);
+        if (r == 0 && !is_pruned && n_pruned > 0)
+                r = buf_printf(out, "  %zu unit%s to be destroyed %s kept for now\n", n_pruned,
+                               n_pruned == 1 ? "" : "s", n_pruned == 1 ? "was" : "were");
+        return r < 0 ? r : append_total(rollout, out);
+}
+
+/* --- global units --- */
+
+static int append_failed_machines(const Step *step, Buf *out) {
+        const Global *global = &step->global;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < global->n_failed && i < MACHINES_SHOWN_MAX; i++) {
+                r = buf_append_string(out, i > 0 ? ", " : "");
+                if (r == 0)
+                        r = label_append_id(
+                                out, step_copy(step, global->i_failed + i)->wait.unit.machine_id,
+                                false);
+        }
+        if (r == 0 && global->n_failed > MACHINES_SHOWN_MAX)
+                r = buf_printf(out, " and %zu more", global->n_failed - MACHINES_SHOWN_MAX);
+        return r;
+}
+
+static int append_other_machines(const Step *step, Buf *out) {
+        const Global *global = &step->global;
+        const bool is_given_back = global->phase == GLOBAL_GIVING_BACK;
+        const size_t n_new = is_given_back ? global->n_reached
+                                           : global->n_touched - global->n_failed;
+        const size_t n_machines = step_count_machines(step);
+
+        if (global->n_touched == global->n_failed)
+                return buf_append_string(out, "; no other machine was touched");
+        if (step->former || n_new == 0)
+                return buf_append_string(out, step->state == STEP_REVERTED
+                                                      ? "; so it does on all other machines"
+                                                      : "; other machines may have either version");
+        return buf_printf(out,
+                          "; it runs on %zu other machine%s, and the former one still runs on %zu",
+                          n_new, n_new == 1 ? "" : "s", n_machines - global->n_failed - n_new);
+}
+
+static int describe_global_failure(const Step *step, Buf *out) {
+        const char *there = " and was left there";
+        int r;
+
+        if (step->state == STEP_EXCUSED)
+                return buf_printf(
+                        out,
+                        "%s have the new version; it fails where the former one had failed, too",
+                        step->global.phase == GLOBAL_PAUSED ? "the canaries" : "all machines");
+        if (step->global.n_failed == 0)
+                return buf_append_string(
+                        out, "the new version fits on no machine; the former one stays");
+
+        if (step->state == STEP_REVERTED)
+                there = ", where the former one runs again";
+        else if (step->global.phase == GLOBAL_GIVING_BACK || step->former)
+                there = ", and the former one does not run there either";
+        r = buf_append_string(out, "the new version failed on ");
+        if (r == 0)
+                r = append_failed_machines(step, out);
+        if (r == 0)
+                r = buf_append_string(out, there);
+        return r < 0 ? r : append_other_machines(step, out);
+}
+
+int summary_of_globals(const Rollout *rollout, const char *prefix, Buf *out) {
+        int r = 0;
+
+        FOREACH_STEP (step, rollout) {
+                if (r < 0 || step->global.phase <= GLOBAL_NEW ||
+                    (step->state != STEP_FAILED && step->state != STEP_REVERTED &&
+                     step->state != STEP_EXCUSED))
+                        continue;
+                r = buf_printf(out, "%s %s: ", prefix, step->change->name);
+                if (r == 0)
+                        r = describe_global_failure(step, out);
+                if (r == 0)
+                        r = buf_append_string(out, "\n");
+        }
+        return r;
+}
+
+int summary_of_left(const Rollout *rollout, Buf *out) {
+        size_t n = 0;
+        int r = 0;
+
+        FOREACH_STEP (step, rollout) {
+                const Change *change = step->change;
+
+                if (r < 0 || step->state != STEP_LEFT || n++ >= LEFT_SHOWN_MAX)
+                        continue;
+                r = buf_printf(out, "%s%s%s", n > 1 ? ", " : "", change->name,
+                               change->machine ? " on " : "");
+                if (r == 0 && change->machine)
+                        r = label_append_id(out, change->machine, false);
+        }
+        return r == 0 && n > LEFT_SHOWN_MAX ? buf_printf(out, " and %zu more", n - LEFT_SHOWN_MAX)
+                                            : r;
+}
