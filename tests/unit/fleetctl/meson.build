@@ -22,7 +22,7 @@ foreach name : ['apply', 'commands', 'endpoint', 'files', 'plans', 'reach', 'rem
 endforeach
 
 # Plans and rollouts, with folders and clusters in memory.
-foreach name : ['changes', 'order', 'show']
+foreach name : ['changes', 'rollout', 'show']
   test('fleetctl ' + name,
     executable('test-' + name, 'test-' + name + '.c', 'world.c', dependencies: [unit_test, jansson, libcurl],
       link_with: [fleetctl_parts, model, unit, base]),

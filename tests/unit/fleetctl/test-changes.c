@@ -98,8 +98,9 @@ START_TEST(test_changes_kinds) {
                 change = world_find(&world, "a.service");
                 ck_assert_msg(change->kind == cases[i].kind, "%s: %d", cases[i].claim,
                               change->kind);
-                ck_assert_msg(change->cost == cases[i].cost, "%s", cases[i].claim);
-                ck_assert_uint_eq(world.changes.n_unchanged, cases[i].kind == CHANGE_NONE);
+                ck_assert_msg(change_cost(change) == cases[i].cost, "%s", cases[i].claim);
+                ck_assert_uint_eq(changes_count(&world.changes, CHANGE_NONE),
+                                  cases[i].kind == CHANGE_NONE);
         }
 }
 END_TEST
@@ -139,7 +140,9 @@ START_TEST(test_prune) {
                 world_make(&world, prunes[i].wanted, five);
                 ck_assert_int_eq(world_compare(&world, &prunes[i].options), prunes[i].result);
                 ck_assert_uint_eq(world.changes.n_items, prunes[i].n_items);
-                ck_assert_uint_eq(world.changes.n_strays, prunes[i].n_strays);
+                ck_assert_uint_eq(
+                        changes_count_strays(&world.changes, &world.cluster, prunes[i].options.set),
+                        prunes[i].n_strays);
                 if (prunes[i].options.prune != PRUNE_NONE && prunes[i].result == 0)
                         ck_assert_int_eq(world_find(&world, "c.service")->kind, CHANGE_PRUNE);
         }
@@ -192,6 +195,8 @@ START_TEST(test_former_content_that_still_runs_is_awaited) {
 
         world_make(&world, (Wanted[]){ { "a.service", "2", LAUNCHED }, { 0 } },
                    (Present[]){ { "a.service", "2", LAUNCHED, LAUNCHED, NULL, "active" }, { 0 } });
+        world.cluster.units.units[0].machine_id = strdup("m1");
+        world.cluster.states.states[0].machine_id = strdup("m1");
         world.cluster.states.states[0].hash = strdup("ab71d0d90233c6f33e7bdbd10acd17b5d4275c5d");
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
         ck_assert_int_eq(world_find(&world, "a.service")->kind, CHANGE_AWAIT);
@@ -219,10 +224,50 @@ START_TEST(test_prune_spares_what_a_container_names) {
 }
 END_TEST
 
+/* Only what a unit cannot run without is spared. */
+START_TEST(test_prune_spares_what_a_unit_needs) {
+        static const struct {
+                const char *content;
+                JobState desired;
+                bool is_refused;
+        } names[] = {
+                { "[X-Fleet]\nMachineOf=c.service", LAUNCHED, true },
+                { "[Unit]\nRequires=c.service", LAUNCHED, true },
+                { "[Unit]\nRequisite=c.service", LAUNCHED, true },
+                { "[Unit]\nBindsTo=c.service", LAUNCHED, true },
+                { "[Unit]\nRequires=c.service", LOADED, true },
+                { "[Unit]\nRequires=c.service", INACTIVE, false },
+                { "[Unit]\nRequires=b.service", LAUNCHED, false },
+                { "[Unit]\nWants=c.service\nAfter=c.service", LAUNCHED, false },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                const Wanted wanted[] = { { "a.service", names[i].content, names[i].desired },
+                                          { "b.service", "1", LAUNCHED },
+                                          { 0 } };
+                _cleanup_(world_done) World world = { 0 };
+                int r;
+
+                world_make(&world, wanted, five);
+                r = world_compare(&world, &(ChangesOptions){ .set = "x", .prune = PRUNE_SET });
+                ck_assert_msg(r == (names[i].is_refused ? CHANGES_E_FAULTS : 0), "%s: %d",
+                              names[i].content, r);
+                ck_assert_uint_eq(world.faults.n_items, names[i].is_refused);
+                if (names[i].is_refused)
+                        ck_assert_str_eq(
+                                world.faults.items[0],
+                                "--prune would destroy c.service, which a.service still names");
+        }
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_changes_kinds, test_prune, test_other_sets,
+        const TTest *const tests[] = { test_changes_kinds,
+                                       test_prune,
+                                       test_other_sets,
                                        test_former_content_that_still_runs_is_awaited,
-                                       test_prune_spares_what_a_container_names };
+                                       test_prune_spares_what_a_container_names,
+                                       test_prune_spares_what_a_unit_needs };
 
         return tests_run("changes", tests, ELEMENTSOF(tests));
 }

@@ -43,21 +43,22 @@ static const Present present[] = {
         { 0 },
 };
 
-static void check_text(Prune prune, const ShowOptions *options, const char *expected) {
+static void check_text(Prune prune, ShowOptions options, const char *expected) {
         _cleanup_(world_done) World world = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
 
         world_make(&world, wanted, present);
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ .set = "infra", .prune = prune }),
                          0);
-        ck_assert_int_eq(show_changes(&world.changes, options, &text), 0);
+        options.n_strays = changes_count_strays(&world.changes, &world.cluster, options.set);
+        ck_assert_int_eq(show_changes(&world.changes, &options, &text), 0);
         ck_assert_str_eq(text.data, expected);
 }
 
 /* Instances that change alike share a line, with their template; values are not shown. */
 START_TEST(test_names_only) {
         check_text(
-                PRUNE_SET, &(ShowOptions){ .folder = "infra/", .set = "infra" },
+                PRUNE_SET, (ShowOptions){ .folder = "infra/", .set = "infra" },
                 "~ db.service                               changed, limits only: takes effect "
                 "without "
                 "a restart\n"
@@ -78,7 +79,7 @@ END_TEST
 
 START_TEST(test_values) {
         check_text(
-                PRUNE_NONE, &(ShowOptions){ .folder = ".", .set = "infra", .with_values = true },
+                PRUNE_NONE, (ShowOptions){ .folder = ".", .set = "infra", .with_values = true },
                 "~ db.service                               changed, limits only: takes effect "
                 "without "
                 "a restart\n"

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A folder and a cluster in memory, made from tables, for the tests of fleetctl/apply. */
+/* A folder and a cluster in memory, made from tables, for the tests of fleetctl/apply and
+ * fleetctl/rollout. */
 
 #include "fleetctl/apply/changes.h"
 
