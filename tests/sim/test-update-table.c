@@ -94,6 +94,11 @@ static bool keeps_content(Row row) {
         return row.verb == RESTART || row.verb == SCALE;
 }
 
+/* `start` and `restart` make a socket's service a launched one. */
+static bool is_activated(Row row) {
+        return row.kind == SERVICE_SOCKET && row.verb != START && row.verb != RESTART;
+}
+
 static bool has_meaning(Row row) {
         if (row.verb == SCALE && (row.kind == SERVICE_SINGLE || row.kind == SERVICE_GLOBAL))
                 return false;                                       /* only templates are scaled */
@@ -153,9 +158,12 @@ static Promise promise_of_failure(Row row) {
         const int worst = n - n_spared(row) - (row.flaw == DIES_LATE ? 2 : 1);
         Promise promise = { 1, worst, worst, n - 1, 0, 0, ANY };
 
-        if (row.verb == APPLY || row.verb == ROLLBACK ||
-            (row.kind == SERVICE_GLOBAL && row.verb == START && row.flaw != DIES_LATE)) {
+        if (row.verb == APPLY || row.verb == ROLLBACK) {
                 promise.end_min = up;
+                promise.end_max = n;
+        } else if (row.kind == SERVICE_GLOBAL && row.verb == START) {
+                /* The failing machine gets its former content back; a late failure has a successor. */
+                promise.end_min = up - (row.flaw == DIES_LATE);
                 promise.end_max = n;
         }
         if (row.flaw != CUTS_OFF)
@@ -164,7 +172,7 @@ static Promise promise_of_failure(Row row) {
         /* Failover takes the former content to another machine, where a socket waits for a client. */
         if (row.verb == RESTART && row.kind != SERVICE_GLOBAL)
                 return (Promise){ 1, ANY, ANY, ANY, ANY, ANY, ANY };
-        promise.n_cut = 1;
+        promise.n_cut = 1 + (row.kind == SERVICE_GLOBAL ? n_spared(row) : 0);
         promise.end_min = row.kind == SERVICE_GLOBAL || row.kind == SERVICE_SOCKET ? up - 1 : n;
         promise.end_max = row.kind == SERVICE_GLOBAL ? n - 1 : n;
         return promise;
@@ -180,15 +188,14 @@ static Promise promise_of(Row row) {
         /* To load a launched unit is to stop it, so the version never runs. */
         if (row.verb == LOAD && row.kind != SERVICE_SOCKET)
                 return (Promise){ 0, 0, 0, 0, 0, 0, 0 };
-        if (row.flaw == GOOD && row.kind == SERVICE_SOCKET && row.verb != RESTART &&
-            row.verb != START)
+        if (row.flaw == GOOD && is_activated(row))
                 return (Promise){
                         0, n_up(row) - 1, n_up(row), n, row.down == ALL_UP ? n : ANY, 0, n
                 };
         if (row.flaw == GOOD)
                 return (Promise){ 0, n - 1 - n_spared(row), n, n, n, 0, n };
-        /* An activated service may end with 0. */
-        if (row.kind == SERVICE_SOCKET && ends_cleanly(row))
+        /* An activated service may end with 0, and so may one that takes the place of nothing that runs. */
+        if (ends_cleanly(row) && (is_activated(row) || n_up(row) == 0))
                 return (Promise){ 0, 0, 0, 0, 0, 0, n };
         /* With no second replica, the command has ended by then. */
         if (row.kind == SERVICE_SINGLE && row.flaw == DIES_LATE)

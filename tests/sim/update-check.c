@@ -86,6 +86,17 @@ static bool are_all_steady(const UpdateStory *story, uint64_t since_us) {
         return true;
 }
 
+static void request_renew(UpdateRequest *request, const UpdateCommand *by, size_t service) {
+        const uint64_t at_us = now_us(by->story);
+        const unsigned n_parallel = by->n_parallel ?: by->folder[service].n_parallel ?: 1;
+
+        if (request->at_us + REPORT_US < at_us || request->n_parallel < n_parallel)
+                request->n_parallel = n_parallel;
+
+        request->by = by;
+        request->at_us = at_us;
+}
+
 void update_check_request(Ctl *ctl, const char *method, const char *target, const char *body) {
         static const char units[] = "/fleet/v1/units";
         UpdateCommand *command = container_of(ctl, UpdateCommand, ctl);
@@ -102,11 +113,11 @@ void update_check_request(Ctl *ctl, const char *method, const char *target, cons
 
                         (void)snprintf(path, sizeof(path), "/%c%%40%s", name.text[0],
                                        name.text + 2);
-                        (void)snprintf(member, sizeof(member), "\"name\":\"%s\",", name.text);
+                        (void)snprintf(member, sizeof(member), "\"name\":\"%s\"", name.text);
                         if (*target == '/' ? begins_with(target + 1, name.text) ||
                                                      begins_with(target, path)
                                            : !!strstr(body, member))
-                                story->requests[i][k] = (UpdateRequest){ command, now_us(story) };
+                                request_renew(&story->requests[i][k], command, i);
                 }
         }
 }
@@ -127,9 +138,9 @@ static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *re
         if (past->down_us == 0 || file_of(story, copy) == 0 ||
             !is_steady(story, copy.machine, request->at_us))
                 return false;
-        if (kind_of(story, copy) == SERVICE_GLOBAL &&
-            (past->down_us < request->by->began_us ||
-             (past->by == request->by && !past->replaces_ready)))
+        /* A copy of a global unit that had failed before its turn blocks nothing. */
+        if (kind_of(story, copy) == SERVICE_GLOBAL && process->event != FAKE_STOPPED &&
+            (past->by != request->by || !past->replaces_ready))
                 return false;
         /* One that waits for a client is not down. */
         if (kind_of(story, copy) == SERVICE_SOCKET &&
@@ -139,13 +150,13 @@ static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *re
                past->down_us + REPORT_US <= request->at_us;
 }
 
-static unsigned count_others_down(UpdateStory *story, Copy stopped) {
+static unsigned find_others_down(UpdateStory *story, Copy stopped) {
         const UpdateRequest *request = request_of(story, stopped);
         const bool is_global = kind_of(story, stopped) == SERVICE_GLOBAL;
-        unsigned n_down = 0;
+        unsigned down = 0;
 
         for (size_t replica = 0; replica < SITE_REPLICAS_MAX; replica++) {
-                unsigned n_copies = 0;
+                unsigned machines = 0;
                 bool is_up = false;
 
                 for (size_t machine = 1; machine < SITE_MACHINES; machine++) {
@@ -160,33 +171,54 @@ static unsigned count_others_down(UpdateStory *story, Copy stopped) {
                                    process->event_us + (process->event == FAKE_LOST ? RETURN_US
                                                                                     : REPORT_US) >
                                            request->at_us));
-                        n_copies += (machine != stopped.machine || !is_global) &&
-                                    is_known_down(story, copy, request);
+                        if (is_known_down(story, copy, request))
+                                machines |= 1U << machine;
                 }
                 if (is_global)
-                        n_down += n_copies;
-                else if (replica != stopped.replica)
-                        n_down += n_copies > 0 && !is_up;
+                        down |= machines & ~(1U << stopped.machine);
+                else if (replica != stopped.replica && machines != 0 && !is_up)
+                        down |= 1U << replica;
+        }
+        return down;
+}
+
+/* Of the copies of a global unit that are down, the ones that hold up this start. The unit is taken back
+ * in reverse order of machines, so then only those count that are being replaced at the same time. */
+static unsigned count_global_down(UpdateStory *story, Copy copy, bool is_taken_back) {
+        const unsigned down = past_of(story, copy)->others_down;
+        const unsigned program = site_process(&story->site, copy)->program;
+        unsigned n_down = 0;
+
+        for (copy.machine = 1; copy.machine < SITE_MACHINES; copy.machine++) {
+                const Process *process = site_process(&story->site, copy);
+                const bool is_replaced = past_of(story, copy)->down_us ==
+                                         past_of(story, copy)->stopped_us;
+
+                if (down & (1U << copy.machine))
+                        n_down += process->event == FAKE_STOPPED ||
+                                  (process->program == program &&
+                                   (!is_taken_back ||
+                                    (is_replaced && process->event == FAKE_BEGAN)));
         }
         return n_down;
 }
 
 /* Drains, pruning and surplus copies also stop replicas. Only a rollout starts them again in place,
  * so a stop is judged at that start. */
-static void check_replacement(UpdateStory *story, Copy copy) {
+static void check_replacement(UpdateStory *story, Copy copy, bool is_taken_back) {
         const CopyPast *past = past_of(story, copy);
-        const UpdateCommand *by = past->by;
-        const unsigned n_parallel = by->n_parallel ?: by->folder[copy.service].n_parallel ?: 1;
+        const unsigned n_parallel = request_of(story, copy)->n_parallel;
+        const unsigned n_down = kind_of(story, copy) == SERVICE_GLOBAL
+                                        ? count_global_down(story, copy, is_taken_back)
+                                        : (unsigned)__builtin_popcount(past->others_down);
 
-        if (kind_of(story, copy) == SERVICE_GLOBAL && by->verb != UPDATE_RESTART &&
-            site_process(&story->site, copy)->program == past->former)
-                return;
-        if (past->n_others_down >= n_parallel)
+        /* A machine that was away acts late. */
+        if (n_down >= n_parallel && is_steady(story, copy.machine, request_of(story, copy)->at_us))
                 update_story_fail(story,
                                   "%s stops the healthy %s on machine %zu while %u replicas are "
                                   "down; parallel is %u",
-                                  by->label, name_of(story, copy).text, copy.machine,
-                                  past->n_others_down, n_parallel);
+                                  past->by->label, name_of(story, copy).text, copy.machine, n_down,
+                                  n_parallel);
 }
 
 static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
@@ -194,6 +226,8 @@ static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
         CopyPast *past = past_of(story, copy);
         const bool follows_stop = before->event == FAKE_STOPPED &&
                                   now_us(story) - before->event_us < IN_PLACE_US;
+        const unsigned program = site_process(&story->site, copy)->program;
+        bool is_taken_back;
 
         if (past->down_us == 0 || before->event == FAKE_LOST ||
             (before->event == FAKE_STOPPED && !follows_stop))
@@ -203,13 +237,15 @@ static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
                 past->by = NULL;
                 return;
         }
-        if (past->by != by) {
-                past->by = by;
-                past->former = before->program;
-                past->replaces_ready = follows_stop && before->ready_us > 0;
-        }
-        if (follows_stop && before->ready_us > 0)
-                check_replacement(story, copy);
+        is_taken_back = program != before->program &&
+                        ((past->by == by && program == past->former) ||
+                         ((by->verb == UPDATE_APPLY || by->verb == UPDATE_START) &&
+                          program != by->folder[copy.service].program));
+        past->by = by;
+        past->former = before->program;
+        past->replaces_ready = follows_stop && before->ready_us > 0;
+        if (past->replaces_ready)
+                check_replacement(story, copy, is_taken_back);
 }
 
 /* Promise 3 */
@@ -352,7 +388,7 @@ void update_check_event(Site *site, Copy copy, FakeEvent event, const Process *b
         } else if (before->event == FAKE_READY) {
                 past->down_us = now_us(story);
                 past->stopped_us = event == FAKE_STOPPED ? now_us(story) : 0;
-                past->n_others_down = event == FAKE_STOPPED ? count_others_down(story, copy) : 0;
+                past->others_down = event == FAKE_STOPPED ? find_others_down(story, copy) : 0;
         }
 }
 

@@ -44,16 +44,19 @@ typedef struct UpdateCommand {
 typedef struct UpdateRequest {
         const UpdateCommand *by; /* NULL = there was none */
         uint64_t at_us;
+
+        unsigned n_parallel; /* the greater one, if two commands have asked at once */
 } UpdateRequest;
 
 /* What the checks remember of a copy, besides its last process. */
 typedef struct CopyPast {
-        uint64_t down_us;        /* since when no process is ready; 0 = one is, or none has begun */
-        uint64_t stopped_us;     /* when the last one was stopped... */
-        unsigned n_others_down;  /* ...and how many other replicas fleetctl knew to be down */
+        uint64_t down_us;    /* since when no process is ready; 0 = one is, or none has begun */
+        uint64_t stopped_us; /* when the last one was stopped... */
+        unsigned
+                others_down; /* ...and which replicas fleetctl knew to be down: a bit for each instance, or machine */
         const UpdateCommand *by; /* that has begun the last process in place of another, or NULL */
         bool replaces_ready;     /* and that other one was ready */
-        unsigned former;         /* the program before the first change by that command */
+        unsigned former;         /* the program before that command's last change */
 } CopyPast;
 
 /* The runs of the job with one program. */
