@@ -81,6 +81,7 @@ struct AgentUnit {
         ListNode state_node;      /* Agent.states_due, or Agent.states_sent while being written */
         ScheduleRecord row;       /* all zero if it has none; the last readable one */
         int64_t row_revision;     /* of that record */
+        int64_t put_revision;     /* at which it was last written, even if it is deleted by now */
         uint64_t done_generation; /* last request that was completed, successfully or not */
         uint64_t restarted;       /* restarts up to this generation are done */
         uint64_t digest;          /* of the state in the store */

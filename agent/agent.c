@@ -199,6 +199,8 @@ static void agent_set_row(AgentUnit *unit, const Record *record) {
         unit->is_prepared &= !record->is_deleted &&
                              record->schedule.generation == unit->row.generation;
         unit->row_revision = record->mod_revision;
+        if (!record->is_deleted)
+                unit->put_revision = record->mod_revision;
         unit_take_row(unit, record->is_deleted ? (ScheduleRecord){ 0 } : row);
         unit->backoff_ms = 0;
         unit->last_step = AGENT_STEP_NONE;

@@ -189,7 +189,12 @@ static uint64_t comeback_until_us(const Agent *agent) {
         return since_us + COMEBACK_US;
 }
 
+/* A leader that has written the row since the machine's return has seen that, and has removed it on purpose. */
 static bool may_get_its_row(const Handover *handover) {
+        const AgentUnit *unit = handover->base.unit;
+
+        if (unit->agent->lease && unit->put_revision > unit->agent->member_revision)
+                return false;
         return handover->place == PLACE_UNDECIDED && handover->is_to_run && !handover->is_over;
 }
 

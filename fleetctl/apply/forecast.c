@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/predict/predict.h"
-#include "lib/base/log.h"
 
 /* May the unit need another machine than it has? */
 static bool needs_machine(const Change *change) {
@@ -56,6 +56,6 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
         if (r == 0)
                 r = predict(&machines, changes, cluster);
         if (r < 0)
-                log_line(LOG_WARNING, "Cannot tell whether the units fit on the machines: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
+                (void)cli_fail("Cannot tell whether the units fit on the machines: %s",
+                               diag.message[0] ? diag.message : strerror(-r));
 }

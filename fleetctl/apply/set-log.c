@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "fleetctl/client/sets.h"
-#include "lib/base/log.h"
 
 enum { DIGEST_MAX_BYTES = 16 * 1024 * 1024 };
 
@@ -92,9 +91,8 @@ static int make_record(SetLog *log, const Changes *changes, const char *by) {
 
 static void warn(const char *set, int error, const Diag *diag) {
         if (error < 0 && error != -EOPNOTSUPP)
-                log_line(LOG_WARNING,
-                         "Cannot record this apply for 'fleetctl rollback --set=%s': %s", set,
-                         diag->message[0] ? diag->message : strerror(-error));
+                (void)cli_fail("Cannot record this apply for 'fleetctl rollback --set=%s': %s", set,
+                               diag->message[0] ? diag->message : strerror(-error));
 }
 
 void set_log_begin(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {

@@ -217,9 +217,13 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
 }
 
 void flags_set_defaults(const FlagTable *table, Options *options) {
-        for (size_t i = 0; i < table->n_flags; i++)
-                if (table->flags[i].fallback)
-                        (void)flag_set(&table->flags[i], table->flags[i].fallback, options);
+        for (const Flag *flag = table->flags; flag < table->flags + table->n_flags; flag++) {
+                if (!flag->fallback)
+                        continue;
+                (void)flag_set(flag, flag->fallback, options);
+                if (flag->kind == FLAG_COUNT)
+                        ((Count *)((char *)options + flag->offset))->is_given = false;
+        }
 }
 
 void flag_environment_name(const Flag *flag, char ret_name[FLAG_ENVIRONMENT_BYTES]) {

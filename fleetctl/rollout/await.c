@@ -137,10 +137,23 @@ static int look(Run *run, Progress *progress, Diag *diag) {
         return rollout_observe(&run->rollout, &states, on_failure, run);
 }
 
+static bool has_failure_to_handle(const Rollout *rollout) {
+        FOREACH_STEP (step, rollout)
+                if (!step_has_ended(step) &&
+                    (step->service->has_failed || copies_find(&step->copies, STAGE_FAILED)))
+                        return true;
+        return false;
+}
+
 int run_observe(Run *run, Diag *diag) {
         const Patience patience = patience_begin(LOOK_RETRY_MS);
         int r;
 
+        /* A revert is urgent, and does not depend on what the other units do. */
+        if (has_failure_to_handle(&run->rollout)) {
+                (void)look(run, NULL, &(Diag){ 0 });
+                return 0;
+        }
         do
                 r = look(run, NULL, diag);
         while (patience_retries(&patience, r));
@@ -250,10 +263,14 @@ static uint64_t group_set_deadlines(const Group *group) {
                         first_ms = left_ms(group->steps[i], copy, at_us);
         }
         first_ms = first_ms > LAST_CHANCE_MS ? first_ms : LAST_CHANCE_MS;
-        for (size_t i = 0; i < group->n_copies; i++)
-                group->items[i]->outlasts_wait = group->steps[i]->timeout_ms == 0 ||
-                                                 left_ms(group->steps[i], group->copies[i], at_us) >
-                                                         first_ms;
+        for (size_t i = 0; i < group->n_copies; i++) {
+                const Step *step = group->steps[i];
+                const uint64_t own_ms = step->timeout_ms > 0
+                                                ? left_ms(step, group->copies[i], at_us)
+                                                : UINT64_MAX;
+
+                group->items[i]->outlasts_wait = own_ms > first_ms;
+        }
         return first_ms == UINT64_MAX ? 0 : first_ms;
 }
 

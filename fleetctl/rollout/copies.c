@@ -208,7 +208,8 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
                 copy->healthy_ms = healthy_ms;
                 copy->wait.unit.must_run &= health_is_up(copy->health);
                 /* The former content did not run on this machine, and may not even fit it. */
-                if (is_global && !health_is_up(copy->health))
+                if (is_global && (copy->was_deferred ||
+                                  !(health_is_up(copy->health) || health_is_failing(copy->health))))
                         copy->stage = STAGE_UNTOUCHED;
                 else
                         copy_await(copy, healthy_ms, is_global);

@@ -397,13 +397,15 @@ static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcom
 }
 
 int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        const size_t n_requests = requests->n_items;
         int r = 0;
 
         /* A copy that is watched needs another look, or has failed. */
         if (step->state == STEP_DONE && copies_advance(&step->copies) != COPIES_PASSED)
                 step->state = STEP_UNDER_WAY;
 
-        while (r == 0 && step->question == QUESTION_NONE &&
+        /* Requests borrow the step's hashes, so they are sent before the next decision. */
+        while (r == 0 && step->question == QUESTION_NONE && requests->n_items == n_requests &&
                (step->state == STEP_UNDER_WAY || step->state == STEP_REVERTING)) {
                 CopiesOutcome outcome = copies_advance(&step->copies);
 

@@ -12,7 +12,6 @@
 
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/plan.h"
-#include "lib/base/log.h"
 #include "lib/unit/quadlet.h"
 
 enum {
@@ -187,6 +186,6 @@ void run_send_verdicts(Run *run, bool is_final) {
         if (r == 0)
                 r = client_put_verdicts(run->cli->client, &names, verdicts, &diag);
         if (r < 0)
-                log_line(LOG_WARNING, "Cannot record in the history how the update has ended: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
+                (void)cli_fail("Cannot record in the history how the update has ended: %s",
+                               diag.message[0] ? diag.message : strerror(-r));
 }

@@ -205,11 +205,13 @@ class Rollouts(PlanTest):
         self.assertEqual([len(body["units"]) for body in self.sent(*UNITS)], [1, 2])
 
     def test_a_rival_counts_only_in_a_service_that_goes_on(self):
-        for rival, code in (("a.service", 0), ("w@1.service", 1)):
+        """The apply fails either way, because a unit that it has started is gone."""
+        for rival, goes_on in (("a.service", True), ("w@1.service", False)):
             for name in ("a", "w@1", "w@2", "w@3"):
                 self.unit(name, PLAIN, NEW)
             self.cluster.on_change["w@2.service"] = lambda name=rival: self.cluster.units.pop(name)
-            self.do("apply f", code)
+            self.do("apply f", 1)
+            self.assertEqual("w@3.service" in self.asked("name"), goes_on)
 
     def test_instances_that_were_left_are_told_by_version(self):
         for name, has in (("w@1", PLAIN), ("w@2", PLAIN), ("w@3", NEW), ("w@4", PLAIN)):

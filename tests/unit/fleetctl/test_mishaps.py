@@ -49,13 +49,15 @@ def describe(request):
     method, path, body = request
     if not body:
         return "%s %s" % (method, path.removeprefix("/fleet/v1/").partition("?")[0])
+    if "units" not in body:
+        return "%s %s%s" % (method, path.removeprefix("/fleet/v1/"), " failed" if body.get("failed") else "")
     words = ["%s=%s" % member for member in sorted(body.items()) if member[1] and member[0] != "units"]
     return "%s: %s" % (" ".join(["set" if path == UNITS[1] else "wait", *words]), ", ".join(map(describe_unit, body["units"])))
 
 
 def in_order(requests):
     """Requests about single units are sent side by side, and may arrive in any order."""
-    runs = itertools.groupby(requests, lambda request: "/units/" in request[1] and request[0])
+    runs = itertools.groupby(requests, lambda request: ("/units/" in request[1] or "/versions/" in request[1]) and request[0])
     return [request for is_parallel, run in runs for request in (sorted(run) if is_parallel else run)]
 
 

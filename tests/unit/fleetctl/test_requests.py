@@ -117,7 +117,7 @@ class ReplaceGlobal(RequestTest):
 
     def steps(self):
         """Returns how far each request moved the new content, and a "?" with each machine that was waited for."""
-        units = [(path, body["units"][0]) for _, path, body in self.cluster.requests if body and "machines" not in body]
+        units = [(path, body["units"][0]) for _, path, body in self.cluster.requests if body and "units" in body and "machines" not in body]
         return " ".join(unit.get("upto", "-")[0] if path == UNITS[1] else unit["machineID"][0] + "?" for path, unit in units)
 
     def test_several_machines_at_a_time(self):
