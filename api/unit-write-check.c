@@ -224,7 +224,7 @@ static void decide_manner(UnitChange *change, const UnitRecord *stored) {
 
         if (change->is_no_request)
                 return;
-        record->healthy_ms = record->desired != JOB_STATE_INACTIVE ? asked->healthy_ms : 0;
+        record->healthy_ms = asked->healthy_ms;
         record->starts_once = asked->starts_once && record->desired == JOB_STATE_LOADED;
         record->is_judged = false;
         record->keeps = 0;

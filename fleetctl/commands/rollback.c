@@ -38,7 +38,7 @@ static int want(Folder *folder, const Unit *unit, const UnitFile *file) {
 typedef struct Candidate {
         const Unit *unit; /* borrowed */
         UnitVersions versions;
-        const UnitVersion *former; /* borrowed from these; NULL = there is none */
+        const UnitVersion *former; /* borrowed from these, or a sibling's; NULL = there is none */
         char *template;            /* owned; of an instance, or the unit's own name */
         Diag why_not;
         bool is_canary;
@@ -65,16 +65,34 @@ static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candi
         return service_name(unit->name, &ret_candidate->template);
 }
 
-/* A canary is ahead of its template: it had the template's content, and has another. */
-static void find_canaries(Candidate *candidates, size_t n, const Snapshot *cluster) {
-        for (Candidate *candidate = candidates; candidate < candidates + n; candidate++) {
-                const Unit *template = snapshot_unit(cluster, candidate->template);
+/* A canary is ahead of its template: it had the template's content, and has another. It returns to the template's,
+ * even past earlier canary versions, unless it was named alone. */
+static void find_canary(Candidate *candidate, const Unit *template, bool is_alone) {
+        const UnitVersions *versions = &candidate->versions;
 
-                candidate->is_canary = unit_name_is_instance(candidate->unit->name) &&
-                                       candidate->former && template && template->options &&
-                                       unit_file_equals(candidate->former->options,
-                                                        template->options);
+        if (!unit_name_is_instance(candidate->unit->name) || !candidate->former || !template ||
+            !template->options)
+                return;
+        for (const UnitVersion *version = candidate->former;
+             version < versions->versions + versions->n_versions; version++) {
+                candidate->is_canary = unit_file_equals(version->options, template->options);
+                if (candidate->is_canary)
+                        candidate->former = version;
+                if (candidate->is_canary || is_alone)
+                        return;
         }
+}
+
+/* An instance that was added after the last update has no history, and goes where its siblings go. */
+static void follow_sibling(Candidate *candidate, const Candidate *candidates, size_t n) {
+        for (const Candidate *other = candidates; !candidate->former && other < candidates + n;
+             other++)
+                if (other->former && streq(other->template, candidate->template) &&
+                    candidate->unit->options && other->unit->options &&
+                    unit_file_equals(other->unit->options, candidate->unit->options)) {
+                        candidate->former = other->former;
+                        candidate->is_canary = other->is_canary;
+                }
 }
 
 /* Are there canaries of the service whose content this unit has never had? */
@@ -91,8 +109,11 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                            Diag *diag) {
         int r = 0;
 
-        if (!cli->options.to.is_given)
-                find_canaries(candidates, n, &intent->cluster);
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                find_canary(&candidates[i], snapshot_unit(&intent->cluster, candidates[i].template),
+                            n == 1);
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                follow_sibling(&candidates[i], candidates, n);
         for (const Candidate *candidate = candidates; r == 0 && candidate < candidates + n;
              candidate++) {
                 if (is_behind(candidate, candidates, n))

@@ -10,6 +10,7 @@
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/run.h"
+#include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 
 static const Flag rows[] = {
@@ -108,10 +109,33 @@ static int load_activated(Intent *intent) {
         return r;
 }
 
+/* Reads the templates and their instances, and the units that these are After=, since some may be jobs. */
+static int read_cluster(Client *client, Scale *scale, Diag *diag) {
+        Snapshot *cluster = &scale->intent.cluster;
+        _cleanup_(strlist_done) StrList after = { 0 };
+        int r = snapshot_read(client, &scale->prefixes, cluster, diag);
+
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++)
+                if (cluster->units.units[i].options)
+                        r = unit_needs_after(cluster->units.units[i].options,
+                                             cluster->units.units[i].name, &after);
+        if (r < 0 || after.n_items == 0)
+                return r;
+
+        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+                /* Without the type, since a container is named as a service. */
+                after.items[i][strcspn(after.items[i], "@.")] = '\0';
+                if (after.items[i][0] && !strlist_has(&scale->prefixes, after.items[i]))
+                        r = strlist_add(&scale->prefixes, after.items[i]);
+        }
+        snapshot_done(cluster);
+        return r < 0 ? r : snapshot_read(client, &scale->prefixes, cluster, diag);
+}
+
 static int find_changes(Client *client, Scale *scale, Diag *diag) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         Intent *intent = &scale->intent;
-        int r = snapshot_read(client, &scale->prefixes, &intent->cluster, diag);
+        int r = read_cluster(client, scale, diag);
 
         for (size_t i = 0; r == 0 && i < scale->templates.n_items; i++)
                 r = want_instances(intent, scale->templates.items[i], scale->counts[i], diag);
@@ -122,7 +146,9 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
         r = load_activated(intent);
         if (r == 0)
                 r = changes_find(&intent->folder, &intent->cluster,
-                                 &(ChangesOptions){ .gone = &intent->gone, .starts_ended = true },
+                                 &(ChangesOptions){ .gone = &intent->gone,
+                                                    .has_gates = true,
+                                                    .starts_ended = true },
                                  &intent->changes, &faults);
         return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
 }

@@ -102,6 +102,18 @@ static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;
 }
 
+/* Has an interrupted swap stopped it? Only a swap unloads a unit with a request that awaits a verdict. */
+static inline bool change_is_swapped_out(const Change *change) {
+        return change->kind == CHANGE_PRUNE && change->is_unconfirmed &&
+               unit_desired(change->current) == JOB_STATE_INACTIVE;
+}
+
+/* Has its present content failed without ever having passed? */
+static inline bool change_leaves_bad_version(const Change *change) {
+        return change->kind == CHANGE_CONTENT && change->has_failed && !change->is_global &&
+               (change->is_marked || change->is_unconfirmed);
+}
+
 /* What the new content costs the unit as it is: nothing, unless it runs. */
 static inline UnitChange change_cost(const Change *change) {
         return change->runs ? change->difference : UNIT_CHANGE_NOTHING;

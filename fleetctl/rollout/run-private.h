@@ -26,6 +26,9 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 /* Tell the cluster which contents have failed; with `is_final` also which have passed. An error is only a warning. */
 void run_send_verdicts(Run *run, bool is_final);
 
+/* Mark the contents that are about to be replaced, and that have failed after their own rollout was interrupted. */
+void run_mark_bad_versions(Run *run);
+
 /* await.c: wait until there is news of the copies that are awaited. Returns as run_send(). */
 int run_await(Run *run, Diag *diag);
 

@@ -51,10 +51,11 @@ static int answer_former(const Run *run, Step *step) {
         UnitFile *former = NULL;
         Diag diag = { 0 };
 
-        if (change->kind == CHANGE_CONTENT)
-                former = change->current->options;
-        else if (change->current && change->predecessors.n_items == 0)
+        if (change->current && change->predecessors.n_items == 0 &&
+            (change->kind != CHANGE_CONTENT || change_leaves_bad_version(change)))
                 former = read_former(run, step);
+        if (!former && change->kind == CHANGE_CONTENT)
+                former = change->current->options;
         if (read_unit(run, change->name, &unit, &diag) < 0)
                 return step_take_former(step, former, change->desired);
         return step_take_former(step, unit.name ? former : NULL, unit_desired(&unit));
@@ -143,6 +144,7 @@ static void roll_out(Run *run) {
         Diag diag = { 0 };
         int r;
 
+        run_mark_bad_versions(run);
         for (;;) {
                 r = act(run, &diag);
                 if (r < 0 || rollout_is_over(&run->rollout))

@@ -163,11 +163,37 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 
 /* --- verdicts --- */
 
+/* `error` is that of collecting them. The rollout goes on without the verdicts. */
+static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts,
+                         int error) {
+        Diag diag = { 0 };
+        int r = error < 0 ? error : client_put_verdicts(run->cli->client, names, verdicts, &diag);
+
+        if (r < 0)
+                (void)cli_fail("Cannot record in the history how the update has ended: %s",
+                               diag.message[0] ? diag.message : strerror(-r));
+}
+
+void run_mark_bad_versions(Run *run) {
+        _cleanup_(freep)
+                VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = verdicts ? 0 : -ENOMEM;
+
+        FOREACH_STEP (step, &run->rollout) {
+                if (r < 0 || step->change->is_marked || !change_leaves_bad_version(step->change))
+                        continue;
+                memcpy(verdicts[names.n_items].hash, step->change->replaces, UNIT_HASH_BYTES);
+                verdicts[names.n_items].has_failed = true;
+                r = strlist_add(&names, step->change->name);
+        }
+        put_verdicts(run, &names, verdicts, r);
+}
+
 void run_send_verdicts(Run *run, bool is_final) {
         _cleanup_(freep)
                 VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
-        Diag diag = { 0 };
         int r = verdicts ? 0 : -ENOMEM;
 
         FOREACH_STEP (step, &run->rollout) {
@@ -183,9 +209,5 @@ void run_send_verdicts(Run *run, bool is_final) {
                 verdicts[names.n_items].has_failed = verdict == VERDICT_FAILED;
                 r = strlist_add(&names, step->change->name);
         }
-        if (r == 0)
-                r = client_put_verdicts(run->cli->client, &names, verdicts, &diag);
-        if (r < 0)
-                (void)cli_fail("Cannot record in the history how the update has ended: %s",
-                               diag.message[0] ? diag.message : strerror(-r));
+        put_verdicts(run, &names, verdicts, r);
 }

@@ -186,9 +186,12 @@ static int request_predecessors(Step *step, const Changes *changes, bool is_retu
         copies_done(&step->others);
         for (size_t i = 0; r == 0 && i < names->n_items; i++) {
                 const Change *old = find_change(changes, names->items[i]);
-                JobState goal = is_return ? unit_desired(old->current) : JOB_STATE_INACTIVE;
+                const JobState before = change_is_swapped_out(old) ? JOB_STATE_LAUNCHED
+                                                                   : unit_desired(old->current);
+                const JobState goal = is_return ? before : JOB_STATE_INACTIVE;
                 const Unit unit = { .name = old->name,
                                     .desired_state = job_state_to_string(goal),
+                                    .healthy_ms = !is_return && before == JOB_STATE_LAUNCHED,
                                     .replaces = old->replaces };
                 Copy *copy;
 
@@ -310,7 +313,8 @@ bool step_can_revert(const Step *step, const RolloutPolicy *policy) {
                 return false;
         if (is_silent)
                 return true;
-        if (unit_desired(change->current) < change->desired && !change->runs)
+        if (unit_desired(change->current) < change->desired && !change->runs &&
+            !step->service->is_replaced)
                 return false;
         return is_wanted &&
                (step->service->is_replaced || change->runs || change->desired == JOB_STATE_LOADED);

@@ -216,9 +216,13 @@ static int append_other_machines(const Step *step, Buf *out) {
         const size_t n_new = is_given_back ? global->n_reached
                                            : global->n_touched - global->n_failed;
         const size_t n_machines = step_count_machines(step);
+        const bool has_taken_back = step->change->current->former &&
+                                    !streq(step->change->replaces, step->change->becomes);
 
         if (global->n_touched == global->n_failed)
-                return buf_append_string(out, "; no other machine was touched");
+                return buf_append_string(
+                        out, has_taken_back ? "; the unfinished update before it was taken back"
+                                            : "; no other machine was touched");
         if (step->former || n_new == 0)
                 return buf_append_string(out, step->state == STEP_REVERTED
                                                       ? "; so it does on all other machines"
