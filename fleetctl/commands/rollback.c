@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/apply/intent.h"
+#include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/set.h"
@@ -209,9 +210,12 @@ static int want_set(const Cli *cli, Intent *intent, Diag *diag) {
                 r = snapshot_read(cli->client, NULL, &intent->cluster, diag);
         for (size_t i = 0; r == 0 && i < record.n_changed; i++)
                 r = want_version(cli->client, &record.changed[i], intent, diag);
-        if (r == 0)
-                print_untouched(&record, &intent->cluster);
-        return r;
+        if (r < 0)
+                return r;
+
+        print_untouched(&record, &intent->cluster);
+        folder_sort(&intent->folder);
+        return scaled_adopt(&intent->folder, &intent->cluster, "");
 }
 
 /* --- the command --- */

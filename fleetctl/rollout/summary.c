@@ -74,9 +74,11 @@ static int describe_reverted(const Step *step, bool is_one, Buf *out) {
                 return buf_printf(out, "could not take the place of %s, which %s back",
                                   change->predecessors.items[0],
                                   change->predecessors.n_items == 1 ? "is" : "with the others is");
-        if (step->failure == WAIT_END_NONE)
+        if (step->failure == WAIT_END_NONE || (change->workload == WORKLOAD_SERVICE &&
+                                               unit_desired(change->current) != JOB_STATE_LAUNCHED))
                 return buf_printf(out,
-                                  "had the new version %.*s, and %s the former version %.*s again",
+                                  "%s the new version %.*s, and %s the former version %.*s again",
+                                  step->failure == WAIT_END_NONE ? "had" : "failed with",
                                   UNIT_HASH_SHORT, change->becomes, is_one ? "has" : "have",
                                   UNIT_HASH_SHORT, step->former_hash);
         return buf_printf(
