@@ -113,10 +113,11 @@ class Pull(UpdateTest):
         self.assert_alive([("shop", 2)])
 
         store = self.cluster.members[0]
-        for version, interrupt in (3, self.kill_apply), (4, store.stop):
+        for version, interrupt, timeout in (3, self.kill_apply, "1h"), (4, store.stop, "8s"):
             with self.subTest(version):
                 # The apply waits until the test lets the service start.
-                commit = self.push(version, service=[f"ExecStartPre=/bin/sh -c 'until test -e {SCRATCH}/go; do sleep 0.1; done'"], fleet=["HealthyFor=0"])
+                waits = f"ExecStartPre=/bin/sh -c 'until test -e {SCRATCH}/go; do sleep 0.1; done'"
+                commit = self.push(version, service=[waits], fleet=["HealthyFor=0", f"UpdateTimeout={timeout}"])
                 self.unmark("go")
                 self.desk.exec("systemctl", "start", "--no-block", "pull.service").ok()
                 wait_for(lambda: any(machine.show("shop.service", "SubState") == "start-pre" for machine in self.machines), what="apply is under way")

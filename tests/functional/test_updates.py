@@ -298,7 +298,7 @@ class Pruning(UpdateTest):
     def test_a_renamed_service_takes_the_place_of_the_one_it_conflicts_with(self):
         self.deploy(self.balancer("old", 1))
         self.put_folder(self.balancer("new", 2))
-        self.assertRegex(self.fleetctl("plan", "--prune", FOLDER), "lb-new.*lb-old|lb-old.*lb-new")
+        self.assertRegex(self.fleetctl("plan", "--prune", FOLDER), r"lb-new.*\n +.*lb-old")
         self.fleetctl("apply", "--prune", FOLDER)
         self.assert_alive([("lb-new", 2), ("other", 1)])
         self.assertEqual(sorted(self.cluster.units()), ["lb-new.service", "other.service"])
@@ -383,7 +383,7 @@ class AcrossMachines(UpdateTest):
         homeless = next(process for process in self.assert_alive(replicas(1, 1, 1)) if process.machine != self.desk.name)
         lost = next(machine for machine in self.machines if machine.name == homeless.machine)
         lost.power_off()
-        wait_for(lambda: not self.cluster.units()[f"{homeless.unit}.service"].get("machineID"), what="the replica has no machine")
+        self.cluster.wait_for_machines(self.cluster.running())
 
         said = self.apply(web(2, fleet=["Conflicts=web@*"]), "--healthy-for=1", code=1)
         self.assertIn(homeless.unit, said)
@@ -418,7 +418,7 @@ class AcrossMachines(UpdateTest):
         before = self.assert_alive(replicas(1, 1, 1, 1))
         boots = [machine.count_boots() for machine in self.machines]
         self.mark("bad-setting")
-        self.addCleanup(self.desk.fleetctl, "undrain", "m2", "m3")
+        self.addCleanup(self.desk.fleetctl, "reboot", "--cancel", "m2", "m3")
         self.fleetctl("reboot", "m2", "m3", code=1)
         self.assertEqual(self.processes(), before)
         self.assertEqual([machine.count_boots() for machine in self.machines], boots)
