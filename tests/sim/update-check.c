@@ -370,7 +370,9 @@ void update_check_event(Site *site, Copy copy, FakeEvent event, const Process *b
         CopyPast *past = past_of(story, copy);
 
         if (event == FAKE_CUT) {
-                if (story->lost_us[copy.machine] < before->began_us)
+                /* Unless it was away already. */
+                if (story->lost_us[copy.machine] < before->began_us ||
+                    story->lost_us[copy.machine] < story->troubled_us[copy.machine])
                         story->lost_us[copy.machine] = now_us(story);
         } else if (kind == SERVICE_JOB || kind == SERVICE_TIMER) {
                 if (event == FAKE_BEGAN)
@@ -408,6 +410,13 @@ static bool seems_well(UpdateStory *story, Copy copy, const UpdateCommand *comma
                 return true;
         if (process->program == 0 || (program > 0 && process->program != program))
                 return false;
+        /* A socket stops its service in order to start. */
+        if (is_socket && process->event == FAKE_STOPPED &&
+            fake_machine_unit_is_active(
+                    story->site.sim.machines[copy.machine].fake,
+                    site_unit(&story->site, copy.service, copy.replica, "socket").text) &&
+            process->ready_us > 0)
+                return true;
         /* Silence is not health: a replacement must have had its healthy period on a machine that is heard. */
         if (is_replacement && update_check_is_away(story, copy.machine) &&
             story->lost_us[copy.machine] >= process->began_us)

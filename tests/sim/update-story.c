@@ -283,7 +283,9 @@ static void make_trouble(UpdateStory *story, UpdateCommand *command) {
                 ctl_kill(&command->ctl);
                 break;
         case 4:
-                if (one_in(story, 2))
+                /* These two read their files only after their first requests. */
+                if (one_in(story, 2) && command->verb != UPDATE_START &&
+                    command->verb != UPDATE_LOAD)
                         change_folder(story);
                 (void)start_some_command(story, true);
                 break;
