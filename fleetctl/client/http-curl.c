@@ -165,7 +165,7 @@ static long slot_status(const Slot *slot) {
 }
 
 /* libcurl calls this on every turn. Body bytes count as a sign of life, unless they belong to a
- * 503. */
+ * 503, or are sent again after one. */
 static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t down,
                             curl_off_t up_total, curl_off_t up) {
         Slot *slot = userdata;
@@ -176,7 +176,8 @@ static int slot_on_progress(void *userdata, curl_off_t down_total, curl_off_t do
                 return 0;
 
         slot->n_moved = down + up;
-        if (slot_status(slot) != HTTP_STATUS_UNAVAILABLE)
+        if (slot_status(slot) > 0 ? slot_status(slot) != HTTP_STATUS_UNAVAILABLE
+                                  : !slot->request->was_turned_away)
                 slot->batch->life_us = env_now_us(env_system());
         return 0;
 }

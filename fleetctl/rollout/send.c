@@ -10,13 +10,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/client/patience.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/plan.h"
 #include "lib/unit/quadlet.h"
 
 enum {
-        SEND_MAX_UNITS = 1024
-}; /* in one request, if the cluster is to keep their versions (docs/api.md) */
+        /* In one request, if the cluster is to keep their versions (docs/api.md). */
+        SEND_MAX_UNITS = 1024,
+        /* The machine that has gone silent may have been the store's leader. */
+        REVERT_RETRY_MS = 10 * 1000,
+};
 
 /* --- another apply at the same time --- */
 
@@ -113,6 +117,22 @@ static int count_distinct(const Request *requests, size_t n_requests, size_t *re
         return r == -EEXIST ? 0 : r;
 }
 
+/* A revert names the content that it replaces, so it is safe to repeat. */
+static int set_units(const Run *run, const Request *requests, const Unit *units, size_t n_units,
+                     Diag *diag) {
+        const Patience patience = patience_begin(REVERT_RETRY_MS);
+        bool are_reverts = true;
+        int r;
+
+        for (size_t i = 0; i < n_units; i++)
+                are_reverts &= requests[i].step->state == STEP_REVERTING && units[i].replaces;
+        do {
+                *diag = (Diag){ 0 };
+                r = client_set_units(run->cli->client, units, n_units, diag);
+        } while (are_reverts && r != -E2BIG && patience_retries(&patience, r));
+        return r;
+}
+
 static int send_together(Run *run, const Request *requests, size_t n_requests, size_t *n_sent,
                          Diag *diag) {
         const bool may_split = run->rollout.policy->order == ROLLOUT_BY_DEPENDENCIES;
@@ -124,7 +144,7 @@ static int send_together(Run *run, const Request *requests, size_t n_requests, s
         for (size_t i = 0; i < n_requests; i++)
                 units[i] = requests[i].unit;
         if (!may_split || n_requests <= SEND_MAX_UNITS)
-                r = client_set_units(run->cli->client, units, n_requests, diag);
+                r = set_units(run, requests, units, n_requests, diag);
         if (r == -E2BIG && may_split && n_requests > 1) {
                 *diag = (Diag){ 0 };
                 r = send_together(run, requests, n_requests / 2, n_sent, diag);

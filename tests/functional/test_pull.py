@@ -122,7 +122,7 @@ class Pull(UpdateTest):
                 self.desk.exec("systemctl", "start", "--no-block", "pull.service").ok()
                 wait_for(lambda: any(machine.show("shop.service", "SubState") == "start-pre" for machine in self.machines), what="apply is under way")
                 interrupt()
-                wait_for(lambda: self.desk.show("pull.service", "ActiveState") == "failed", 40, "the run fails")
+                wait_for(lambda: self.desk.show("pull.service", "ActiveState") == "failed", 90, "the run fails")
                 store.start()
                 self.cluster.wait_for_machines(self.machines)
                 self.mark("go")
