@@ -24,7 +24,7 @@ static Merit merit_of(const Change *change) {
                 return MERIT_HAS_IT;
         if (!change->has_state || change->health == HEALTH_IDLE)
                 return MERIT_IDLE;
-        return change->runs ? MERIT_UP : MERIT_DOWN;
+        return health_is_up(change->health) ? MERIT_UP : MERIT_DOWN;
 }
 
 static bool is_instance(const Change *change) {

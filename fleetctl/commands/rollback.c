@@ -202,6 +202,34 @@ static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
                                      record->pruned.items[i]);
 }
 
+static bool has_sibling(const Folder *folder, size_t n_units, const char *name) {
+        for (size_t i = 0; i < n_units; i++)
+                if (strncmp(folder->units[i].name, name, strcspn(name, "@") + 1) == 0 &&
+                    streq(strrchr(folder->units[i].name, '.'), strrchr(name, '.')))
+                        return true;
+        return false;
+}
+
+/* The other instances keep their content, but those that are down must be up before a running one is stopped. */
+static int want_down_siblings(Intent *intent) {
+        const Snapshot *cluster = &intent->cluster;
+        const size_t n_listed = intent->folder.n_units;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+                const Unit *unit = &cluster->units.units[i];
+                const UnitState *state = states_find(&cluster->states, unit->name, NULL);
+                const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
+
+                if (state && unit->options && unit_name_is_instance(unit->name) &&
+                    unit_desired(unit) == JOB_STATE_LAUNCHED &&
+                    !health_is_up(unit_state_health(state, EXPECT_START).health) &&
+                    !folder_find(&listed, unit->name) && has_sibling(&listed, n_listed, unit->name))
+                        r = want(&intent->folder, unit, unit->options);
+        }
+        return r;
+}
+
 static int want_set(const Cli *cli, Intent *intent, Diag *diag) {
         _cleanup_(set_record_done) SetRecord record = { 0 };
         int r = sets_get(cli->client, cli->options.set, &record, diag);
@@ -215,7 +243,8 @@ static int want_set(const Cli *cli, Intent *intent, Diag *diag) {
 
         print_untouched(&record, &intent->cluster);
         folder_sort(&intent->folder);
-        return scaled_adopt(&intent->folder, &intent->cluster, "");
+        r = scaled_adopt(&intent->folder, &intent->cluster, "");
+        return r < 0 ? r : want_down_siblings(intent);
 }
 
 /* --- the command --- */

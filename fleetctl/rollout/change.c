@@ -231,6 +231,26 @@ static int examine_content(Change *change) {
         return 0;
 }
 
+static bool gets_content(const Changes *changes, const char *name) {
+        for (size_t i = 0; i < changes->n_items; i++)
+                if (streq(changes->items[i].name, name))
+                        return change_brings_content(&changes->items[i]);
+        return false;
+}
+
+Health change_pod_health(const Change *change, Health own, const Page *states) {
+        Health health = own;
+
+        for (size_t i = 0; health_is_up(own) && i < change->containers.n_items; i++) {
+                const UnitState *state = states_find(states, change->containers.items[i], NULL);
+
+                health = state ? unit_state_health(state, EXPECT_START).health : own;
+                if (health_is_up(health))
+                        return own;
+        }
+        return health;
+}
+
 /* Restarting a pod restarts the containers that have joined it. */
 static int add_container(Changes *changes, const Snapshot *snapshot, const Unit *unit) {
         const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
@@ -246,10 +266,10 @@ static int add_container(Changes *changes, const Snapshot *snapshot, const Unit 
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 Change *pod = &changes->items[i];
 
-                /* After a failed or interrupted update of the pod, they are why it is looked at again. */
+                /* One that is down may need the new content that it gets after the pod. */
                 if (quadlet_kind(pod->name) == QUADLET_POD && strlist_has(&named, pod->name) &&
-                    (health_is_up(unit_state_health(state, EXPECT_START).health) || !pod->runs ||
-                     pod->is_marked || pod->is_unconfirmed))
+                    (health_is_up(unit_state_health(state, EXPECT_START).health) ||
+                     !gets_content(changes, unit->name)))
                         r = strlist_add(&pod->containers, unit->name);
         }
         return r;
@@ -271,6 +291,10 @@ int changes_examine(Changes *changes, const Snapshot *snapshot) {
         }
         for (size_t i = 0; r == 0 && has_pods && i < snapshot->units.n_units; i++)
                 r = add_container(changes, snapshot, &snapshot->units.units[i]);
+        for (Change *pod = changes->items; has_pods && pod < changes->items + changes->n_items;
+             pod++)
+                if (!pod->is_global)
+                        pod->health = change_pod_health(pod, pod->health, &snapshot->states);
         return r;
 }
 

@@ -61,7 +61,7 @@ typedef struct Change {
         bool runs;             /* it does its work; a job has not failed */
         bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
         const Unit *activator; /* the socket or path of the cluster that starts it, or NULL */
-        StrList containers;    /* owned; of a pod: those that are up */
+        StrList containers;    /* owned; of a pod: those that are to be up */
 
         /* Found by apply. */
         const char *
@@ -121,6 +121,9 @@ static inline UnitChange change_cost(const Change *change) {
 
 /* What is expected of the unit with its present content. */
 Expectation change_expectation(const Change *change);
+
+/* A pod is up only while one of its containers is. `own` is its own health; other units get that back. */
+Health change_pod_health(const Change *change, Health own, const Page *states);
 
 /* Can the unit take the new content without a run being ended, begun or repeated? A job is run if it has
  * failed or needs a restart, but only with `runs_jobs`. */

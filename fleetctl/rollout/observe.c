@@ -88,7 +88,8 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
                 copy->wait.end = WAIT_END_FAILED;
                 copy->stage = STAGE_FAILED;
                 observer->has_news = true;
-        } else if (copy->stage == STAGE_PASSED && copy->was_seen && !health_is_up(verdict.health) &&
+        } else if (copy->stage == STAGE_PASSED && copy->was_seen &&
+                   (copy->goal == JOB_STATE_LAUNCHED || !state) && !health_is_up(verdict.health) &&
                    verdict.health != HEALTH_ENDED) {
                 /* It moves, or its machine is lost: a wait can tell. */
                 copy->was_seen = false;
@@ -125,7 +126,10 @@ static void observe_step(Observer *observer, Step *step) {
                                                      change->machine);
 
                 if (state || step->has_state)
-                        step->health = state ? unit_state_health(state, expectation).health
+                        step->health = state ? change_pod_health(
+                                                       change,
+                                                       unit_state_health(state, expectation).health,
+                                                       observer->states)
                                              : HEALTH_WAITING;
                 step->has_state = state;
         }

@@ -118,7 +118,8 @@ static void revert_others(Rollout *rollout) {
                 Service *group = step->service->group;
                 const bool is_at_stake = step_is_at_stake(step, rollout->policy) ||
                                          (is_up(step) &&
-                                          step->change->desired == JOB_STATE_LAUNCHED);
+                                          (step->change->desired == JOB_STATE_LAUNCHED ||
+                                           step->change->workload == WORKLOAD_ON_DEMAND));
 
                 if (!step->service->has_failed || step->was_reverted ||
                     (!has_succeeded(step) && step->state != STEP_DEFERRED) ||

@@ -144,7 +144,6 @@ static void roll_out(Run *run) {
         Diag diag = { 0 };
         int r;
 
-        run_mark_bad_versions(run);
         for (;;) {
                 r = act(run, &diag);
                 if (r < 0 || rollout_is_over(&run->rollout))
@@ -237,15 +236,19 @@ static void print_summary(const Run *run, bool is_pruned) {
 
 static int conclude(Run *run) {
         const Rollout *rollout = &run->rollout;
-        const bool is_well = rollout_is_well(rollout, false),
-                   prunes = rollout_is_well(rollout, true);
-        int code;
+        const bool prunes = rollout_is_well(rollout, true);
+        const int code = prunes ? prune(run) : EXIT_OK;
+        bool is_well;
 
+        /* Pruning takes time, in which a copy may have failed. */
+        if (prunes && changes_count(rollout->changes, CHANGE_PRUNE) > 0 &&
+            run_observe(run, &(Diag){ 0 }) == 0)
+                roll_out(run);
         run_send_verdicts(run, true);
         FOREACH_STEP (step, rollout)
                 run->result.has_changed |= has_changed(step);
 
-        code = prunes ? prune(run) : EXIT_OK;
+        is_well = rollout_is_well(rollout, false);
         if (rollout->policy->words && !is_well)
                 print_failure(run);
         else if (!rollout->policy->words && (rollout->n_steps > 0 || rollout->policy->source))
@@ -258,8 +261,10 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         Run run = { .cli = cli, .snapshot = snapshot };
         int r = rollout_make(changes, policy, &run.rollout), code;
 
-        if (r == 0)
+        if (r == 0) {
+                run_mark_bad_versions(&run);
                 roll_out(&run);
+        }
         code = r == 0 ? conclude(&run) : cli_fail_because("Nothing was changed", r, NULL);
         if (ret_result)
                 *ret_result = run.result;

@@ -24,7 +24,7 @@ enum {
 
 /* --- another apply at the same time --- */
 
-/* Finds what this command has changed of the services that the requests go on with. */
+/* Finds what this command has finished of the services that the requests go on with. */
 static int find_done(const Rollout *rollout, const Requests *requests, StrList *ret_names,
                      const Step **ret_steps) {
         _cleanup_(freep) bool *goes_on = calloc(rollout->n_services + 1, sizeof(bool));
@@ -36,8 +36,8 @@ static int find_done(const Rollout *rollout, const Requests *requests, StrList *
                 if (requests->items[i].kind == REQUEST_CHANGE)
                         goes_on[requests->items[i].step->service - rollout->services] = true;
         FOREACH_STEP (step, rollout) {
-                if (r < 0 || step->state != STEP_DONE || !step->is_accepted ||
-                    !change_brings_content(step->change) ||
+                if (r < 0 || step->state != STEP_DONE || !step->change->file ||
+                    step->change->is_global || (step->is_requested && !step->is_accepted) ||
                     !goes_on[step->service - rollout->services])
                         continue;
                 ret_steps[ret_names->n_items] = step;
@@ -168,7 +168,7 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
         int r = 0;
 
         *ret_n_sent = 0;
-        if (requests->n_items > 0 && run->rollout.policy->order == ROLLOUT_BY_DEPENDENCIES)
+        if (requests->n_items > 0 && run->rollout.policy->is_update)
                 r = check_concurrent(run, requests, diag);
         while (r == 0 && *ret_n_sent < requests->n_items) {
                 const Request *next = requests->items + *ret_n_sent;
