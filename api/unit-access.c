@@ -66,7 +66,7 @@ static const char *const action_names[_ACTION_MAX] = {
 static Action action_of(const UnitChange *change) {
         if (*change->former || unit_rollout_is_asked(&change->asked))
                 return ACTION_REPLACE;
-        if (change->is_no_request)
+        if (change->is_no_request && !change->asked.desired_state)
                 return ACTION_SET;
         if (change->asked.restart)
                 return ACTION_RESTART;

@@ -234,9 +234,24 @@ static void decide_manner(UnitChange *change, const UnitRecord *stored) {
                 record->keeps = stored->keeps > 0 ? stored->keeps : stored->generation;
 }
 
+/* Has somebody else made this very change in the meantime? Another generation would run a job twice.
+ * Only for a request that brings the stored content. */
+static bool is_made_already(const UnitChange *change, const UnitRecord *stored) {
+        const Unit *asked = &change->asked;
+
+        if (!asked->replaces || streq(asked->replaces, stored->file) || asked->restart ||
+            unit_rollout_is_asked(asked) || stored->rollout)
+                return false;
+        return streq_optional(asked->desired_state, job_state_to_string(stored->desired)) &&
+               (stored->keeps == 0 || asked->keeps_running) &&
+               (stored->starts_once || !asked->starts_once);
+}
+
 /* Change a unit that has a valid record. Returns 0 or an HTTP status. */
 static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *diag) {
         bool has_content = change->text.n_bytes > 0;
+        bool is_only_set = change->asked.set && !change->asked.desired_state &&
+                           !change->asked.restart && !unit_rollout_is_asked(&change->asked);
         JobState otherwise = change->asked.restart ? JOB_STATE_LAUNCHED : stored->desired;
 
         if (has_content && !streq(change->hash, stored->file)) {
@@ -244,8 +259,9 @@ static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *dia
                 return decide_content(change, otherwise, diag);
         }
 
-        change->is_no_request = change->asked.set && !change->asked.desired_state &&
-                                !change->asked.restart && !unit_rollout_is_asked(&change->asked);
+        /* Writing the file again costs little, and repairs it if it was lost. */
+        change->puts_file = has_content && !is_only_set;
+        change->is_no_request = is_only_set || is_made_already(change, stored);
         if (change->is_no_request) {
                 change->record.generation = stored->generation;
                 change->status = 204;
@@ -257,8 +273,6 @@ static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *dia
                 return 409;
         }
         change->status = 204;
-        /* Writing the file again costs little, and repairs it if it was lost. */
-        change->puts_file = has_content;
         return decide_desired(change, otherwise, diag);
 }
 

@@ -26,7 +26,7 @@ typedef struct UnitChange {
         bool puts_file;          /* the text must be written */
         bool carries_file;       /* the first change in the request with this text: the one that
                                  writes it */
-        bool is_no_request;      /* only the set changes: the record stays as it is */
+        bool is_no_request;      /* at most the set changes: the record stays as it is */
         char former[UNIT_HASH_BYTES]; /* hash of the content that is replaced; empty = none is */
         VersionsRecord versions;      /* owned: the unit's versions (unit-versions.h) */
         bool puts_versions;

@@ -182,6 +182,40 @@ START_TEST(test_replaced_content) {
 }
 END_TEST
 
+/* Sends /bin/2 in place of `hash`. Returns whether the unit's record has changed. */
+static bool replace_writes(Fixture *f, const char *hash, const char *members) {
+        _cleanup_(freep) char *before = get(f, "/fleet/unit/a.service");
+        _cleanup_(freep) char *after = NULL;
+        char body[512];
+
+        (void)snprintf(body, sizeof(body),
+                       "{\"units\":[{\"name\":\"a.service\",%s,\"replaces\":\"%s\",%s}]}", members,
+                       hash, OPTIONS("/bin/2"));
+        expect(f, "POST", "/fleet/v1/units", body, 204, "");
+        after = get(f, "/fleet/unit/a.service");
+        return !streq(before, after);
+}
+
+START_TEST(test_same_change_twice) {
+        static const char launched[] = "\"desiredState\":\"launched\"";
+        static const char kept[] = "\"desiredState\":\"launched\",\"keepRunning\":true";
+        Fixture *f = fixture_new(100);
+        char hash[UNIT_HASH_BYTES];
+
+        expect(f, "PUT", UNIT, "{\"desiredState\":\"launched\"," OPTIONS("/bin/1") "}", 201, "");
+        get_hash(f, hash);
+        ck_assert(replace_writes(f, hash, kept));
+        ck_assert(!replace_writes(f, hash, kept));
+        ck_assert(replace_writes(f, hash, launched));
+        ck_assert(!replace_writes(f, hash, launched));
+        ck_assert(replace_writes(f, hash, "\"desiredState\":\"loaded\""));
+        ck_assert(replace_writes(f, hash, launched));
+        get_hash(f, hash);
+        ck_assert(replace_writes(f, hash, launched));
+        fixture_free(f);
+}
+END_TEST
+
 /* A file of one byte too many is refused before anything else is looked at. */
 static void expect_too_large(Fixture *f, const char *path) {
         char *text = malloc(ATTACHED_MAX_BYTES + 2);
@@ -346,17 +380,12 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_former_contents,
-                test_among_older_daemons,
-                test_versions_sets,
-                test_replaced_content,
-                test_lost_content,
-                test_too_many_in_a_set,
-                test_versions_attached_file,
-                test_many_former_contents,
-                test_versions_of_a_namesake,
-                test_set_and_state,
-                test_new_content_overtakes_a_removal,
+                test_former_contents,      test_among_older_daemons,
+                test_versions_sets,        test_replaced_content,
+                test_same_change_twice,    test_lost_content,
+                test_too_many_in_a_set,    test_versions_attached_file,
+                test_many_former_contents, test_versions_of_a_namesake,
+                test_set_and_state,        test_new_content_overtakes_a_removal,
         };
 
         return tests_run("api versions", tests, ELEMENTSOF(tests));
