@@ -16,9 +16,10 @@
  *
  * A row that only brings content is no new request (agent_request()). A run that fails leaves a record
  * with the time of its end, and one that is interrupted a record that has not ended. Both begin again
- * where the unit goes next; but not a failed one whose content has changed since, which may be that
- * of before a rollback. The record of another machine that has not ended counts as long
- * as that machine has a state of the unit: it is leaving and lets the job finish, or was cut off.
+ * where the unit goes next, unless the content has changed since the request: it may be that of before
+ * a rollback. Then a run that was interrupted or has not begun is recorded as failed. The record of
+ * another machine that has not ended counts as long as that machine has a state of the unit: it is
+ * leaving and lets the job finish, or was cut off.
  *
  * If the job ended while no fleetd ran here, the next run finds a record that has not ended, and
  * the unit inactive; one that failed would be "failed". That is a good end only if an earlier run
@@ -207,14 +208,19 @@ static void job_found(AgentJob *job) {
         job_free(job);
 }
 
+/* Has the content changed since the job's request? */
+static bool job_has_other_content(const AgentJob *job) {
+        return job->unit->row.keeps > 0 && agent_request(&job->unit->row) == job->generation;
+}
+
 static void job_stay_failed(AgentJob *job) {
         AgentUnit *unit = job->unit;
 
         job_free(job);
         unit->reached = JOB_STATE_LAUNCHED;
         agent_set_done(unit, agent_request(&unit->row),
-                       "its last run has failed, and new content alone does not repeat it; to run "
-                       "it: fleetctl start");
+                       "its last run has failed or was missed, and new content alone does not "
+                       "start it; to run it: fleetctl start");
         agent_mark_work(unit);
 }
 
@@ -228,8 +234,7 @@ static void job_judge(JobRuns *runs) {
                 job_await(job);
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
-        else if (past == PAST_FAILED && job->unit->row.keeps > 0 &&
-                 agent_request(&job->unit->row) == job->generation)
+        else if (past == PAST_FAILED && job_has_other_content(job))
                 job_stay_failed(job);
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
@@ -324,6 +329,12 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
         if (job->phase == JOB_ENDED) {
                 job_free(job);
                 return AGENT_STEP_DONE;
+        }
+        /* A global job runs with the present content on each machine that boots or joins. */
+        if (job->phase == JOB_CLAIMED && job->unit->job_kind == AGENT_JOB_SINGLE &&
+            job_has_other_content(job)) {
+                job_end(job, false);
+                return AGENT_STEP_NONE;
         }
         return job->phase == JOB_CLAIMED || job->phase == JOB_RUNNING ? step : AGENT_STEP_NONE;
 }

@@ -187,8 +187,24 @@ START_TEST(test_job_not_begun) {
         set_row_with(&sim, name, new_job, JOB_STATE_LAUNCHED, 2, keeps);
         rig_run_ms(&sim.rig, 9000);
         expect_state(&sim, name, "\"generation\":2");
+        expect_state(&sim, name, "was missed");
+        ck_assert_uint_eq(n_starts(&sim, name), 0);
+        set_row_with(&sim, name, new_job, JOB_STATE_LAUNCHED, 3, "");
         ck_assert_uint_eq(n_starts(&sim, name), 1);
-        ck_assert(strstr(rig_get(&sim.rig, "job/a.service"), "\"generation\":1"));
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_interrupted_job) {
+        Sim sim;
+
+        set_up(&sim);
+        set_row_with(&sim, name, job, JOB_STATE_LAUNCHED, 1, "");
+        set_row_with(&sim, name, new_job, JOB_STATE_LAUNCHED, 2, keeps);
+        boot(&sim);
+        expect_state(&sim, name, "\"generation\":2");
+        expect_state(&sim, name, "was missed");
+        ck_assert_uint_eq(n_starts(&sim, name), 0);
         sim_done(&sim);
 }
 END_TEST
@@ -279,6 +295,7 @@ int main(void) {
                 test_job_outlasts_the_daemon,
                 test_job_ends_without_a_daemon,
                 test_job_not_begun,
+                test_interrupted_job,
                 test_failed_job,
                 test_failed_global_job,
                 test_new_lock_waits_for_the_run,
