@@ -5,7 +5,7 @@
  * step.c (doing it), after.c and handover.c (waiting for other machines before a unit starts here,
  * or stops here), wait.c (what both share), needs.c (waiting for the files of other units), job.c
  * (jobs, which run once per request), exclusive.c (units that never run twice), leave.c (leaving the
- * cluster), timer.c (persistent timers), socket.c (sockets whose service runs), tries.c (units that
+ * cluster), timer.c (runs of timers), socket.c (sockets whose service runs), tries.c (units that
  * systemd gave up), provisional.c (the healthy period), state.c (reports). */
 
 #include "agent/agent.h"
@@ -72,7 +72,7 @@ struct AgentUnit {
         AgentHold *hold;          /* owned: its hold, if we have or want one, or NULL */
         AgentNeeds *needs;        /* owned: the units that it needs, or NULL */
         AgentJob *job;            /* owned: the run of a job, while it is not done; or NULL */
-        AgentTimer *timer;        /* owned: the runs of a persistent timer, or NULL */
+        AgentTimer *timer;        /* owned: the runs of a timer, or NULL */
         AgentTries *tries;        /* owned: while it has failed and may go elsewhere; or NULL */
         AgentPeriod *period;      /* owned: its healthy period, while that runs; or NULL */
         char *why;                /* owned: why the last request failed, or NULL */

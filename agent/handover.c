@@ -23,8 +23,8 @@
  * In the move of an order, a unit also waits for the successors of those that systemd would stop with
  * it (needs.c), unless its own successor waits for it.
  *
- * A persistent timer is let go as soon as N has loaded it, and its service may first finish a run
- * (timer.c).
+ * A persistent timer is let go as soon as N has loaded it. The service of any timer may first finish a
+ * run (timer.c).
  *
  * A global unit has no placement. While the machine was away for long, its row here may have been
  * removed (engine/gone.h); the leader writes it again when it sees the machine return. So a machine
@@ -115,7 +115,7 @@ static void handover_relieve(Handover *handover) {
         const AgentUnit *unit = handover->base.unit, *keeper = NULL;
 
         handover->base.is_relieved = true;
-        if (handover->is_ordered && !handover->is_awaited && !unit->timer)
+        if (handover->is_ordered && !handover->is_awaited && !agent_timer_is_persistent(unit))
                 keeper = agent_needs_keeper(unit);
         if (keeper)
                 agent_wait_say(&handover->base, "runs on: %s still needs it here", keeper->name);
@@ -158,11 +158,11 @@ static AgentMove judge_successor(const Handover *handover) {
         const HostUnit *here = host_find(unit->agent->host, unit->name);
         const unsigned progress = here ? agent_progress(here->active) : 0;
 
-        if (handover->is_ordered && !unit->timer && progress == 2)
+        if (handover->is_ordered && !agent_timer_is_persistent(unit) && progress == 2)
                 return judge_ordered(handover);
         if (handover->progress == 0 && handover->health[EXPECT_START] == HEALTH_FAILED)
                 return AGENT_MOVE_STUCK;
-        if (unit->timer)
+        if (agent_timer_is_persistent(unit))
                 return handover->is_loaded && handover->health[EXPECT_START] != HEALTH_FAILED
                                ? AGENT_MOVE_OVER
                                : AGENT_MOVE_OPEN;

@@ -16,6 +16,9 @@
  *
  * A run that was cut short is never recorded, so it begins again. So does one whose end could not be
  * recorded before the machine was lost. A run that failed has happened, as for systemd.
+ *
+ * A timer without Persistent=true is LOCAL: it has no record, and moves like any unit. But it leaves in
+ * the same order, so that its service can end a run.
  */
 
 #include "agent/timer.h"
@@ -44,6 +47,7 @@ typedef enum TimerPhase {
         TIMER_WRITING,
         TIMER_OURS,   /* it may start, and its runs are recorded */
         TIMER_THEIRS, /* neither */
+        TIMER_LOCAL,  /* it is not persistent */
 } TimerPhase;
 
 /* How far the run is that belongs to the stamp. */
@@ -273,9 +277,9 @@ static void record_look(AgentTimer *timer) {
 
 /* The unit */
 
-/* `ret_service` = the unit that it starts if it is a persistent timer on one machine; else it stays
- * NULL. Returns 0 or a negative errno. */
-static int unit_read_service(const AgentUnit *unit, char **ret_service) {
+/* `ret_service` = the unit that it starts if it is a timer on one machine; else it stays NULL.
+ * Returns 0 or a negative errno. */
+static int unit_read_service(const AgentUnit *unit, char **ret_service, bool *ret_is_persistent) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r;
@@ -283,8 +287,9 @@ static int unit_read_service(const AgentUnit *unit, char **ret_service) {
         if (!streq_optional(strrchr(unit->name, '.'), ".timer"))
                 return 0;
         r = host_read(unit->agent->host, unit->name, &file);
-        if (r < 0 || !unit_is_persistent_timer(file))
+        if (r < 0)
                 return r;
+        *ret_is_persistent = unit_is_persistent_timer(file);
         r = requirements_new(&requirements, file, NULL);
         return r < 0 || requirements->global ? r : unit_activates(file, unit->name, ret_service);
 }
@@ -292,19 +297,23 @@ static int unit_read_service(const AgentUnit *unit, char **ret_service) {
 /* Makes `unit->timer` agree with the unit's file. Returns 0 or -ENOMEM. */
 static int unit_read_timer(AgentUnit *unit) {
         _cleanup_(freep) char *service = NULL;
+        bool is_persistent = false;
 
-        if (unit_read_service(unit, &service) == -ENOMEM)
+        if (unit_read_service(unit, &service, &is_persistent) == -ENOMEM)
                 return -ENOMEM;
-        if (!service) {
-                if (unit->timer && !job_runs_is_busy(&unit->timer->runs))
-                        agent_timer_free(unit);
-                return 0;
+        if (unit->timer && (!service || is_persistent != agent_timer_is_persistent(unit))) {
+                if (job_runs_is_busy(&unit->timer->runs))
+                        return 0;
+                agent_timer_free(unit);
         }
+        if (!service)
+                return 0;
 
         if (!unit->timer) {
                 unit->timer = calloc(1, sizeof(*unit->timer));
                 if (!unit->timer)
                         return -ENOMEM;
+                unit->timer->phase = is_persistent ? TIMER_NEW : TIMER_LOCAL;
                 unit->timer->settle.fn = on_settled;
                 unit->timer->has_just_come = unit->last_step == AGENT_STEP_LOAD;
                 job_runs_init(&unit->timer->runs, unit, on_record, on_written);
@@ -326,11 +335,12 @@ void agent_timer_notice(AgentUnit *unit) {
 bool agent_timer_look(AgentUnit *unit) {
         if (unit_read_timer(unit) < 0)
                 return false;
-        if (unit->timer) {
+        if (agent_timer_is_persistent(unit)) {
                 run_look(unit->timer);
                 record_look(unit->timer);
-                wake_service(unit->timer);
         }
+        if (unit->timer)
+                wake_service(unit->timer);
         return true;
 }
 
@@ -339,7 +349,7 @@ static bool may_start(const AgentTimer *timer) {
         const uint64_t wall_us = env_wall_us(loop_env(unit->agent->loop));
 
         if (timer->phase != TIMER_OURS)
-                return false;
+                return timer->phase == TIMER_LOCAL;
         if (timer->stamp_us <= wall_us || timer->stamp_us - wall_us > TIMER_SKEW_MAX_US)
                 return true;
         /* systemd ignores a stamp of the future, and would fire when its clock gets there. */
@@ -351,6 +361,9 @@ static bool may_unload(const AgentTimer *timer) {
         if (timer->runs.unit->bar != AGENT_BAR_NONE || timer->phase == TIMER_THEIRS ||
             timer->phase == TIMER_AWAITING)
                 return true;
+        /* Only the timer's file says that its service is a run. */
+        if (timer->phase == TIMER_LOCAL)
+                return !leaving_service(timer) || !is_under_way(timer);
         return timer->phase == TIMER_OURS && timer->run == RUN_OVER;
 }
 
@@ -362,7 +375,8 @@ static AgentStep service_step(const AgentUnit *service, AgentStep step) {
                         return AGENT_STEP_NONE;
 
         for (AgentTimer *timer = NULL; (timer = timer_of(service, timer));) {
-                stamp_look(timer);
+                if (timer->phase != TIMER_LOCAL)
+                        stamp_look(timer);
                 /* The run is cut short. The stamp says so to the next run of the daemon, too. */
                 if (timer->run == RUN_UNDER_WAY && is_under_way(timer))
                         stamp_reset(timer);
@@ -403,6 +417,10 @@ AgentStep agent_timer_step(AgentUnit *unit, AgentStep step) {
         if (step == AGENT_STEP_START && !may_start(timer))
                 return AGENT_STEP_NONE;
         return step == AGENT_STEP_UNLOAD && !may_unload(timer) ? AGENT_STEP_NONE : step;
+}
+
+bool agent_timer_is_persistent(const AgentUnit *unit) {
+        return unit->timer && unit->timer->phase != TIMER_LOCAL;
 }
 
 bool agent_timer_keeps(const AgentUnit *unit) {

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Persistent timers, which fire once in the cluster, for the agent's other files. Each function
- * takes any unit. */
+/* Timers, for the agent's other files: a run outlasts a move, and a persistent timer fires once in
+ * the cluster. Each function takes any unit. */
 
 #include "agent/agent-private.h"
 
@@ -16,6 +16,9 @@ bool agent_timer_look(AgentUnit *unit);
 /* The step that agent_plan() chose, or AGENT_STEP_NONE if a timer or its service must wait. The
  * unit is marked for work when the wait may be over. AGENT_STEP_DONE spares a run. */
 AgentStep agent_timer_step(AgentUnit *unit, AgentStep step);
+
+/* Is it a timer with Persistent=true that is not global? */
+bool agent_timer_is_persistent(const AgentUnit *unit);
 
 /* Must a unit that is handed over stay, so that a timer's run can end here? */
 bool agent_timer_keeps(const AgentUnit *unit);

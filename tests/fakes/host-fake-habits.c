@@ -50,7 +50,10 @@ static FakeHabits habits_of(const UnitFile *file, const char *name) {
                                     : 0,
                 .start_us = habit_delay_us(file, "StartDelayMs"),
                 .stop_us = habit_delay_us(file, "StopDelayMs"),
-                .period_us = unit_is_persistent_timer(file) ? habit_delay_us(file, "PeriodMs") : 0,
+                .period_us = unit_is_persistent_timer(file) ||
+                                             unit_file_get(file, "X-Fake", "PeriodMs")
+                                     ? habit_delay_us(file, "PeriodMs")
+                                     : 0,
                 .fails = habit_is_on(file, "Fail"),
                 .is_oneshot = habit_is_on(file, "Oneshot") || unit_runs_once(file),
                 .hangs = habit_is_on(file, "Hang"),

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Persistent timers of a fake machine. As with systemd, the stamp is read at the start and written
+/* Timers of a fake machine. As with Persistent=true, the stamp is read at the start and written
  * when a run begins, and the timer is "running" until its service has ended. */
 
 #include <assert.h>

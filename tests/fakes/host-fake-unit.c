@@ -202,7 +202,9 @@ static void unit_on_timer(LoopTimer *timer) {
                 host_fake_unit_set_state(unit, "inactive", "dead");
                 unit_end_job(unit, 0, NULL);
         } else {
-                host_fake_unit_set_state(unit, "active", "running");
+                const bool is_timer = streq_optional(strrchr(unit->name, '.'), ".timer");
+
+                host_fake_unit_set_state(unit, "active", is_timer ? "waiting" : "running");
                 unit_end_job(unit, 0, NULL);
         }
 }

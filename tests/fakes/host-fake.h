@@ -10,7 +10,7 @@
  * and fails at once), Returns=yes (it is then started again, a few times), Oneshot=yes (ends well at once, as does a service with Type=oneshot), Hang=yes (the start job never ends), Stay=yes (it
  * cannot be stopped), Bad=yes (refused at load). Exclusive=true in
  * [X-Fleet] binds it to the machine's guard. A unit does not start without the files of those that
- * it needs (lib/unit/needs.h), and is stopped and restarted with them. A persistent timer with
+ * it needs (lib/unit/needs.h), and is stopped and restarted with them. A timer with
  * PeriodMs=N is due whenever the wall clock is a multiple of that.
  *
  * A Quadlet file is its own service, and no later host adopts it. The pull of Image=missing fails, and

@@ -292,8 +292,11 @@ START_TEST(test_wait_for_a_row_has_an_end) {
 
                 set_up(&sim, "");
                 rig_set_unit(&sim.rig, "a.service", "", JOB_STATE_LAUNCHED, 3);
-                lose_row(&sim);
-                rig_run_ms(&sim.rig, is_destroyed ? 0 : 26500);
+                sim_crash(&sim, 0);
+                sim_remove_row(&sim, 0, "a.service");
+                rig_run_ms(&sim.rig, 60000);
+                sim_start(&sim, 0);
+                rig_run_ms(&sim.rig, is_destroyed ? STEP_MS : 29500);
                 ck_assert(runs(&sim));
                 if (is_destroyed)
                         rig_remove(&sim.rig, "unit/a.service");

@@ -163,6 +163,27 @@ START_TEST(test_timer_due_while_handed_over) {
 }
 END_TEST
 
+START_TEST(test_run_of_a_plain_timer_outlasts_a_move) {
+        void (*const events[])(void) = { drain, leave, leave_and_crash };
+
+        for (size_t i = 0; i < ELEMENTSOF(events); i++)
+                for (uint64_t at_ms = 97000; at_ms < 105000; at_ms += 250) {
+                        begin_with("[Timer]\nOnCalendar=daily\n[X-Fake]\nPeriodMs=100000\n",
+                                   SERVICE "MachineOf=a.timer\n");
+                        until_ms(at_ms);
+                        events[i]();
+                        until_ms(125000);
+                        ck_assert_msg(strchr(runs, '0') || at_ms < 102000, "no run");
+                        ck_assert_msg(strlen(runs) % 2 == 0, "event %zu: %s", i, runs);
+                        ck_assert_uint_eq(sim_copies(&sim, "a.timer"), 1);
+                        ck_assert(!rig_has(&sim.rig,
+                                           "state/00000000000000000000000000000000/a.service"));
+                        ck_assert(!rig_has(&sim.rig, "job/a.timer"));
+                        sim_done(&sim);
+                }
+}
+END_TEST
+
 START_TEST(test_timer_says_what_it_waits_for) {
         begin_until_ms(101000);
         leave();
@@ -232,6 +253,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = { test_timer_fires_once,
                                        test_timer_due_while_handed_over,
+                                       test_run_of_a_plain_timer_outlasts_a_move,
                                        test_timer_says_what_it_waits_for,
                                        test_timer_runs_on_if_its_successor_fails,
                                        test_destroying_a_timer_waits_for_no_run,
