@@ -195,7 +195,7 @@ START_TEST(test_job_not_begun) {
 }
 END_TEST
 
-START_TEST(test_interrupted_job) {
+START_TEST(test_interrupted_job_with_new_content) {
         Sim sim;
 
         set_up(&sim);
@@ -295,7 +295,7 @@ int main(void) {
                 test_job_outlasts_the_daemon,
                 test_job_ends_without_a_daemon,
                 test_job_not_begun,
-                test_interrupted_job,
+                test_interrupted_job_with_new_content,
                 test_failed_job,
                 test_failed_global_job,
                 test_new_lock_waits_for_the_run,
