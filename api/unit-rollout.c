@@ -41,6 +41,12 @@ static int refuse(int status, const char *why, Diag *diag) {
         return status;
 }
 
+/* Has somebody else moved `upto` since the client saw it? A move that has been made may be repeated. */
+static bool is_overtaken(const Unit *asked, const UnitRollout *rollout, bool is_new) {
+        return rollout && asked->replaces_upto && !streq(asked->replaces_upto, rollout->upto) &&
+               (is_new || !streq_optional(asked->upto, rollout->upto));
+}
+
 int unit_rollout_check(const UnitChange *change, const UnitRecord *stored, Diag *diag) {
         const Unit *asked = &change->asked;
         const char *desired = stored ? job_state_to_string(stored->desired) : NULL;
@@ -69,6 +75,8 @@ int unit_rollout_check(const UnitChange *change, const UnitRecord *stored, Diag 
         if (!streq(asked->former, former_of(stored)) &&
             (is_new || !streq(asked->former, stored->file)))
                 return refuse(409, "its former content has changed meanwhile", diag);
+        if (is_overtaken(asked, stored->rollout, is_new))
+                return refuse(409, "somebody else has gone on with its update meanwhile", diag);
         return 0;
 }
 

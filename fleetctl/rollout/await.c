@@ -404,6 +404,22 @@ int run_await(Run *run, Diag *diag) {
         return 0;
 }
 
+/* The snapshot is as old as the turns that came before. */
+static int take_machines_as_they_are(Run *run, Step *step, const StrList *machines, Diag *diag) {
+        const Patience patience = patience_begin(LOOK_RETRY_MS);
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        int r = strlist_add(&names, step->change->name);
+
+        if (r < 0)
+                return r;
+        do
+                r = client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &names },
+                                &states, diag);
+        while (patience_retries(&patience, r));
+        return r < 0 ? r : step_take_machines(step, run->rollout.policy, machines, &states);
+}
+
 int run_locate(Run *run, Step *step, Diag *diag) {
         const JobState goal = step->change->desired;
         _cleanup_(strlist_done) StrList machines = { 0 };
@@ -421,6 +437,8 @@ int run_locate(Run *run, Step *step, Diag *diag) {
                 run->tally_goal = goal;
                 run->is_tally_final = true;
         }
+        if (r == 0 && step->global.phase != GLOBAL_NONE)
+                return take_machines_as_they_are(run, step, &machines, diag);
         return step_take_machines(step, run->rollout.policy, r == 0 ? &machines : NULL,
                                   &run->snapshot->states);
 }

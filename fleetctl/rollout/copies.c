@@ -178,7 +178,8 @@ static bool is_started(const Step *step, const Copy *copy) {
 
 static void queue_containers(const Step *step, Copy *pod, bool must_keep_running) {
         for (Copy *copy = pod + 1; copy < pod + copies_per_machine(step); copy++) {
-                copy->stage = pod->stage == STAGE_AWAITED && pod->goal == JOB_STATE_LAUNCHED
+                copy->stage = pod->stage == STAGE_AWAITED && pod->goal == JOB_STATE_LAUNCHED &&
+                                              !pod->was_deferred
                                       ? STAGE_QUEUED
                                       : STAGE_UNTOUCHED;
                 copy->healthy_ms = pod->healthy_ms;
@@ -207,9 +208,13 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
 
                 copy->healthy_ms = healthy_ms;
                 copy->wait.unit.must_run &= health_is_up(copy->health);
-                /* The former content did not run on this machine, and may not even fit it. */
-                if (is_global && (copy->was_deferred ||
-                                  !(health_is_up(copy->health) || health_is_failing(copy->health))))
+                /* The former content did not run on this machine, and may not even fit it. If it had
+                 * failed there, it is awaited only where it takes the place of a copy that may run. */
+                if (is_global &&
+                    (copy->was_deferred
+                             ? copy->wait.end != WAIT_END_NONE && copy->wait.end != WAIT_END_REACHED
+                             : !health_is_up(copy->health) && !health_is_failing(copy->health) &&
+                                       copy->health != HEALTH_STARTING))
                         copy->stage = STAGE_UNTOUCHED;
                 else
                         copy_await(copy, healthy_ms, is_global);

@@ -3,9 +3,10 @@
 /* The cluster's record of the unit says up to which machine the new content goes (docs/api.md). This
  * moves it on, `n_parallel` machines at a time:
  *
- *     new -> [taking back other content] -> begun -> advancing -> ended, or paused after the canaries
- *                                                       |
- *                                                       v
+ *     new -> [taking back other content] -> begun -> advancing <-> ending -> ended
+ *                   |            ^                    |     |
+ *                   v            |                    |     +--> paused after the canaries
+ *                 [completing that]                   v
  *                                                  giving back, from the last machine down
  *
  * What is left to do is always read from the cluster, so whoever is interrupted can begin again.
@@ -35,8 +36,8 @@ int global_init(Step *step) {
         memcpy(global->former, current->former ? current->former : change->replaces,
                UNIT_HASH_BYTES);
         memcpy(global->content, change->replaces, UNIT_HASH_BYTES);
-        global->upto = current->former && current->upto ? strdup(current->upto) : NULL;
-        return current->former && current->upto && !global->upto ? -ENOMEM : 0;
+        global->stored_upto = current->former ? current->upto : NULL;
+        return 0;
 }
 
 /* --- machines --- */
@@ -49,43 +50,102 @@ static int compare_ids(const void *a, const void *b) {
         return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
-static int add_machine(Step *step, const char *machine, const Page *states) {
+static void set_health(Copy *copy, Health health) {
+        copy->health = health;
+        copy->was_deferred = health_is_failing(health);
+}
+
+static const Copy *find_copy(const Copies *copies, const char *machine) {
+        for (size_t i = 0; i < copies->n_items; i++)
+                if (streq(copies->items[i].wait.unit.machine_id, machine))
+                        return &copies->items[i];
+        return NULL;
+}
+
+/* `known` is its copy in the list before, or NULL. */
+static int add_machine(Step *step, const char *machine, const Page *states, const Copy *known) {
         const UnitState *state = states_find(states, step->change->name, machine);
-        const bool is_reached = step->global.upto && strcmp(machine, step->global.upto) <= 0;
-        /* A machine that the first list lacks is one that the new content adds. */
-        Health health = step->global.phase == GLOBAL_NEW ? HEALTH_UP : HEALTH_IDLE;
+        Global *global = &step->global;
+        const bool is_reached = global->stored_upto && strcmp(machine, global->stored_upto) <= 0;
+        /* A machine that the first list lacks has joined, or is one that the new content adds. */
+        Health health = global->phase == GLOBAL_NEW ? HEALTH_UP : HEALTH_IDLE;
         Copy *copy;
         int r;
 
-        if (state)
+        if (known)
+                health = known->health;
+        else if (state && (global->phase == GLOBAL_NEW || !is_reached))
                 health = unit_state_health(state, change_expectation(step->change)).health;
         r = step_add_machine(step, machine, health);
         if (r < 0)
                 return r;
 
         copy = step_copy(step, step_count_machines(step) - 1);
-        copy->was_seen = state;
-        copy->was_deferred = health_is_failing(health) &&
-                             !(is_reached && step->global.phase == GLOBAL_NEW);
-        step->global.n_reached += is_reached;
+        copy->was_seen = known ? known->was_seen : state != NULL;
+        copy->was_deferred = known ? known->was_deferred : health_is_failing(health) && !is_reached;
+        global->n_reached += is_reached;
         return 0;
 }
 
 int global_take_machines(Step *step, const StrList *machines, const Page *states) {
         _cleanup_(strlist_done) StrList sorted = { 0 };
+        _cleanup_(copies_done) Copies known = { 0 };
+        const char *last = "";
         int r = strlist_copy(machines, &sorted);
 
         if (sorted.n_items > 0)
                 qsort(sorted.items, sorted.n_items, sizeof(char *), compare_ids);
-        copies_done(&step->copies);
-        step->global.n_reached = 0;
+        /* Those that have joined before the last one have got the new content already. */
+        if (step->global.phase == GLOBAL_ENDING)
+                last = step->global.stored_upto;
+        else {
+                known = step->copies;
+                step->copies = (Copies){ 0 };
+                step->global.n_reached = 0;
+        }
         for (size_t i = 0; r == 0 && i < sorted.n_items; i++)
-                r = add_machine(step, sorted.items[i], states);
+                if (strcmp(sorted.items[i], last) > 0)
+                        r = add_machine(step, sorted.items[i], states,
+                                        find_copy(&known, sorted.items[i]));
 
         /* No copy runs that could be spared. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
                 step->global.phase = GLOBAL_NONE;
         return r;
+}
+
+/* Is the other content of an unfinished replacement being dealt with? Then no machine has the new one. */
+static bool is_before_new(const Step *step) {
+        return step->global.phase == GLOBAL_TAKING_BACK || step->global.phase == GLOBAL_COMPLETING;
+}
+
+static size_t first_observed(const Step *step) {
+        return is_before_new(step) ? 0 : step->global.n_reached;
+}
+
+bool global_is_observed(const Step *step) {
+        return step->state == STEP_UNDER_WAY && step->global.phase > GLOBAL_NEW &&
+               step->global.phase < GLOBAL_PAUSED &&
+               first_observed(step) < step_count_machines(step);
+}
+
+void global_observe(Step *step, const Page *states) {
+        for (size_t i = first_observed(step); i < step_count_machines(step); i++) {
+                const UnitState *state = states_find(states, step->change->name,
+                                                     machine_id(step, i));
+                Copy *copy = step_copy(step, i);
+                Health health;
+
+                if (!state || (copy->stage != STAGE_UNTOUCHED && copy->stage != STAGE_PASSED))
+                        continue;
+                health = unit_state_health(state, change_expectation(step->change)).health;
+                if (!health_is_up(health) && !health_is_failing(health))
+                        continue;
+                set_health(copy, health);
+                /* Where the other content has failed, the former one is awaited. */
+                copy->was_deferred &= step->global.phase != GLOBAL_TAKING_BACK ||
+                                      i >= step->global.n_reached;
+        }
 }
 
 /* --- requests --- */
@@ -97,14 +157,19 @@ static int request_reach(Step *step, const RolloutPolicy *policy, size_t n_reach
         Unit unit = { .name = step->change->name,
                       .replaces = global->content,
                       .former = global->former,
+                      .replaces_upto = global->stored_upto,
                       .upto = n_reached > 0 ? machine_id(step, n_reached - 1) : NULL };
 
         if (i_machine < step_count_machines(step)) {
                 const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
                 unit.starts_once = whole.starts_once;
-                unit.healthy_ms = n_reached > global->n_reached ? whole.healthy_ms : 0;
+                unit.healthy_ms = n_reached > global->n_reached ||
+                                                  global->phase == GLOBAL_TAKING_BACK
+                                          ? whole.healthy_ms
+                                          : 0;
         }
+        global->stored_upto = unit.upto;
         global->n_reached = n_reached;
         step->is_requested = true;
         return requests_add(requests, step, REQUEST_OTHER, &unit);
@@ -157,6 +222,8 @@ static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         unit.options = is_revert(step) ? step->former : unit.options;
         unit.former = global->former;
         unit.upto = global->upto;
+        unit.replaces_upto = global->stored_upto;
+        global->stored_upto = global->upto;
 
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
         global->phase = GLOBAL_BEGUN;
@@ -199,6 +266,11 @@ static void note_failure(Step *step) {
         step->service->has_failed = true;
         step->state = STEP_FAILED;
         global->n_touched = global->n_reached;
+        if (global->phase == GLOBAL_TAKING_BACK) {
+                global->i_failed = i;
+                global->n_failed = failed != NULL;
+                return;
+        }
         global->i_failed = min_size(i, global->i_turn);
         global->n_failed = i < global->i_turn ? 1 : global->n_reached - global->i_turn;
 }
@@ -253,8 +325,11 @@ static int advance_giving_back(Step *step, const RolloutPolicy *policy, Requests
         if (!failed && step->global.n_reached > step->global.n_kept)
                 return give_back_turn(step, policy, last_turn(step, step->global.n_kept), requests);
 
-        step->state = failed || copies_find(&step->copies, STAGE_EXCUSED) ? STEP_FAILED
-                                                                          : STEP_REVERTED;
+        step->state = failed ? STEP_FAILED : STEP_REVERTED;
+        for (size_t i = 0; i < step->copies.n_items; i++)
+                if (step->copies.items[i].stage == STAGE_EXCUSED &&
+                    !step->copies.items[i].was_deferred)
+                        step->state = STEP_FAILED;
         return 0;
 }
 
@@ -301,38 +376,130 @@ static int take_back_turn(Step *step, const RolloutPolicy *policy, Requests *req
         return move_back(step, policy, global->i_turn, requests);
 }
 
+/* Gives all machines the content of those that have had their turns. */
+static int request_end(Step *step, const char *set, Requests *requests) {
+        Global *global = &step->global;
+        const Unit unit = { .name = step->change->name,
+                            .replaces = global->content,
+                            .replaces_upto = global->stored_upto,
+                            .former = global->content,
+                            .set = set };
+
+        global->stored_upto = NULL;
+        return requests_add(requests, step, REQUEST_OTHER, &unit);
+}
+
+static int restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machine,
+                        Requests *requests) {
+        const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
+
+        return requests_add(requests, step, REQUEST_OTHER,
+                            &(Unit){ .name = step->change->name,
+                                     .machine_id = machine_id(step, i_machine),
+                                     .restart = true,
+                                     .healthy_ms = whole.healthy_ms });
+}
+
+/* Is the step on its way to a content that is neither of the two in the cluster? */
+static bool is_making_way(const Step *step) {
+        const Global *global = &step->global;
+
+        return global->phase == GLOBAL_COMPLETING ||
+               (global->phase == GLOBAL_TAKING_BACK &&
+                !streq(global->former, step->change->becomes));
+}
+
+/* How the last turn has ended is how its copies fared before the new content. */
+static void forget_turn(Step *step) {
+        for (size_t i = 0; i < step_count_machines(step); i++) {
+                Copy *copy = step_copy(step, i);
+
+                if (copy->stage == STAGE_FAILED)
+                        set_health(copy, HEALTH_FAILED);
+                copy->wait.end = WAIT_END_NONE;
+        }
+        step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
+}
+
+static int complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        Global *global = &step->global;
+        const size_t first = global->n_reached;
+        const size_t end = min_size(first + step->n_parallel, step_count_machines(step));
+
+        if (first < end) {
+                global->phase = GLOBAL_COMPLETING;
+                step_await(step, policy, first, end);
+                return move_to(step, policy, end, requests);
+        }
+
+        /* Now it is the former content, and nothing is left to take back. */
+        global->phase = GLOBAL_TAKING_BACK;
+        global->n_reached = 0;
+        memcpy(global->former, global->content, UNIT_HASH_BYTES);
+        return request_end(step, NULL, requests);
+}
+
+/* A record has room for two contents, so one has to go. If the former one fails, the new one replaces the other
+ * where that runs. If that would stop too many copies at once, the other one is first given to all machines. */
+static int make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
+        const Global *global = &step->global;
+        size_t n_up = 0;
+
+        forget_turn(step);
+        if (global->phase == GLOBAL_COMPLETING)
+                return has_failed ? begin(step, policy, requests)
+                                  : complete_turn(step, policy, requests);
+        if (global->n_reached > 0 && !has_failed)
+                return take_back_turn(step, policy, requests);
+
+        for (size_t i = 0; i < global->n_reached; i++)
+                n_up += !health_is_failing(step_copy(step, i)->health);
+        return n_up > step->n_parallel ? complete_turn(step, policy, requests)
+                                       : begin(step, policy, requests);
+}
+
+/* It is the former content that is wanted. Where that has failed before, it gets another chance. */
 static int advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
+        int r = 0;
 
         if (step->global.n_reached > 0)
                 return take_back_turn(step, policy, requests);
-        if (!streq(step->global.former, change->becomes))
-                return begin(step, policy, requests);
 
-        /* It is the former content that is wanted. */
         step->global.phase = GLOBAL_ENDED;
-        if (!change->changes_set)
-                return 0;
+        for (size_t i = 0; r == 0 && i < step_count_machines(step); i++) {
+                Copy *copy = step_copy(step, i);
+
+                if (!copy->was_deferred || copy->goal != JOB_STATE_LAUNCHED)
+                        continue;
+                step_await(step, policy, i, i + 1);
+                copy_await(copy, copy->healthy_ms, false);
+                r = restart_copy(step, policy, i, requests);
+        }
+        if (r < 0 || !change->changes_set)
+                return r;
         return requests_add(requests, step, REQUEST_OTHER,
                             &(Unit){ .name = change->name, .set = policy->set });
 }
 
 static int end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
-        const Unit unit = { .name = step->change->name,
-                            .replaces = global->content,
-                            .former = global->content,
-                            .set = step->change->changes_set && step->change->current->former
-                                           ? policy->set
-                                           : NULL };
+        const bool is_paused = policy->n_canaries > 0 && !is_revert(step);
+        const bool has_set = step->change->changes_set && step->change->current->former;
         Copy *copy;
+
+        /* A machine that has joined would be restarted by the last request, and not be awaited. */
+        if (!is_paused && global->phase != GLOBAL_ENDING && global->stored_upto) {
+                global->phase = GLOBAL_ENDING;
+                step->question = QUESTION_MACHINES;
+                return 0;
+        }
 
         while ((copy = copies_find(&step->copies, STAGE_DEFERRED)))
                 copy_await(copy, copy->healthy_ms, false);
-        global->phase = policy->n_canaries > 0 && !is_revert(step) ? GLOBAL_PAUSED : GLOBAL_ENDED;
+        global->phase = is_paused ? GLOBAL_PAUSED : GLOBAL_ENDED;
         step->is_requested = true;
-        return global->phase == GLOBAL_ENDED ? requests_add(requests, step, REQUEST_OTHER, &unit)
-                                             : 0;
+        return is_paused ? 0 : request_end(step, has_set ? policy->set : NULL, requests);
 }
 
 /* A copy that has failed with the new content, and was left so, gets another chance. */
@@ -344,13 +511,7 @@ static int restart_failed(Step *step, const RolloutPolicy *policy, Requests *req
 
                 if (step->change->is_marked && copy->goal == JOB_STATE_LAUNCHED &&
                     (health_is_failing(copy->health) || copy->health == HEALTH_ENDED))
-                        r = requests_add(
-                                requests, step, REQUEST_OTHER,
-                                &(Unit){ .name = step->change->name,
-                                         .machine_id = machine_id(step, i),
-                                         .restart = true,
-                                         .healthy_ms = step_request(step, policy, copy->health)
-                                                               .healthy_ms });
+                        r = restart_copy(step, policy, i, requests);
         }
         return r;
 }
@@ -374,6 +535,8 @@ static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcom
 
         if (global->phase == GLOBAL_GIVING_BACK)
                 return advance_giving_back(step, policy, requests);
+        if (is_making_way(step))
+                return make_way(step, policy, outcome == COPIES_FAILED, requests);
         if (outcome == COPIES_FAILED || step->copies.n_items == 0)
                 return fail(step, policy, requests);
 
@@ -385,6 +548,7 @@ static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcom
         case GLOBAL_BEGUN:
                 return take_turn(step, policy, 0, requests);
         case GLOBAL_ADVANCING:
+        case GLOBAL_ENDING:
                 return global->n_reached < count_wanted(step, policy)
                                ? take_turn(step, policy, global->n_reached, requests)
                                : end(step, policy, requests);

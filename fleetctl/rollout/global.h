@@ -12,5 +12,9 @@ int global_init(Step *step);
 int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
 int global_take_machines(Step *step, const StrList *machines, const Page *states);
 
+/* Has it copies whose turn is yet to come? Then note how they fare by now. */
+bool global_is_observed(const Step *step);
+void global_observe(Step *step, const Page *states);
+
 /* Answer QUESTION_RECORD with the unit as the cluster has it after the first request. */
 void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit);

@@ -3,6 +3,7 @@
 #include "fleetctl/rollout/observe.h"
 
 #include "fleetctl/rollout/copies.h"
+#include "fleetctl/rollout/global.h"
 
 /* One look at the states. */
 typedef struct Observer {
@@ -36,7 +37,7 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (is_watched(step, &step->copies.items[i]))
                         return true;
-        return copies_find(&step->others, STAGE_POLLED);
+        return copies_find(&step->others, STAGE_POLLED) || global_is_observed(step);
 }
 
 /* One query has all instances of a template. */
@@ -136,6 +137,8 @@ static void observe_step(Observer *observer, Step *step) {
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (is_watched(step, &step->copies.items[i]))
                         observe_passed(observer, step, &step->copies.items[i]);
+        if (global_is_observed(step))
+                global_observe(step, observer->states);
 }
 
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,

@@ -92,8 +92,10 @@ typedef enum GlobalPhase {
         GLOBAL_NONE, /* it is changed as a whole */
         GLOBAL_NEW,
         GLOBAL_TAKING_BACK, /* the other content of an unfinished replacement */
+        GLOBAL_COMPLETING,  /* that replacement, because its former content has failed */
         GLOBAL_BEGUN,
         GLOBAL_ADVANCING,
+        GLOBAL_ENDING, /* the machines are listed once more */
         GLOBAL_PAUSED, /* the canaries have it */
         GLOBAL_ENDED,  /* all machines have it */
         GLOBAL_GIVING_BACK,
@@ -104,12 +106,13 @@ typedef struct Global {
         GlobalPhase phase;
         char former[UNIT_HASH_BYTES];  /* content of the machines whose turn is yet to come */
         char content[UNIT_HASH_BYTES]; /* of the others */
-        char *upto;                    /* owned: the last of these when the machines were listed */
-        size_t n_reached;              /* how many they are */
-        size_t n_kept;                 /* how many of them keep it after a failure */
-        size_t i_turn;                 /* the first machine of the present turn */
-        size_t i_failed, n_failed;     /* where it has failed */
-        size_t n_touched;              /* n_reached at that moment */
+        char *upto;                    /* owned: the last of these in the first request */
+        const char *stored_upto; /* borrowed: the last of these in the cluster's record, or NULL */
+        size_t n_reached;        /* how many they are */
+        size_t n_kept;           /* how many of them keep it after a failure */
+        size_t i_turn;           /* the first machine of the present turn */
+        size_t i_failed, n_failed; /* where it has failed */
+        size_t n_touched;          /* n_reached at that moment */
 } Global;
 
 /* One unit. */

@@ -243,6 +243,10 @@ static int describe_global_failure(const Step *step, Buf *out) {
                         out,
                         "%s have the new version; it fails where the former one had failed, too",
                         step->global.phase == GLOBAL_PAUSED ? "the canaries" : "all machines");
+        if (step->global.phase == GLOBAL_TAKING_BACK) {
+                r = buf_append_string(out, "taking the unfinished update back failed on ");
+                return r < 0 ? r : append_failed_machines(step, out);
+        }
         if (step->global.n_failed == 0)
                 return buf_append_string(
                         out, "the new version fits on no machine; the former one stays");

@@ -26,6 +26,7 @@ void unit_done(Unit *unit) {
         free_text(unit->by);
         free_text(unit->former);
         free_text(unit->upto);
+        free_text(unit->replaces_upto);
         *unit = (Unit){ 0 };
 }
 
@@ -59,6 +60,7 @@ void unit_write(const Unit *unit, JsonOut *out) {
         if (unit->options && unit->options->n_options > 0)
                 unit_options_write(unit->options, out);
         json_out_string(out, "replaces", unit->replaces);
+        json_out_string(out, "replacesUpto", unit->replaces_upto);
         json_out_true(out, "restart", unit->restart);
         if (unit->set)
                 json_out_any_string(out, "set", unit->set);
@@ -130,6 +132,8 @@ static int unit_read_origin(const json_t *object, Unit *unit, Diag *diag) {
                 r = json_in_get_string(object, "former", &unit->former, diag);
         if (r == 0)
                 r = json_in_get_string(object, "upto", &unit->upto, diag);
+        if (r == 0)
+                r = json_in_get_string(object, "replacesUpto", &unit->replaces_upto, diag);
         return r;
 }
 

@@ -50,6 +50,8 @@ typedef struct Unit {
          * with the hash `former`. Or NULL. */
         const char *former;
         const char *upto;
+        const char *
+                replaces_upto; /* "replacesUpto", in requests: the stored `upto`, or NULL for any */
 
         /* Our additions for updates (docs/api.md). */
         uint32_t
