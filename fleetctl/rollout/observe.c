@@ -33,7 +33,9 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
         if (!policy->is_update)
                 return false;
         if (step->state == STEP_WAITING)
-                return step->service->is_replaced || step->change->workload == WORKLOAD_ON_DEMAND;
+                return step->service->is_replaced || step->change->workload == WORKLOAD_ON_DEMAND ||
+                       (step->change->kind == CHANGE_CONTENT &&
+                        change_expectation(step->change) == EXPECT_START);
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (is_watched(step, &step->copies.items[i]))
                         return true;

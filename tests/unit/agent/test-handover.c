@@ -285,6 +285,17 @@ START_TEST(test_handover_survives_oom) {
 }
 END_TEST
 
+/* A leader that has written the row since the machine joined knows of the machine. */
+START_TEST(test_no_wait_for_a_row_that_was_removed_on_purpose) {
+        Sim sim;
+
+        set_up(&sim, "");
+        rig_set_unit(&sim.rig, "a.service", "", JOB_STATE_LAUNCHED, 3);
+        lose_row(&sim);
+        expect_gone(&sim);
+}
+END_TEST
+
 /* For 30 s after joining, a unit that is to run waits for the leader to write its row again. */
 START_TEST(test_wait_for_a_row_has_an_end) {
         for (int is_destroyed = 0; is_destroyed < 2; is_destroyed++) {
@@ -372,6 +383,7 @@ int main(void) {
                 test_copies_that_are_not_up,
                 test_cut_off_and_restarted,
                 test_handover_survives_oom,
+                test_no_wait_for_a_row_that_was_removed_on_purpose,
                 test_wait_for_a_row_has_an_end,
                 test_exclusive_successor,
                 test_ordered_move,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "lib/base/log.h"
+#include "lib/model/level.h"
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
 
@@ -56,7 +57,8 @@ static int64_t lease_of(const Sim *sim) {
 static void update(Sim *sim, const char *address, const char *metadata, uint64_t ttl_s) {
         MachineRecord record = { .address = address,
                                  .hostname = sim->machines[0].hostname,
-                                 .version = "2.0.0" };
+                                 .version = "2.0.0",
+                                 .level = LEVEL_CURRENT };
 
         ck_assert_int_eq(metadata_parse(metadata, &record.metadata, NULL), 0);
         ck_assert_int_eq(presence_update(sim->machines[0].presence, &record, ttl_s * US_PER_S), 0);

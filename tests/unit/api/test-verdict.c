@@ -74,7 +74,7 @@ static const struct {
 } manners[] = {
         { LAUNCHED, WATCHED, 500 },
         { LAUNCHED WATCHED, "", 0 },
-        { LAUNCHED, "\"desiredState\":\"inactive\"," WATCHED, 0 },
+        { LAUNCHED, "\"desiredState\":\"inactive\"," WATCHED, 500 },
         { LAUNCHED, KEEPS, .keeps = true },
         { LOADED, KEEPS WATCHED, 500, .keeps = true },
         { LAUNCHED, LOADED KEEPS, .keeps = true },
