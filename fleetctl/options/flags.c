@@ -217,7 +217,9 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
 }
 
 void flags_set_defaults(const FlagTable *table, Options *options) {
-        for (const Flag *flag = table->flags; flag < table->flags + table->n_flags; flag++) {
+        for (size_t i = 0; i < table->n_flags; i++) {
+                const Flag *flag = &table->flags[i];
+
                 if (!flag->fallback)
                         continue;
                 (void)flag_set(flag, flag->fallback, options);

@@ -65,10 +65,9 @@ void copy_conclude(Copy *copy) {
  * come up together, so only the first has to take the whole period. */
 static bool await_periods(Copies *copies) {
         bool is_first = true;
+        Copy *copy;
 
-        for (Copy *copy = copies->items; copy < copies->items + copies->n_items; copy++) {
-                if (copy->stage != STAGE_ARRIVED)
-                        continue;
+        while ((copy = copies_find(copies, STAGE_ARRIVED))) {
                 copy_await(copy, is_first ? copy->healthy_ms : 1, true);
                 is_first = false;
         }
@@ -124,8 +123,8 @@ int step_add_machine(Step *step, const char *machine, Health health) {
 }
 
 void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage) {
-        for (Copy *copy = step_copy(step, begin); copy < step_copy(step, end); copy++)
-                copy->stage = stage;
+        for (size_t i = begin * copies_per_machine(step); i < end * copies_per_machine(step); i++)
+                step->copies.items[i].stage = stage;
 }
 
 /* --- what is expected of a copy --- */
