@@ -36,6 +36,8 @@ static UnitFile *read_former(const Run *run, Step *step) {
         UnitVersions *versions = &step->versions;
         Diag diag = { 0 };
 
+        unit_versions_done(versions);
+        *versions = (UnitVersions){ 0 };
         if (client_get_versions(run->cli->client, step->change->name, versions, &diag) < 0)
                 return NULL;
         for (size_t i = 1; i < versions->n_versions; i++)
