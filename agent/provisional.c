@@ -50,7 +50,7 @@ static void unit_confirm(AgentUnit *unit) {
         agent_mark_state(unit);
 }
 
-/* A host that is ready again after a lost connection has read all states anew. */
+/* A host that is ready again after a lost connection has read all states again. */
 static void on_timer(LoopTimer *timer) {
         AgentPeriod *period = container_of(timer, AgentPeriod, timer);
         Agent *agent = period->unit->agent;

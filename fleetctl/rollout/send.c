@@ -183,7 +183,7 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 
 /* --- verdicts --- */
 
-/* `error` is that of collecting them. The rollout goes on without the verdicts. */
+/* `error` is that of collecting them. The rollout continues without the verdicts. */
 static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts,
                          int error) {
         Diag diag = { 0 };

@@ -163,7 +163,7 @@ struct Service {
         bool had_replicas; /* an instance was up when the rollout began */
         bool has_failed;
 
-        /* Counted anew for each decision. */
+        /* Counted again for each decision. */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
         size_t n_up;
         size_t n_busy;  /* of a group: steps that are under way, or have left their unit down */
