@@ -77,6 +77,7 @@ void api_units_list(Api *api, HttpExchange *exchange, const char *name) {
         if (!units)
                 return;
         units->wants_sets = list_parameter_is(exchange, "sets", "true");
+        units->wants_generations = list_parameter_is(exchange, "generations", "true");
         /* Rows do not tell how many different files their units have. */
         units->list.is_large &= !units->list.machine_prefix;
         list_read(&units->list, units->list.machine_prefix ? RECORD_SCHEDULE : RECORD_UNIT,
@@ -111,6 +112,7 @@ void api_unit_get(Api *api, HttpExchange *exchange, const char *name) {
                 return;
 
         units->wants_sets = list_parameter_is(exchange, "sets", "true");
+        units->wants_generations = list_parameter_is(exchange, "generations", "true");
         units->name = strdup(name);
         if (units->name)
                 api_call_read(&units->list.call, &range, on_unit);

@@ -28,6 +28,7 @@ typedef struct UnitsItem {
         char *set;            /* or NULL */
         JobState current;
         uint32_t healthy_ms; /* only with wants_sets, like `set` and `has_failed` */
+        uint64_t generation; /* only with wants_generations */
         bool has_failed;
 } UnitsItem;
 
@@ -35,7 +36,7 @@ typedef struct UnitsItem {
 typedef struct UnitsCall {
         ListCall list;
         char *name; /* owned: the requested unit; NULL for a list */
-        bool wants_sets;
+        bool wants_sets, wants_generations;
         UnitsItem *items; /* owned */
         size_t n_items;
         size_t n_shown; /* of these, how many the page has room for */

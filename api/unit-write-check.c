@@ -247,6 +247,18 @@ static bool is_made_already(const UnitChange *change, const UnitRecord *stored) 
                (stored->starts_once || !asked->starts_once);
 }
 
+/* A request that the client has not seen may have begun a run, which this one would end or repeat. Returns 0 or an
+ * HTTP status. */
+static int check_generation(const UnitChange *change, const UnitRecord *stored, Diag *diag) {
+        const uint64_t seen = change->asked.replaces_generation;
+
+        if (seen == 0 || !stored || seen == stored->generation ||
+            (streq(change->hash, stored->file) && is_made_already(change, stored)))
+                return 0;
+        diag_set(diag, 0, "somebody else has started or stopped it meanwhile");
+        return 409;
+}
+
 /* Change a unit that has a valid record. Returns 0 or an HTTP status. */
 static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *diag) {
         bool has_content = change->text.n_bytes > 0;
@@ -301,6 +313,8 @@ int unit_change_decide(UnitChange *change, const Record *record, int64_t revisio
         r = check_origin(&change->asked, diag);
         if (r == 0)
                 r = check_replaced(change, stored, diag);
+        if (r == 0)
+                r = check_generation(change, stored, diag);
         if (r == 0)
                 r = unit_rollout_check(change, stored, diag);
         if (r == 0 && change->asked.restart)

@@ -76,9 +76,11 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
             (change->desired == JOB_STATE_LAUNCHED && change->health == HEALTH_STARTING))
                 return true;
         /* The list has no current state of global units. */
-        return !change->is_global &&
-               (lags(change, cluster) ||
-                (word ? job_state_from_string(word) : JOB_STATE_INACTIVE) < change->desired);
+        if (change->is_global)
+                return change->desired == JOB_STATE_LAUNCHED && !change->has_state &&
+                       !change->current->why;
+        return lags(change, cluster) ||
+               (word ? job_state_from_string(word) : JOB_STATE_INACTIVE) < change->desired;
 }
 
 /* Must the unit be started again? What would only be worth a note counts after a failed update. */

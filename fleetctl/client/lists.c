@@ -19,7 +19,7 @@ enum {
 
 static const char *const collections[] = {
         [LIST_UNITS] = "units?pages=large",
-        [LIST_UNITS_AND_SETS] = "units?pages=large&sets=true",
+        [LIST_UNITS_AND_SETS] = "units?pages=large&sets=true&generations=true",
         [LIST_STATES] = "state?order=machine&terse=true",
         [LIST_MACHINES] = "machines?pages=large",
         [LIST_MACHINES_AND_FACTS] = "machines?pages=large&facts=true",

@@ -184,6 +184,16 @@ Expectation change_expectation(const Change *change) {
         return change->former_workload == WORKLOAD_JOB ? EXPECT_FINISH : EXPECT_START;
 }
 
+Health change_health(const Change *change, const UnitState *state) {
+        const Health health = unit_state_health(state, change_expectation(change)).health;
+
+        /* Its machine is replacing it for another command, and has yet to report that. */
+        if (health_is_up(health) && change->is_unconfirmed && !change->is_global && state->hash &&
+            !streq(state->hash, change->replaces))
+                return HEALTH_STARTING;
+        return health;
+}
+
 static void examine_health(Change *change, const Snapshot *snapshot) {
         const Expectation expectation = change_expectation(change);
         const UnitState *best = states_find(&snapshot->states, change->name, change->machine);
@@ -191,15 +201,15 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         size_t n_states;
         const UnitState *states = states_of_unit(&snapshot->states, change->name, &n_states);
 
+        change->is_marked = listed && listed->has_failed;
+        change->is_unconfirmed = listed && listed->healthy_ms > 0;
         change->has_state = best;
-        change->health = best ? unit_state_health(best, expectation).health
+        change->health = best                            ? change_health(change, best)
                          : expectation == EXPECT_NOTHING ? HEALTH_IDLE
                                                          : HEALTH_WAITING;
         for (size_t i = 0; !change->machine && i < n_states; i++)
                 change->has_failed |= health_is_failing(
                         unit_state_health(&states[i], expectation).health);
-        change->is_marked = listed && listed->has_failed;
-        change->is_unconfirmed = listed && listed->healthy_ms > 0;
 }
 
 static bool does_its_work(const Change *change, bool was_global) {

@@ -122,6 +122,9 @@ static inline UnitChange change_cost(const Change *change) {
 /* What is expected of the unit with its present content. */
 Expectation change_expectation(const Change *change);
 
+/* How the unit fares with its present content, by one of its states. */
+Health change_health(const Change *change, const UnitState *state);
+
 /* A pod is up only while one of its containers is. `own` is its own health; other units get that back. */
 Health change_pod_health(const Change *change, Health own, const Page *states);
 

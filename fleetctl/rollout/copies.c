@@ -122,6 +122,18 @@ int step_add_machine(Step *step, const char *machine, Health health) {
         return 0;
 }
 
+void step_move_last_machine(Step *step, size_t i_machine) {
+        Copy *first = step_copy(step, i_machine),
+             *last = &step->copies.items[step->copies.n_items - 1];
+
+        for (size_t i = 0; i < copies_per_machine(step); i++) {
+                const Copy moved = *last;
+
+                memmove(first + 1, first, (size_t)(last - first) * sizeof(*first));
+                *first = moved;
+        }
+}
+
 void step_set_stage(Step *step, size_t begin, size_t end, CopyStage stage) {
         for (size_t i = begin * copies_per_machine(step); i < end * copies_per_machine(step); i++)
                 step->copies.items[i].stage = stage;
@@ -200,6 +212,14 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
         }
 }
 
+/* Where the former content had failed, it is awaited only if it takes the place of a copy that may run. Where it
+ * was not at all, it may not even fit. */
+static bool awaits_former(const Copy *copy) {
+        if (copy->was_deferred)
+                return copy->wait.end == WAIT_END_NONE || copy->wait.end == WAIT_END_REACHED;
+        return copy->health != HEALTH_IDLE && copy->health != HEALTH_WAITING;
+}
+
 void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms) {
         for (size_t i = begin; i < end; i++) {
                 Copy *copy = step_copy(step, i);
@@ -207,13 +227,7 @@ void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms
 
                 copy->healthy_ms = healthy_ms;
                 copy->wait.unit.must_run &= health_is_up(copy->health);
-                /* The former content did not run on this machine, and may not even fit it. If it had
-                 * failed there, it is awaited only where it takes the place of a copy that may run. */
-                if (is_global &&
-                    (copy->was_deferred
-                             ? copy->wait.end != WAIT_END_NONE && copy->wait.end != WAIT_END_REACHED
-                             : !health_is_up(copy->health) && !health_is_failing(copy->health) &&
-                                       copy->health != HEALTH_STARTING))
+                if (is_global && !awaits_former(copy))
                         copy->stage = STAGE_UNTOUCHED;
                 else
                         copy_await(copy, healthy_ms, is_global);

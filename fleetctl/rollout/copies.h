@@ -34,6 +34,9 @@ void copy_conclude(Copy *copy);
 /* Append the copies of the step's unit and its containers on one machine, or with NULL anywhere. Returns 0 or -ENOMEM. */
 int step_add_machine(Step *step, const char *machine, Health health);
 
+/* Put the machine that was added last at this position. */
+void step_move_last_machine(Step *step, size_t i_machine);
+
 /* The number of the step's machines, and the copy of its own unit on one of them. */
 size_t step_count_machines(const Step *step);
 Copy *step_copy(const Step *step, size_t i_machine);

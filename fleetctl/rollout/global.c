@@ -87,26 +87,47 @@ static int add_machine(Step *step, const char *machine, const Page *states, cons
         return 0;
 }
 
-int global_take_machines(Step *step, const StrList *machines, const Page *states) {
+/* A machine that has joined before the last one has got the new content without a turn, and is awaited. The others
+ * get a turn. */
+static int add_joined(Step *step, const RolloutPolicy *policy, const char *machine,
+                      const Page *states) {
+        Global *global = &step->global;
+        size_t i = 0;
+        int r = add_machine(step, machine, states, NULL);
+
+        if (r < 0 || strcmp(machine, global->stored_upto) > 0)
+                return r;
+        while (strcmp(machine_id(step, i), machine) < 0)
+                i++;
+        step_move_last_machine(step, i);
+        global->i_turn += i < global->i_turn;
+        global->n_kept += i < global->n_kept;
+        step_await(step, policy, i, i + 1);
+        return 0;
+}
+
+int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                         const Page *states) {
         _cleanup_(strlist_done) StrList sorted = { 0 };
         _cleanup_(copies_done) Copies known = { 0 };
-        const char *last = "";
+        const bool is_ending = step->global.phase == GLOBAL_ENDING;
         int r = strlist_copy(machines, &sorted);
 
         if (sorted.n_items > 0)
                 qsort(sorted.items, sorted.n_items, sizeof(char *), compare_ids);
-        /* Those that have joined before the last one have got the new content already. */
-        if (step->global.phase == GLOBAL_ENDING)
-                last = step->global.stored_upto;
-        else {
+        if (!is_ending) {
                 known = step->copies;
                 step->copies = (Copies){ 0 };
                 step->global.n_reached = 0;
         }
-        for (size_t i = 0; r == 0 && i < sorted.n_items; i++)
-                if (strcmp(sorted.items[i], last) > 0)
-                        r = add_machine(step, sorted.items[i], states,
-                                        find_copy(&known, sorted.items[i]));
+        for (size_t i = 0; r == 0 && i < sorted.n_items; i++) {
+                const char *machine = sorted.items[i];
+
+                if (!is_ending)
+                        r = add_machine(step, machine, states, find_copy(&known, machine));
+                else if (!find_copy(&step->copies, machine))
+                        r = add_joined(step, policy, machine, states);
+        }
 
         /* No copy runs that could be spared. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
@@ -222,7 +243,8 @@ static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         unit.options = is_revert(step) ? step->former : unit.options;
         unit.former = global->former;
         unit.upto = global->upto;
-        unit.replaces_upto = global->stored_upto;
+        /* Another command may have begun the same update, and be further by now. */
+        unit.replaces_upto = global->stored_upto ?: "none";
         global->stored_upto = global->upto;
 
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
@@ -284,7 +306,8 @@ static int revert_all(Step *step, const RolloutPolicy *policy, Requests *request
                 return 0;
 
         for (size_t i = 0; i < step_count_machines(step); i++)
-                step_copy(step, i)->was_deferred |= step_copy(step, i)->stage == STAGE_FAILED;
+                step_copy(step, i)->was_deferred = step_copy(step, i)->stage == STAGE_FAILED ||
+                                                   step_copy(step, i)->stage == STAGE_EXCUSED;
         step->state = STEP_REVERTING;
         step->former = change->current->options;
         memcpy(step->global.former, change->becomes, UNIT_HASH_BYTES);

@@ -10,7 +10,8 @@ int global_init(Step *step);
 
 /* As step_advance() and step_take_machines(). */
 int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
-int global_take_machines(Step *step, const StrList *machines, const Page *states);
+int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                         const Page *states);
 
 /* Has it copies whose turn is yet to come? Then note how they fare by now. */
 bool global_is_observed(const Step *step);

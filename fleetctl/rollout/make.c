@@ -22,6 +22,7 @@ void rollout_done(Rollout *rollout) {
         hash_map_done(&rollout->services_by_name);
         free(rollout->steps);
         free(rollout->services);
+        free(rollout->later);
         *rollout = (Rollout){ 0 };
 }
 
@@ -108,6 +109,10 @@ static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         Service *service;
         int r = find_service(rollout, change->name, &service);
 
+        if (r == 0 && change->kind == CHANGE_LATER && !change->is_global &&
+            change_expectation(change) == EXPECT_START)
+                rollout->later[rollout->n_later++] = (Later){ change, service,
+                                                              health_is_failing(change->health) };
         if (r < 0 || change->kind == CHANGE_PRUNE || change->kind == CHANGE_LATER ||
             (change->kind == CHANGE_NONE && !service->is_replaced && !change->is_marked))
                 return r;
@@ -235,8 +240,9 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
         *rollout = (Rollout){ .policy = policy,
                               .changes = changes,
                               .steps = calloc(changes->n_items + 1, sizeof(Step)),
-                              .services = calloc(changes->n_items + 1, sizeof(Service)) };
-        if (!rollout->steps || !rollout->services)
+                              .services = calloc(changes->n_items + 1, sizeof(Service)),
+                              .later = calloc(changes->n_items + 1, sizeof(Later)) };
+        if (!rollout->steps || !rollout->services || !rollout->later)
                 return -ENOMEM;
 
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {

@@ -13,6 +13,10 @@ typedef struct Observer {
         bool has_news;
 } Observer;
 
+static bool has_period(const Copy *copy) {
+        return copy->healthy_ms > 0 || copy->wait.unit.must_run;
+}
+
 /* Must the copy go on as it has passed? One that runs on with the process that it had is not the rollout's doing. */
 static bool is_watched(const Step *step, const Copy *copy) {
         const Change *change = step->change;
@@ -26,7 +30,17 @@ static bool is_watched(const Step *step, const Copy *copy) {
         if (change->kind == CHANGE_CONTENT && change->runs && !change->may_move &&
             change->difference == UNIT_CHANGE_NOTHING && !change->current->former)
                 return false;
-        return copy->healthy_ms > 0 || copy->wait.unit.must_run;
+        return has_period(copy) ||
+               (change->kind == CHANGE_CREATE && change->workload == WORKLOAD_SERVICE &&
+                copy->goal == JOB_STATE_LAUNCHED);
+}
+
+static Expectation expectation_of(const Copy *copy) {
+        if (!has_period(copy))
+                return EXPECT_START;
+        /* A deferred copy may have found a machine, and not be started yet. */
+        return copy->wait.unit.must_run && copy->stage == STAGE_PASSED ? EXPECT_RUNNING
+                                                                       : EXPECT_STABLE;
 }
 
 static bool is_observed(const Step *step, const RolloutPolicy *policy) {
@@ -75,15 +89,13 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         const UnitState *state = states_find(observer->states, unit->name, unit->machine_id);
         HealthVerdict verdict = { HEALTH_WAITING };
 
-        /* Somebody else has changed it since, which send.c notices. */
-        if (state && unit->name == step->change->name &&
-            !streq_optional(state->hash, step->change->becomes))
-                return;
-        /* A deferred copy may have found a machine, and not be started yet. */
         if (state)
-                verdict = unit_state_health(state, unit->must_run && copy->stage == STAGE_PASSED
-                                                           ? EXPECT_RUNNING
-                                                           : EXPECT_STABLE);
+                verdict = unit_state_health(state, expectation_of(copy));
+        /* Somebody else has changed it since, which send.c notices. A restart is for any content. */
+        if (state && unit->name == step->change->name &&
+            !streq_optional(state->hash, step->change->becomes) &&
+            (step->change->kind != CHANGE_RESTART || verdict.health != HEALTH_FAILED))
+                return;
         copy->was_seen |= state != NULL;
 
         if (verdict.health == HEALTH_FAILED) {
@@ -117,7 +129,6 @@ static bool has_run_in_progress(const Page *states, const char *name) {
 
 static void observe_step(Observer *observer, Step *step) {
         const Change *change = step->change;
-        const Expectation expectation = change_expectation(change);
         Copy *polled = copies_find(&step->others, STAGE_POLLED);
 
         if (polled && !has_run_in_progress(observer->states, change->name)) {
@@ -129,10 +140,9 @@ static void observe_step(Observer *observer, Step *step) {
                                                      change->machine);
 
                 if (state || step->has_state)
-                        step->health = state ? change_pod_health(
-                                                       change,
-                                                       unit_state_health(state, expectation).health,
-                                                       observer->states)
+                        step->health = state ? change_pod_health(change,
+                                                                 change_health(change, state),
+                                                                 observer->states)
                                              : HEALTH_WAITING;
                 step->has_state = state;
         }
@@ -143,12 +153,23 @@ static void observe_step(Observer *observer, Step *step) {
                 global_observe(step, observer->states);
 }
 
+static bool is_down(const Change *change, const Page *states) {
+        const UnitState *state = states_find(states, change->name, change->machine);
+
+        return state && !change->is_global && change_expectation(change) == EXPECT_START &&
+               health_is_failing(unit_state_health(state, EXPECT_START).health);
+}
+
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
                      void *userdata) {
         Observer observer = { states, on_failure, userdata };
 
-        FOREACH_STEP (step, rollout)
+        FOREACH_STEP (step, rollout) {
                 if (is_observed(step, rollout->policy))
                         observe_step(&observer, step);
+                step->is_down = is_down(step->change, states);
+        }
+        for (size_t i = 0; i < rollout->n_later; i++)
+                rollout->later[i].is_down = is_down(rollout->later[i].change, states);
         return observer.has_news;
 }

@@ -25,6 +25,8 @@ static bool is_under_way(const Step *step) {
 static bool has_left_down(const Step *step) {
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
 
+        if (step_has_ended(step) && step->is_down)
+                return true;
         if (step->state == STEP_LEFT)
                 return health_is_failing(step->health) &&
                        change_expectation(step->change) == EXPECT_START;
@@ -42,7 +44,7 @@ static void count(Rollout *rollout) {
         for (Service *service = rollout->services;
              service < rollout->services + rollout->n_services; service++) {
                 memset(service->n_open, 0, sizeof(service->n_open));
-                service->n_up = service->n_busy = 0;
+                service->n_up = service->n_busy = service->n_later_down = 0;
                 service->group->is_broken |= service->has_failed;
         }
         FOREACH_STEP (step, rollout) {
@@ -51,6 +53,15 @@ static void count(Rollout *rollout) {
                 service->n_open[rank_of(step, rollout->policy)] += !step_has_ended(step);
                 service->n_up += is_up(step);
                 service->group->n_busy += is_under_way(step) || has_left_down(step);
+        }
+        for (size_t i = 0; i < rollout->n_later; i++) {
+                const Later *later = &rollout->later[i];
+
+                if (!later->is_down)
+                        continue;
+                later->service->later_down = later->change->name;
+                later->service->n_later_down++;
+                later->service->group->n_busy++;
         }
         /* Replicas that stay as they are have no steps. */
         for (size_t i = 0; i < rollout->n_services; i++)
@@ -83,6 +94,9 @@ static bool is_hopeless(const Rollout *rollout, const Step *step, bool has_failu
             (rollout->policy->on_failure == FAILURE_STOPS_ALL || change->predecessors.n_items > 0))
                 return true;
         if (step->service->group->is_broken || change->unfinished_job)
+                return true;
+        if (step->service->n_later_down >= step->n_parallel &&
+            step_is_at_stake(step, rollout->policy))
                 return true;
         for (size_t i = 0; i < step->n_dependencies; i++) {
                 const Step *other = step->dependencies[i].step;

@@ -14,6 +14,13 @@
 
 #include "fleetctl/rollout/step.h"
 
+/* A launched instance that is left for after the canaries. It has no step, but counts while it is down. */
+typedef struct Later {
+        const Change *change; /* borrowed */
+        Service *service;
+        bool is_down; /* as in Step */
+} Later;
+
 /* A zeroed one is empty. */
 typedef struct Rollout {
         const RolloutPolicy *policy; /* borrowed */
@@ -22,6 +29,8 @@ typedef struct Rollout {
         size_t n_steps;
         Service *services; /* owned array */
         size_t n_services;
+        Later *later; /* owned array */
+        size_t n_later;
         HashMap steps_by_name, services_by_name;
         size_t n_turns;         /* how often steps have begun */
         bool has_further_turns; /* steps were waiting when it stopped */

@@ -65,6 +65,32 @@ static bool is_swap(const Step *step) {
         return step->change->predecessors.n_items > 0;
 }
 
+/* If systemd reloads a running unit and misses the present command in the new file, it skips the rest of the list. */
+static bool has_several_commands(const UnitFile *file) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+
+                if (begins_with(option->name, "ExecStart"))
+                        n += strstr(option->value, " ; ") ? 2 : 1;
+        }
+        return n > 1;
+}
+
+/* Would the request end a run in progress, if there is one? */
+static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
+        return policy->runs != RUNS_MAY_END &&
+               (change->kind == CHANGE_CONTENT || change->kind == CHANGE_STATE) &&
+               (change->former_workload == WORKLOAD_JOB ||
+                change->former_workload == WORKLOAD_TRIGGERED) &&
+               (!step->keeps_running || change->may_move ||
+                (change->difference == UNIT_CHANGE_RESTART &&
+                 has_several_commands(change->current->options)));
+}
+
 /* --- requests --- */
 
 /* A service that its socket has started, or has tried to, is started again. An idle one is not. */
@@ -130,10 +156,14 @@ static bool may_lack_machine(const Step *step) {
 
 static int request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
-        const Unit unit = step_request(step, policy, step->health);
         const bool needs_request = change->kind != CHANGE_NONE && change->kind != CHANGE_AWAIT;
-        int r = needs_request ? requests_add(requests, step, REQUEST_CHANGE, &unit) : 0;
+        Unit unit = step_request(step, policy, step->health);
+        int r;
 
+        /* The run that was awaited must still be the last one. */
+        if (would_end_run(step, policy))
+                unit.replaces_generation = change->current->generation;
+        r = needs_request ? requests_add(requests, step, REQUEST_CHANGE, &unit) : 0;
         step->is_requested |= needs_request;
         /* A job that is only given its content has no outcome that the rollback could answer for. */
         if (policy->no_block || change->kind == CHANGE_SET ||
@@ -205,32 +235,6 @@ static int request_predecessors(Step *step, const Changes *changes, bool is_retu
                 r = requests_add(requests, step, REQUEST_OTHER, &unit);
         }
         return r;
-}
-
-/* If systemd reloads a running unit and misses the present command in the new file, it skips the rest of the list. */
-static bool has_several_commands(const UnitFile *file) {
-        size_t n = 0;
-
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-
-                if (begins_with(option->name, "ExecStart"))
-                        n += strstr(option->value, " ; ") ? 2 : 1;
-        }
-        return n > 1;
-}
-
-/* Would the request end a run in progress, if there is one? */
-static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
-        const Change *change = step->change;
-
-        return policy->runs != RUNS_MAY_END &&
-               (change->kind == CHANGE_CONTENT || change->kind == CHANGE_STATE) &&
-               (change->former_workload == WORKLOAD_JOB ||
-                change->former_workload == WORKLOAD_TRIGGERED) &&
-               (!step->keeps_running || change->may_move ||
-                (change->difference == UNIT_CHANGE_RESTART &&
-                 has_several_commands(change->current->options)));
 }
 
 static int await_run(Step *step) {
@@ -492,7 +496,7 @@ int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *m
                 return 0;
         }
         if (step->global.phase != GLOBAL_NONE)
-                return global_take_machines(step, machines, states);
+                return global_take_machines(step, policy, machines, states);
 
         for (size_t i = 0; r == 0 && i < machines->n_items; i++) {
                 const UnitState *state = states_find(states, step->change->name,

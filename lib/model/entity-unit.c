@@ -52,6 +52,8 @@ void unit_write(const Unit *unit, JsonOut *out) {
         json_out_string(out, "desiredState", unit->desired_state);
         json_out_true(out, "failed", unit->has_failed);
         json_out_string(out, "former", unit->former);
+        if (unit->generation > 0)
+                json_out_number(out, "generation", unit->generation);
         if (unit->healthy_ms > 0)
                 json_out_number(out, "healthyMs", unit->healthy_ms);
         json_out_true(out, "keepRunning", unit->keeps_running);
@@ -60,6 +62,8 @@ void unit_write(const Unit *unit, JsonOut *out) {
         if (unit->options && unit->options->n_options > 0)
                 unit_options_write(unit->options, out);
         json_out_string(out, "replaces", unit->replaces);
+        if (unit->replaces_generation > 0)
+                json_out_number(out, "replacesGeneration", unit->replaces_generation);
         json_out_string(out, "replacesUpto", unit->replaces_upto);
         json_out_true(out, "restart", unit->restart);
         if (unit->set)
@@ -146,6 +150,11 @@ static int unit_read_update(const json_t *object, Unit *unit, Diag *diag) {
                 r = json_in_get_bool(object, "keepRunning", &unit->keeps_running, diag);
         if (r == 0)
                 r = json_in_get_bool(object, "startOnce", &unit->starts_once, diag);
+        if (r == 0)
+                r = json_in_get_number(object, "generation", &unit->generation, diag);
+        if (r == 0)
+                r = json_in_get_number(object, "replacesGeneration", &unit->replaces_generation,
+                                       diag);
         return r;
 }
 

@@ -56,10 +56,13 @@ typedef struct Unit {
         /* Our additions for updates (docs/api.md). */
         uint32_t
                 healthy_ms; /* "healthyMs": how long the request is watched; in replies, until its verdict */
-        bool keeps_running; /* "keepRunning", in requests: new content starts and stops nothing */
-        bool starts_once;   /* "startOnce", in requests: start it, although it stays loaded */
-        bool has_failed;    /* "failed", in replies: the last update to this content has failed */
-        bool must_run;      /* "mustRun", in waits: it has failed if it ends */
+        bool keeps_running;  /* "keepRunning", in requests: new content starts and stops nothing */
+        bool starts_once;    /* "startOnce", in requests: start it, although it stays loaded */
+        bool has_failed;     /* "failed", in replies: the last update to this content has failed */
+        bool must_run;       /* "mustRun", in waits: it has failed if it ends */
+        uint64_t generation; /* in replies, on request: of the last request; 0 = not known */
+        uint64_t
+                replaces_generation; /* "replacesGeneration", in requests: the same, or 0 for any */
 } Unit;
 
 /* Free the members and zero them; append as JSON; read from JSON. As described above. */

@@ -69,6 +69,21 @@ test('sim update-table',
 simulate_updates = executable('simulate-updates', 'simulate-updates.c', 'update-story.c', 'update-check.c',
   dependencies: sim_ctl, include_directories: root)
 test('sim update stories', simulate_updates, args: ['--seeds', '200'], suite: 'sim', timeout: 240)
+foreach fault, seed : {
+  'an instance fails beside the canaries': '459697201',
+  'two commands begin the update of a global unit': '459696702',
+  'a global copy has recovered before the revert': '459701135',
+  'the former content of a global unit had ended': '459700843',
+  'a machine returns during the update of a global unit': '459701417',
+  'a restarted copy fails with other content': '459704553',
+  'a new unit fails while others start': '501059021',
+  'no machine has reported a new global unit yet': '501061121',
+  'another apply runs the job meanwhile': '501064827',
+  'a reverted replica fails while others are reverted': '1397200550',
+  'a machine has not reported the update by another apply': '1397197710',
+}
+  test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
+endforeach
 
 # What a cluster writes in a few scenes, line by line.
 test('sim transcripts',

@@ -124,6 +124,17 @@ void update_check_request(Ctl *ctl, const char *method, const char *target, cons
 
 /* Promise 1 */
 
+/* A socket stops its service in order to start. */
+static bool is_stopped_by_socket(const UpdateStory *story, Copy copy) {
+        const Process *process = site_process(&story->site, copy);
+
+        return kind_of(story, copy) == SERVICE_SOCKET && process->event == FAKE_STOPPED &&
+               process->ready_us > 0 &&
+               fake_machine_unit_is_active(
+                       story->site.sim.machines[copy.machine].fake,
+                       site_unit(&story->site, copy.service, copy.replica, "socket").text);
+}
+
 /* Is this copy down, and could the command know that when it made this request? What it has stopped
  * itself it knows at once. */
 static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *request) {
@@ -144,7 +155,8 @@ static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *re
                 return false;
         /* One that waits for a client is not down. */
         if (kind_of(story, copy) == SERVICE_SOCKET &&
-            (past->by != request->by || process->event == FAKE_FINISHED))
+            (past->by != request->by || process->event == FAKE_FINISHED ||
+             is_stopped_by_socket(story, copy)))
                 return false;
         return (is_being_replaced && past->down_us == past->stopped_us) ||
                past->down_us + REPORT_US <= request->at_us;
@@ -410,12 +422,11 @@ static bool seems_well(UpdateStory *story, Copy copy, const UpdateCommand *comma
                 return true;
         if (process->program == 0 || (program > 0 && process->program != program))
                 return false;
-        /* A socket stops its service in order to start. */
-        if (is_socket && process->event == FAKE_STOPPED &&
-            fake_machine_unit_is_active(
-                    story->site.sim.machines[copy.machine].fake,
-                    site_unit(&story->site, copy.service, copy.replica, "socket").text) &&
-            process->ready_us > 0)
+        if (is_stopped_by_socket(story, copy))
+                return true;
+        /* Its machine has reported the clean end, which takes the place of the healthy period. */
+        if (is_socket && process->event == FAKE_FINISHED &&
+            process->event_us < story->lost_us[copy.machine])
                 return true;
         /* Silence is not health: a replacement must have had its healthy period on a machine that is heard. */
         if (is_replacement && update_check_is_away(story, copy.machine) &&

@@ -216,6 +216,21 @@ START_TEST(test_same_change_twice) {
 }
 END_TEST
 
+START_TEST(test_replaced_generation) {
+        static const char again[] = "{\"desiredState\":\"launched\",\"replacesGeneration\":2}";
+        Fixture *f = fixture_new(100);
+
+        expect(f, "PUT", UNIT, "{\"desiredState\":\"launched\"," OPTIONS("/bin/1") "}", 201, "");
+        expect(f, "GET", UNIT "?generations=true", NULL, 200,
+               "{\"currentState\":\"inactive\",\"desiredState\":\"launched\",\"generation\":2,"
+               "\"name\":\"a.service\"," OPTIONS("/bin/1") "}");
+        expect(f, "PUT", UNIT, again, 204, "");
+        expect(f, "PUT", UNIT, again, 409,
+               ERROR(409, "somebody else has started or stopped it meanwhile"));
+        fixture_free(f);
+}
+END_TEST
+
 /* A file of one byte too many is refused before anything else is looked at. */
 static void expect_too_large(Fixture *f, const char *path) {
         char *text = malloc(ATTACHED_MAX_BYTES + 2);
@@ -386,6 +401,7 @@ int main(void) {
                 test_too_many_in_a_set,    test_versions_attached_file,
                 test_many_former_contents, test_versions_of_a_namesake,
                 test_set_and_state,        test_new_content_overtakes_a_removal,
+                test_replaced_generation,
         };
 
         return tests_run("api versions", tests, ELEMENTSOF(tests));
