@@ -145,8 +145,7 @@ static bool is_condition(const UnitOption *option) {
         return begins_with(option->name, "Condition") || streq(option->name, "ExecCondition");
 }
 
-/* Has `file` a condition that `other` lacks? `other` may be NULL. */
-static bool has_other_condition(const UnitFile *file, const UnitFile *other) {
+bool file_has_other_condition(const UnitFile *file, const UnitFile *other) {
         for (size_t i = 0; file && i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
                 bool is_shared = false;
@@ -170,9 +169,9 @@ static bool must_run(const Step *step, const Copy *copy) {
         /* A new condition is one way to take a global unit off some machines. */
         if (health_is_up(copy->health))
                 return !change->is_global ||
-                       !has_other_condition(change->file,
-                                            change->current ? change->current->options : NULL);
-        if (has_other_condition(change->file, NULL))
+                       !file_has_other_condition(change->file,
+                                                 change->current ? change->current->options : NULL);
+        if (file_has_other_condition(change->file, NULL))
                 return false;
         /* It shows what the running replicas would do; or it has ended in an update before. */
         return (service->is_replaced && service->had_replicas) ||

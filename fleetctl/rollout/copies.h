@@ -41,6 +41,9 @@ void step_move_last_machine(Step *step, size_t i_machine);
 size_t step_count_machines(const Step *step);
 Copy *step_copy(const Step *step, size_t i_machine);
 
+/* Has `file` a condition that `other` lacks? Both may be NULL. */
+bool file_has_other_condition(const UnitFile *file, const UnitFile *other);
+
 /* Await the copies on the machines from `begin` to `end`, which have been given the new content; or the former one. */
 void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t end);
 void step_await_former(Step *step, size_t begin, size_t end, uint32_t healthy_ms);

@@ -153,11 +153,17 @@ static void observe_step(Observer *observer, Step *step) {
                 global_observe(step, observer->states);
 }
 
-static bool is_down(const Change *change, const Page *states) {
+/* With `may_end`, a clean end does not count. Nor does it where a condition may have skipped the unit. */
+static bool is_down(const Change *change, const Page *states, bool may_end) {
         const UnitState *state = states_find(states, change->name, change->machine);
+        const Health health = state ? unit_state_health(state, EXPECT_START).health
+                                    : HEALTH_WAITING;
 
-        return state && !change->is_global && change_expectation(change) == EXPECT_START &&
-               health_is_failing(unit_state_health(state, EXPECT_START).health);
+        if (change->is_global || change_expectation(change) != EXPECT_START)
+                return false;
+        return health_is_failing(health) ||
+               (health == HEALTH_ENDED && !may_end &&
+                !file_has_other_condition(change->current->options, NULL));
 }
 
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,
@@ -167,9 +173,9 @@ bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_f
         FOREACH_STEP (step, rollout) {
                 if (is_observed(step, rollout->policy))
                         observe_step(&observer, step);
-                step->is_down = is_down(step->change, states);
+                step->is_down = is_down(step->change, states, step->state == STEP_DONE);
         }
         for (size_t i = 0; i < rollout->n_later; i++)
-                rollout->later[i].is_down = is_down(rollout->later[i].change, states);
+                rollout->later[i].is_down = is_down(rollout->later[i].change, states, false);
         return observer.has_news;
 }

@@ -154,14 +154,22 @@ static bool may_lack_machine(const Step *step) {
                !step->has_state && !is_swap(step);
 }
 
+static bool takes_no_turn_as_loaded(const Step *step, const RolloutPolicy *policy) {
+        const Change *change = step->change;
+
+        return policy->order == ROLLOUT_BY_DEPENDENCIES && change->kind == CHANGE_CONTENT &&
+               change->desired == JOB_STATE_LAUNCHED &&
+               unit_desired(change->current) != JOB_STATE_LAUNCHED;
+}
+
 static int request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
         const bool needs_request = change->kind != CHANGE_NONE && change->kind != CHANGE_AWAIT;
         Unit unit = step_request(step, policy, step->health);
         int r;
 
-        /* The run that was awaited must still be the last one. */
-        if (would_end_run(step, policy))
+        /* Nothing runs that has not been seen: no further run, and no replica that was only loaded. */
+        if (would_end_run(step, policy) || takes_no_turn_as_loaded(step, policy))
                 unit.replaces_generation = change->current->generation;
         r = needs_request ? requests_add(requests, step, REQUEST_CHANGE, &unit) : 0;
         step->is_requested |= needs_request;
@@ -245,7 +253,6 @@ static int await_run(Step *step) {
                 return -ENOMEM;
         copy_await(copy, 0, true);
         copy->wait.voice = WAIT_SAYS_TIMEOUTS;
-        copy->wait.ends_unplaced = true;
         /* A wait also knows of a run that has been requested and has not begun. */
         if (change->former_workload != WORKLOAD_JOB || !change->current->machine_id)
                 copy->stage = STAGE_POLLED;

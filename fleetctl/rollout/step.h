@@ -135,8 +135,8 @@ struct Step {
         uint32_t healthy_ms;
         uint64_t timeout_ms; /* 0 = none */
         size_t n_parallel;
-        bool has_state; /* a machine reported it when it was last seen untouched */
-        bool is_down;   /* it had failed when the states were last read, with whatever content */
+        bool has_state;     /* a machine reported it when it was last seen untouched */
+        bool is_down;       /* it was down when the states were last read, with whatever content */
         bool keeps_running; /* change_keeps_running(), if the policy allows */
         bool is_staged;     /* it is new, and only loaded until its turn comes */
         bool is_requested;  /* the cluster has been asked for its change, or for its loading */
@@ -167,7 +167,7 @@ struct Service {
         /* Counted again for each decision. */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
         size_t n_up;
-        size_t n_later_down; /* instances that have failed, and are left for after the canaries... */
+        size_t n_later_down; /* instances that are down, and are left for after the canaries... */
         const char *later_down; /* ...and the name of one; it stays, for the summary */
         size_t n_busy;  /* of a group: steps that are under way, or have left their unit down */
         bool is_broken; /* a group with a service that has failed */

@@ -81,6 +81,9 @@ foreach fault, seed : {
   'another apply runs the job meanwhile': '501064827',
   'a reverted replica fails while others are reverted': '1397200550',
   'a machine has not reported the update by another apply': '1397197710',
+  'a job is between two machines': '90283819',
+  'another apply launches what was loaded': '90286993',
+  'a reverted replica ends while others are reverted': '90281106',
 }
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach

@@ -469,8 +469,12 @@ static void check_replica(UpdateStory *story, const UpdateCommand *command, Copy
                 const bool was_well = !has_begun(story, copy, command) && process->ready_us > 0 &&
                                       (program == 0 || process->program == program) &&
                                       process->event_us + REPORT_US > command->began_us;
+                const UpdateCommand *last = past_of(story, copy)->by;
+                const bool is_taken_over = last && last != command &&
+                                           process->began_us > command->began_us &&
+                                           command->verb == UPDATE_RESTART;
 
-                if (was_well || seems_well(story, copy, command, program))
+                if (was_well || is_taken_over || seems_well(story, copy, command, program))
                         is_well = true;
                 else if (is_judged && (has_begun(story, copy, command) || is_global ||
                                        are_all_steady(story, command->began_us)))
