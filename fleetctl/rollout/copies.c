@@ -201,7 +201,8 @@ void step_await(Step *step, const RolloutPolicy *policy, size_t begin, size_t en
         for (size_t i = begin; i < end; i++) {
                 Copy *copy = step_copy(step, i);
 
-                copy->healthy_ms = is_started(step, copy) ? step->healthy_ms : 0;
+                copy->is_started = is_started(step, copy);
+                copy->healthy_ms = copy->is_started ? step->healthy_ms : 0;
                 copy->wait.unit.must_run = policy->is_update && must_run(step, copy);
                 if (copy->was_deferred)
                         copy->stage = STAGE_DEFERRED;

@@ -118,7 +118,7 @@ int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList 
         if (!is_ending) {
                 known = step->copies;
                 step->copies = (Copies){ 0 };
-                step->global.n_reached = 0;
+                step->global.n_reached = step->global.i_turn = 0;
         }
         for (size_t i = 0; r == 0 && i < sorted.n_items; i++) {
                 const char *machine = sorted.items[i];
@@ -466,8 +466,14 @@ static int complete_turn(Step *step, const RolloutPolicy *policy, Requests *requ
  * where that runs. If that would stop too many copies at once, the other one is first given to all machines. */
 static int make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
         const Global *global = &step->global;
+        const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         size_t n_up = 0;
 
+        /* Silence says nothing about a content, so there is no telling which one should go. */
+        if (failed && failed->wait.end == WAIT_END_SILENT) {
+                step->global.phase = GLOBAL_TAKING_BACK;
+                return fail(step, policy, requests);
+        }
         forget_turn(step);
         if (global->phase == GLOBAL_COMPLETING)
                 return has_failed ? begin(step, policy, requests)

@@ -31,8 +31,7 @@ static bool is_watched(const Step *step, const Copy *copy) {
             change->difference == UNIT_CHANGE_NOTHING && !change->current->former)
                 return false;
         return has_period(copy) ||
-               (change->kind == CHANGE_CREATE && change->workload == WORKLOAD_SERVICE &&
-                copy->goal == JOB_STATE_LAUNCHED);
+               (copy->is_started && step->is_requested && change->workload != WORKLOAD_JOB);
 }
 
 static Expectation expectation_of(const Copy *copy) {
@@ -153,17 +152,19 @@ static void observe_step(Observer *observer, Step *step) {
                 global_observe(step, observer->states);
 }
 
-/* With `may_end`, a clean end does not count. Nor does it where a condition may have skipped the unit. */
-static bool is_down(const Change *change, const Page *states, bool may_end) {
+/* What has passed is down only if it fails. A clean end does not count where a condition may have skipped the unit. */
+static bool is_down(const Change *change, const Page *states, bool has_passed) {
         const UnitState *state = states_find(states, change->name, change->machine);
-        const Health health = state ? unit_state_health(state, EXPECT_START).health
-                                    : HEALTH_WAITING;
+        Health health;
 
-        if (change->is_global || change_expectation(change) != EXPECT_START)
+        if (!state || change->is_global || change_expectation(change) != EXPECT_START)
                 return false;
-        return health_is_failing(health) ||
-               (health == HEALTH_ENDED && !may_end &&
-                !file_has_other_condition(change->current->options, NULL));
+        health = unit_state_health(state, EXPECT_START).health;
+        if (has_passed || health_is_failing(health))
+                return health_is_failing(health);
+        if (health == HEALTH_ENDED)
+                return !file_has_other_condition(change->current->options, NULL);
+        return health == HEALTH_STARTING || health == HEALTH_STOPPING;
 }
 
 bool rollout_observe(Rollout *rollout, const Page *states, RolloutOnFailure on_failure,

@@ -130,7 +130,10 @@ static void leave_hopeless(Rollout *rollout) {
 static void revert_others(Rollout *rollout) {
         FOREACH_STEP (step, rollout) {
                 Service *group = step->service->group;
+                const bool has_found_machine = step->state == STEP_DEFERRED &&
+                                               step_copy(step, 0)->was_seen;
                 const bool is_at_stake = step_is_at_stake(step, rollout->policy) ||
+                                         has_found_machine ||
                                          (is_up(step) &&
                                           (step->change->desired == JOB_STATE_LAUNCHED ||
                                            step->change->workload == WORKLOAD_ON_DEMAND));

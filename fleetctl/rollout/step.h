@@ -35,6 +35,7 @@ typedef struct Copy {
         Health health;       /* when it was last seen untouched; up once it has passed */
         uint32_t healthy_ms; /* its period */
         bool was_seen;       /* a machine has reported it */
+        bool is_started;     /* the step's request starts it, if it is not running */
         bool was_deferred;
         uint64_t since_us; /* for await.c: when the wait for it began; 0 = not yet */
 } Copy;

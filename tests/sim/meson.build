@@ -84,6 +84,10 @@ foreach fault, seed : {
   'a job is between two machines': '90283819',
   'another apply launches what was loaded': '90286993',
   'a reverted replica ends while others are reverted': '90281106',
+  'a replica has found a machine before the revert': '537284798',
+  'a machine is lost while canaries are taken back': '537285159',
+  'a socket\'s service fails without a healthy period': '39299043',
+  'an instance beside the canaries is starting': '39301259',
 }
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach

@@ -66,6 +66,7 @@ int main(int argc, char **argv) {
                 return EXIT_FAILURE;
         }
 
+        (void)setvbuf(stdout, NULL, _IOLBF, 0); /* a crash must not swallow what was found */
         suite = suite_create("simulate-updates");
         tcase = tcase_create("stories");
         tcase_add_test(tcase, test_stories_of_updates);

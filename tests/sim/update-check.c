@@ -150,7 +150,8 @@ static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *re
             !is_steady(story, copy.machine, request->at_us))
                 return false;
         /* A copy of a global unit that had failed before its turn blocks nothing. */
-        if (kind_of(story, copy) == SERVICE_GLOBAL && process->event != FAKE_STOPPED &&
+        if (kind_of(story, copy) == SERVICE_GLOBAL &&
+            (process->event != FAKE_STOPPED || process->ready_us == 0) &&
             (past->by != request->by || !past->replaces_ready))
                 return false;
         /* One that waits for a client is not down. */
@@ -256,7 +257,8 @@ static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
         past->by = by;
         past->former = before->program;
         past->replaces_ready = follows_stop && before->ready_us > 0;
-        if (past->replaces_ready)
+        /* One that was still starting when fleetctl looked counts as down, and goes first. */
+        if (past->replaces_ready && before->ready_us + REPORT_US <= request_of(story, copy)->at_us)
                 check_replacement(story, copy, is_taken_back);
 }
 
