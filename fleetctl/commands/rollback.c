@@ -210,8 +210,8 @@ static bool has_sibling(const Folder *folder, size_t n_units, const char *name) 
         return false;
 }
 
-/* The other instances keep their content, but those that are down must be up before a running one is stopped. */
-static int want_down_siblings(Intent *intent) {
+/* The other instances keep their content, but must be up before a running one is stopped. */
+static int want_siblings(Intent *intent) {
         const Snapshot *cluster = &intent->cluster;
         const size_t n_listed = intent->folder.n_units;
         int r = 0;
@@ -222,9 +222,8 @@ static int want_down_siblings(Intent *intent) {
                 const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
 
                 if (state && unit->options && unit_name_is_instance(unit->name) &&
-                    unit_desired(unit) == JOB_STATE_LAUNCHED &&
-                    !health_is_up(unit_state_health(state, EXPECT_START).health) &&
-                    !folder_find(&listed, unit->name) && has_sibling(&listed, n_listed, unit->name))
+                    unit_desired(unit) == JOB_STATE_LAUNCHED && !folder_find(&listed, unit->name) &&
+                    has_sibling(&listed, n_listed, unit->name))
                         r = want(&intent->folder, unit, unit->options);
         }
         return r;
@@ -244,7 +243,7 @@ static int want_set(const Cli *cli, Intent *intent, Diag *diag) {
         print_untouched(&record, &intent->cluster);
         folder_sort(&intent->folder);
         r = scaled_adopt(&intent->folder, &intent->cluster, "");
-        return r < 0 ? r : want_down_siblings(intent);
+        return r < 0 ? r : want_siblings(intent);
 }
 
 /* --- the command --- */

@@ -381,6 +381,16 @@ static bool check_polled(Run *run) {
         return any;
 }
 
+/* Has a step failed that waits for nothing else? Then its revert comes before the other waits. */
+static bool has_revert_due(const Rollout *rollout) {
+        FOREACH_STEP (step, rollout)
+                if ((step->state == STEP_UNDER_WAY || step->state == STEP_DONE) &&
+                    copies_find(&step->copies, STAGE_FAILED) &&
+                    !copies_find(&step->copies, STAGE_AWAITED))
+                        return !rollout->is_stopped;
+        return false;
+}
+
 int run_await(Run *run, Diag *diag) {
         static const JobState goals[] = { JOB_STATE_INACTIVE, JOB_STATE_LOADED,
                                           JOB_STATE_LAUNCHED };
@@ -398,6 +408,8 @@ int run_await(Run *run, Diag *diag) {
                 if (r < 0)
                         return r;
                 has_waited |= r > 0;
+                if (r > 0 && has_revert_due(&run->rollout))
+                        break;
         }
         if (!has_waited)
                 patience_rest(SHARE_US / US_PER_MS / 4);

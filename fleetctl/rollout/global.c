@@ -423,8 +423,7 @@ static int restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machin
                                      .healthy_ms = whole.healthy_ms });
 }
 
-/* Is the step on its way to a content that is neither of the two in the cluster? */
-static bool is_making_way(const Step *step) {
+bool global_is_making_way(const Step *step) {
         const Global *global = &step->global;
 
         return global->phase == GLOBAL_COMPLETING ||
@@ -564,7 +563,7 @@ static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcom
 
         if (global->phase == GLOBAL_GIVING_BACK)
                 return advance_giving_back(step, policy, requests);
-        if (is_making_way(step))
+        if (global_is_making_way(step))
                 return make_way(step, policy, outcome == COPIES_FAILED, requests);
         if (outcome == COPIES_FAILED || step->copies.n_items == 0)
                 return fail(step, policy, requests);

@@ -13,6 +13,9 @@ int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
 int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
                          const Page *states);
 
+/* Is the step on its way to a content that is neither of the two in the cluster? */
+bool global_is_making_way(const Step *step);
+
 /* Has it copies whose turn is yet to come? Then note how they fare by now. */
 bool global_is_observed(const Step *step);
 void global_observe(Step *step, const Page *states);

@@ -23,7 +23,7 @@ static bool is_watched(const Step *step, const Copy *copy) {
 
         if ((step->state != STEP_UNDER_WAY && step->state != STEP_DONE &&
              step->state != STEP_DEFERRED) ||
-            step->global.phase == GLOBAL_TAKING_BACK ||
+            global_is_making_way(step) ||
             (copy->stage != STAGE_PASSED && copy->stage != STAGE_DEFERRED) ||
             (copy->stage == STAGE_DEFERRED && copy->was_deferred))
                 return false;
@@ -152,7 +152,7 @@ static void observe_step(Observer *observer, Step *step) {
                 global_observe(step, observer->states);
 }
 
-/* What has passed is down only if it fails. A clean end does not count where a condition may have skipped the unit. */
+/* A content that has passed is down only if it fails. A clean end does not count where a condition may have skipped the unit. */
 static bool is_down(const Change *change, const Page *states, bool has_passed) {
         const UnitState *state = states_find(states, change->name, change->machine);
         Health health;
@@ -160,7 +160,8 @@ static bool is_down(const Change *change, const Page *states, bool has_passed) {
         if (!state || change->is_global || change_expectation(change) != EXPECT_START)
                 return false;
         health = unit_state_health(state, EXPECT_START).health;
-        if (has_passed || health_is_failing(health))
+        if ((has_passed && streq_optional(state->hash, change->becomes)) ||
+            health_is_failing(health))
                 return health_is_failing(health);
         if (health == HEALTH_ENDED)
                 return !file_has_other_condition(change->current->options, NULL);

@@ -25,8 +25,6 @@ static bool is_under_way(const Step *step) {
 static bool has_left_down(const Step *step) {
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
 
-        if (step_has_ended(step) && step->is_down)
-                return true;
         if (step->state == STEP_LEFT)
                 return health_is_failing(step->health) &&
                        change_expectation(step->change) == EXPECT_START;
@@ -40,11 +38,17 @@ static bool is_up(const Step *step) {
         return step->state == STEP_DONE && step->copies.n_items > 0;
 }
 
+static void count_down(Service *group, const Change *change) {
+        group->down = change->name;
+        group->n_down++;
+        group->n_busy++;
+}
+
 static void count(Rollout *rollout) {
         for (Service *service = rollout->services;
              service < rollout->services + rollout->n_services; service++) {
                 memset(service->n_open, 0, sizeof(service->n_open));
-                service->n_up = service->n_busy = service->n_later_down = 0;
+                service->n_up = service->n_busy = service->n_down = 0;
                 service->group->is_broken |= service->has_failed;
         }
         FOREACH_STEP (step, rollout) {
@@ -52,17 +56,14 @@ static void count(Rollout *rollout) {
 
                 service->n_open[rank_of(step, rollout->policy)] += !step_has_ended(step);
                 service->n_up += is_up(step);
-                service->group->n_busy += is_under_way(step) || has_left_down(step);
+                if (step_has_ended(step) && step->is_down)
+                        count_down(service->group, step->change);
+                else
+                        service->group->n_busy += is_under_way(step) || has_left_down(step);
         }
-        for (size_t i = 0; i < rollout->n_later; i++) {
-                const Later *later = &rollout->later[i];
-
-                if (!later->is_down)
-                        continue;
-                later->service->later_down = later->change->name;
-                later->service->n_later_down++;
-                later->service->group->n_busy++;
-        }
+        for (size_t i = 0; i < rollout->n_later; i++)
+                if (rollout->later[i].is_down)
+                        count_down(rollout->later[i].service->group, rollout->later[i].change);
         /* Replicas that stay as they are have no steps. */
         for (size_t i = 0; i < rollout->n_services; i++)
                 rollout->services[i].n_up += rollout->services[i].had_replicas &&
@@ -95,7 +96,7 @@ static bool is_hopeless(const Rollout *rollout, const Step *step, bool has_failu
                 return true;
         if (step->service->group->is_broken || change->unfinished_job)
                 return true;
-        if (step->service->n_later_down >= step->n_parallel &&
+        if (step->service->group->n_down >= step->n_parallel &&
             step_is_at_stake(step, rollout->policy))
                 return true;
         for (size_t i = 0; i < step->n_dependencies; i++) {

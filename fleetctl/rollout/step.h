@@ -168,10 +168,10 @@ struct Service {
         /* Counted again for each decision. */
         size_t n_open[_RANK_MAX]; /* steps that wait or are under way */
         size_t n_up;
-        size_t n_later_down; /* instances that are down, and are left for after the canaries... */
-        const char *later_down; /* ...and the name of one; it stays, for the summary */
-        size_t n_busy;  /* of a group: steps that are under way, or have left their unit down */
-        bool is_broken; /* a group with a service that has failed */
+        size_t n_down; /* of a group: replicas that are down, and that no step will bring up... */
+        const char *down; /* ...and the name of one; it stays, for the summary */
+        size_t n_busy;    /* of a group: steps that are under way, or have left their unit down */
+        bool is_broken;   /* a group with a service that has failed */
 };
 
 /* Why a request is sent. */

@@ -64,9 +64,9 @@ static int describe_left(const Step *step, const RolloutPolicy *policy, const ch
                                UNIT_HASH_SHORT, change->replaces);
         if (r == 0 && step->failure == WAIT_END_TIMEOUT)
                 return buf_append_string(out, ": a run of it has not ended");
-        if (r == 0 && !gate && !step->service->has_failed && step->service->later_down)
+        if (r == 0 && !gate && !step->service->group->is_broken && step->service->group->down)
                 return buf_printf(out, ": %s is down; apply again to update that one first",
-                                  step->service->later_down);
+                                  step->service->group->down);
         return r == 0 && gate ? buf_printf(out, ": the job %s has not succeeded", gate) : r;
 }
 

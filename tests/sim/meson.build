@@ -88,6 +88,10 @@ foreach fault, seed : {
   'a machine is lost while canaries are taken back': '537285159',
   'a socket\'s service fails without a healthy period': '39299043',
   'an instance beside the canaries is starting': '39301259',
+  'an instance that a rollback leaves alone fails': '1333029259',
+  'another apply has taken a replica down': '1333032857',
+  'a canary that was taken back ends': '1673702327',
+  'a revert is due while a job runs': '1052288965',
 }
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach

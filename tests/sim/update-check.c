@@ -216,6 +216,18 @@ static unsigned count_global_down(UpdateStory *story, Copy copy, bool is_taken_b
         return n_down;
 }
 
+/* May a copy of the service be stopping only now because it was destroyed? */
+static bool is_being_pruned(const UpdateStory *story, size_t service) {
+        for (size_t i = 0; i < story->n_commands; i++) {
+                const UpdateCommand *command = &story->commands[i];
+
+                if (command->prunes && command->folder[service].program == 0 &&
+                    command->ended_us == 0)
+                        return true;
+        }
+        return false;
+}
+
 /* Drains, pruning and surplus copies also stop replicas. Only a rollout starts them again in place,
  * so a stop is judged at that start. */
 static void check_replacement(UpdateStory *story, Copy copy, bool is_taken_back) {
@@ -226,7 +238,8 @@ static void check_replacement(UpdateStory *story, Copy copy, bool is_taken_back)
                                         : (unsigned)__builtin_popcount(past->others_down);
 
         /* A machine that was away acts late. */
-        if (n_down >= n_parallel && is_steady(story, copy.machine, request_of(story, copy)->at_us))
+        if (n_down >= n_parallel && !is_being_pruned(story, copy.service) &&
+            is_steady(story, copy.machine, request_of(story, copy)->at_us))
                 update_story_fail(story,
                                   "%s stops the healthy %s on machine %zu while %u replicas are "
                                   "down; parallel is %u",
