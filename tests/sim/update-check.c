@@ -14,9 +14,9 @@
 #include "tests/sim/update-story.h"
 
 enum {
-        /* From a change on a healthy machine until fleetctl has acted on it: the agent's report, and
-         * the requests between a look at the cluster and a change. */
-        REPORT_US = 500 * US_PER_MS,
+        /* From a change on a healthy machine until fleetctl has acted on it: the agent's report, which may
+         * wait 500 ms (agent/state.c), and the requests between a look at the cluster and a change. */
+        REPORT_US = 700 * US_PER_MS,
         /* Until the cluster has caught up with a machine that is back: it may wait for its old lease. */
         RETURN_US = (SIM_TTL_S + 5) * US_PER_S,
         /* A start this soon after a stop on the same machine replaces that process. */
@@ -86,11 +86,17 @@ static bool are_all_steady(const UpdateStory *story, uint64_t since_us) {
         return true;
 }
 
+static bool may_be_pending(const UpdateStory *story, const UpdateRequest *request) {
+        return request->at_us + RETURN_US > now_us(story) && !are_all_steady(story, request->at_us);
+}
+
 static void request_renew(UpdateRequest *request, const UpdateCommand *by, size_t service) {
         const uint64_t at_us = now_us(by->story);
         const unsigned n_parallel = by->n_parallel ?: by->folder[service].n_parallel ?: 1;
 
-        if (request->at_us + REPORT_US < at_us || request->n_parallel < n_parallel)
+        /* While the leader is away, requests pile up and are carried out together. */
+        if ((request->at_us + REPORT_US < at_us && !may_be_pending(by->story, request)) ||
+            request->n_parallel < n_parallel)
                 request->n_parallel = n_parallel;
 
         request->by = by;
@@ -152,7 +158,7 @@ static bool is_known_down(UpdateStory *story, Copy copy, const UpdateRequest *re
         /* A copy of a global unit that had failed before its turn blocks nothing. */
         if (kind_of(story, copy) == SERVICE_GLOBAL &&
             (process->event != FAKE_STOPPED || process->ready_us == 0) &&
-            (past->by != request->by || !past->replaces_ready))
+            (past->by != request->by || !past->replaces_healthy))
                 return false;
         /* One that waits for a client is not down. */
         if (kind_of(story, copy) == SERVICE_SOCKET &&
@@ -271,7 +277,9 @@ static void follow_begin(UpdateStory *story, Copy copy, const Process *before) {
         past->former = before->program;
         past->replaces_ready = follows_stop && before->ready_us > 0;
         /* One that was still starting when fleetctl looked counts as down, and goes first. */
-        if (past->replaces_ready && before->ready_us + REPORT_US <= request_of(story, copy)->at_us)
+        past->replaces_healthy = past->replaces_ready &&
+                                 before->ready_us + REPORT_US <= request_of(story, copy)->at_us;
+        if (past->replaces_healthy)
                 check_replacement(story, copy, is_taken_back);
 }
 

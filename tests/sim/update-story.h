@@ -56,6 +56,7 @@ typedef struct CopyPast {
                 others_down; /* ...and which replicas fleetctl knew to be down: a bit for each instance, or machine */
         const UpdateCommand *by; /* that has begun the last process in place of another, or NULL */
         bool replaces_ready;     /* and that other one was ready */
+        bool replaces_healthy;   /* for so long that the command could know */
         unsigned former;         /* the program before that command's last change */
 } CopyPast;
 
