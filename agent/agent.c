@@ -325,6 +325,7 @@ static void on_host_unit(const HostUnit *host_unit, void *userdata) {
                 return;
         }
 
+        agent_job_notice(unit);
         agent_timer_notice(unit);
         agent_needs_notice(unit, host_unit);
         agent_provisional_notice(unit);

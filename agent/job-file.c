@@ -6,6 +6,7 @@
  *   14 ended setup.service
  *   17 begun backup.service
  *   19 failed migrate.service
+ *   20 claimed report.service
  *
  * The number is the generation of the request. It also tells stores apart, because generations come
  * from revisions: see job_file_adopt() and its caller.
@@ -46,6 +47,7 @@ static bool next_entry(char **text, Entry *ret_entry) {
                 return false;
         ret_entry->run.has_ended = streq(how, "ended");
         ret_entry->run.has_failed = streq(how, "failed");
+        ret_entry->run.is_unstarted = streq(how, "claimed");
         ret_entry->unit = line + n;
         return true;
 }
@@ -78,9 +80,10 @@ static size_t count_lines(const char *text) {
 
 static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
         return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation,
-                          run->has_ended    ? "ended"
-                          : run->has_failed ? "failed"
-                                            : "begun",
+                          run->has_ended      ? "ended"
+                          : run->has_failed   ? "failed"
+                          : run->is_unstarted ? "claimed"
+                                              : "begun",
                           unit);
 }
 

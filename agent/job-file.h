@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The file in which a machine keeps how far its global jobs are, for later runs of the daemon in the
+/* The file in which a machine keeps how far its global jobs are, and which other jobs it is about to start, for later runs of the daemon in the
  * same boot. It is in the runtime directory, which a reboot clears. */
 
 #include <stdbool.h>
@@ -21,6 +21,7 @@ typedef struct JobRun {
         uint64_t generation; /* of the request that it carries out; 0 = none is known */
         bool has_ended;      /* it ended well */
         bool has_failed;
+        bool is_unstarted; /* it is recorded as begun, but systemd has not been seen to start it */
 } JobRun;
 
 /* Call before all else in each run of the daemon: forget the runs of requests above this generation,

@@ -9,7 +9,7 @@
  *
  * The runs of a global job concern no other machine. They are in a file of this one (job-file.h),
  * which is read and written at once; the answer comes in the next turn of the loop. If it cannot be
- * written, the job runs all the same.
+ * written, the job runs all the same. That file also lists any job from its claim until it has started.
  */
 
 #include <stdio.h>
@@ -96,7 +96,7 @@ static int file_ask(JobRuns *runs) {
         return 0;
 }
 
-static void file_note(JobRuns *runs, const JobRun *run) {
+static void file_put(JobRuns *runs, const JobRun *run) {
         const AgentUnit *unit = runs->unit;
         const JobFile file = agent_job_file(unit->agent);
         int r = job_file_write(&file, unit->name, run);
@@ -106,8 +106,26 @@ static void file_note(JobRuns *runs, const JobRun *run) {
                          "Cannot note in %s how far %s is: %s; it may run again when fleet is "
                          "restarted",
                          file.path, unit->name, strerror(-r));
+        runs->is_unstarted = run && run->is_unstarted;
+}
+
+static void file_note(JobRuns *runs, const JobRun *run) {
+        file_put(runs, run);
         runs->answer.fn = on_file_written;
-        loop_defer(unit->agent->loop, &runs->answer);
+        loop_defer(runs->unit->agent->loop, &runs->answer);
+}
+
+bool job_runs_was_unstarted(JobRuns *runs) {
+        const JobFile file = agent_job_file(runs->unit->agent);
+        const JobRun run = job_file_read(&file, runs->unit->name);
+
+        runs->is_unstarted = run.is_unstarted && run.generation == runs->record.generation;
+        return runs->is_unstarted;
+}
+
+void job_runs_note_start(JobRuns *runs, uint64_t generation) {
+        if (runs->is_unstarted)
+                file_put(runs, is_global(runs) ? &(JobRun){ .generation = generation } : NULL);
 }
 
 /* Reading the record */
@@ -311,10 +329,16 @@ static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
 }
 
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
+        /* systemd starts the service of a timer by itself. */
+        const bool is_unstarted = is_claim && run && !runs->unit->timer;
+
+        if (!is_global(runs) && is_unstarted)
+                file_put(runs, &(JobRun){ .generation = run->generation, .is_unstarted = true });
         if (!is_global(runs))
                 record_write(runs, run, is_claim);
         else if (run)
                 file_note(runs, &(JobRun){ .generation = run->generation,
+                                           .is_unstarted = is_unstarted,
                                            .has_ended = run->has_ended,
                                            .has_failed = run->last_us > 0 });
         else

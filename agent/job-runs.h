@@ -20,6 +20,7 @@ struct JobRuns {
         JobRecord record;    /* as last read; without a machine if there is none */
         int64_t revision;    /* of the record; 0 = none */
         bool is_bad;         /* the record cannot be read */
+        bool is_unstarted;   /* this machine's file has the job as claimed, and not started */
 };
 
 /* Prepare it. Nothing is read yet. */
@@ -50,6 +51,12 @@ void job_runs_leave(JobRuns *runs);
  * while the unit's schedule row is as we know it. Then call `written`; after a failure, read the
  * record again. */
 void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim);
+
+/* Did an earlier run of the daemon claim the run that the record names, and never see it start? */
+bool job_runs_was_unstarted(JobRuns *runs);
+
+/* systemd has started the run of this request, or has ended it. */
+void job_runs_note_start(JobRuns *runs, uint64_t generation);
 
 /* Is a write in progress? Until it has ended, the job must stay. */
 bool job_runs_is_busy(const JobRuns *runs);

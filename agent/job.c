@@ -29,8 +29,8 @@
  * Before it is unloaded, its record is read (FINDING): if that names this machine, and no end, the
  * end is recorded now.
  *
- * One gap is left. If fleetd is killed after it has written that the job begins, and before systemd
- * has the request to start it, the next run takes it for ended.
+ * fleetd may end after it has written that the job begins, and before systemd has the request. So the
+ * machine notes the claim until it has seen the job start, and the next run starts a job with that note.
  */
 
 #include <syslog.h>
@@ -126,6 +126,7 @@ static void job_write(AgentJob *job, JobPhase phase) {
 }
 
 static void job_end(AgentJob *job, bool is_well) {
+        job_runs_note_start(&job->runs, job->generation);
         job->is_well = is_well;
         job_write(job, JOB_ENDING);
 }
@@ -150,11 +151,12 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
 }
 
 /* The record says that it is under way here. May an earlier run of the daemon have started it? */
-static bool job_may_have_run(const AgentJob *job) {
+static bool job_may_have_run(AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
         return !unit->knows_runs && job->runs.record.boot_id &&
-               streq_optional(job->runs.record.boot_id, unit->agent->boot_id);
+               streq_optional(job->runs.record.boot_id, unit->agent->boot_id) &&
+               (!job_runs_was_unstarted(&job->runs) || !streq(unit_active(unit), "inactive"));
 }
 
 static void job_resume(AgentJob *job) {
@@ -264,6 +266,14 @@ bool agent_job_is_kept(const AgentUnit *unit) {
                unit->job->generation == agent_request(&unit->row);
 }
 
+void agent_job_notice(AgentUnit *unit) {
+        AgentJob *job = unit->job;
+
+        if (job && (job->phase == JOB_CLAIMED || job->phase == JOB_RUNNING) &&
+            agent_is_running(unit_active(unit)))
+                job_runs_note_start(&job->runs, job->generation);
+}
+
 void agent_job_look(AgentUnit *unit) {
         AgentJob *job = unit->job;
         const char *active;
@@ -272,6 +282,7 @@ void agent_job_look(AgentUnit *unit) {
             job_runs_is_busy(&job->runs))
                 return;
 
+        agent_job_notice(unit);
         active = unit_active(job->unit);
         if (job->phase == JOB_CLAIMED && agent_is_running(active))
                 job->phase = JOB_RUNNING;

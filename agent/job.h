@@ -8,6 +8,9 @@
 /* Is this the file of a job, and of which kind? Returns 0 or -ENOMEM. */
 int agent_job_kind(const UnitFile *file, AgentJobKind *ret_kind);
 
+/* The host has news of the unit, perhaps during a step. */
+void agent_job_notice(AgentUnit *unit);
+
 /* No step is in progress: take note of what the host shows of a job that was started. */
 void agent_job_look(AgentUnit *unit);
 
