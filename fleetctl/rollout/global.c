@@ -468,8 +468,8 @@ static int make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Re
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         size_t n_up = 0;
 
-        /* Silence says nothing about a content, so there is no telling which one should go. */
-        if (failed && failed->wait.end == WAIT_END_SILENT) {
+        /* Silence does not say which content should go, and canaries would leave the failed copy behind. */
+        if (failed && (failed->wait.end == WAIT_END_SILENT || policy->n_canaries > 0)) {
                 step->global.phase = GLOBAL_TAKING_BACK;
                 return fail(step, policy, requests);
         }

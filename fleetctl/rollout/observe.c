@@ -83,6 +83,12 @@ int rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret
         return r;
 }
 
+static void await_again(Observer *observer, Copy *copy) {
+        copy->was_seen = false;
+        copy_await(copy, copy->healthy_ms, true);
+        observer->has_news = true;
+}
+
 static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(observer->states, unit->name, unit->machine_id);
@@ -93,8 +99,13 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
         /* Somebody else has changed it since, which send.c notices. A restart is for any content. */
         if (state && unit->name == step->change->name &&
             !streq_optional(state->hash, step->change->becomes) &&
-            (step->change->kind != CHANGE_RESTART || verdict.health != HEALTH_FAILED))
+            (step->change->kind != CHANGE_RESTART || verdict.health != HEALTH_FAILED)) {
+                /* Or a move was taken back, to a machine that has not reported the new content. */
+                if (copy->stage == STAGE_PASSED && copy->was_seen && !unit->machine_id &&
+                    streq_optional(state->hash, step->change->replaces))
+                        await_again(observer, copy);
                 return;
+        }
         copy->was_seen |= state != NULL;
 
         if (verdict.health == HEALTH_FAILED) {
@@ -106,9 +117,7 @@ static void observe_passed(Observer *observer, const Step *step, Copy *copy) {
                    (copy->goal == JOB_STATE_LAUNCHED || !state) && !health_is_up(verdict.health) &&
                    verdict.health != HEALTH_ENDED) {
                 /* It moves, or its machine is lost: a wait can tell. */
-                copy->was_seen = false;
-                copy_await(copy, copy->healthy_ms, true);
-                observer->has_news = true;
+                await_again(observer, copy);
         }
 }
 
@@ -155,12 +164,14 @@ static void observe_step(Observer *observer, Step *step) {
 /* A content that has passed is down only if it fails. A clean end does not count where a condition may have skipped the unit. */
 static bool is_down(const Change *change, const Page *states, bool has_passed) {
         const UnitState *state = states_find(states, change->name, change->machine);
+        const bool is_on_demand = change->former_workload == WORKLOAD_ON_DEMAND;
         Health health;
 
-        if (!state || change->is_global || change_expectation(change) != EXPECT_START)
+        if (!state || change->is_global ||
+            (!is_on_demand && change_expectation(change) != EXPECT_START))
                 return false;
         health = unit_state_health(state, EXPECT_START).health;
-        if ((has_passed && streq_optional(state->hash, change->becomes)) ||
+        if (is_on_demand || (has_passed && streq_optional(state->hash, change->becomes)) ||
             health_is_failing(health))
                 return health_is_failing(health);
         if (health == HEALTH_ENDED)

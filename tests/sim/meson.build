@@ -92,6 +92,10 @@ foreach fault, seed : {
   'another apply has taken a replica down': '1333032857',
   'a canary that was taken back ends': '1673702327',
   'a revert is due while a job runs': '1052288965',
+  'a move is taken back to a machine that is cut off': '21140759',
+  'a socket\'s service fails after its revert': '475940015',
+  'the former content fails before new canaries': '475945086',
+  'fleetd ends between the claim of a job and its start': '406911667',
 }
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach

@@ -310,6 +310,10 @@ static void check_run_stopped(UpdateStory *story, Copy copy) {
         /* A machine that was away may find that its units have moved. */
         if (!is_steady(story, copy.machine, began_us))
                 return;
+        /* A failover has begun it at the moment of the request. */
+        if (began_us + REPORT_US > request_of(story, copy)->at_us &&
+            !are_all_steady(story, began_us))
+                return;
         for (size_t i = 0; i < story->n_commands; i++) {
                 const UpdateCommand *command = &story->commands[i];
 
@@ -483,7 +487,11 @@ static void check_replica(UpdateStory *story, const UpdateCommand *command, Copy
         for (copy.machine = 1; copy.machine < SITE_MACHINES; copy.machine++) {
                 const Process *process = site_process(&story->site, copy);
                 const bool is_steady_here = is_steady(story, copy.machine, command->began_us);
-                const bool is_judged = has_begun(story, copy, command)
+                /* A machine that was away when the command began catches up by itself. */
+                const bool has_returned = story->lost_us[copy.machine] < command->began_us &&
+                                          story->troubled_us[copy.machine] + REPORT_US >
+                                                  request->at_us;
+                const bool is_judged = has_begun(story, copy, command) && !has_returned
                                                ? is_steady_here ||
                                                          past_of(story, copy)->by == command
                                                : is_due && is_steady_here &&
