@@ -93,10 +93,13 @@ static bool may_be_pending(const UpdateStory *story, const UpdateRequest *reques
 static void request_renew(UpdateRequest *request, const UpdateCommand *by, size_t service) {
         const uint64_t at_us = now_us(by->story);
         const unsigned n_parallel = by->n_parallel ?: by->folder[service].n_parallel ?: 1;
+        const bool is_pending = may_be_pending(by->story, request);
 
-        /* While the leader is away, requests pile up and are carried out together. */
-        if ((request->at_us + REPORT_US < at_us && !may_be_pending(by->story, request)) ||
-            request->n_parallel < n_parallel)
+        /* While the leader is away, requests pile up, and neither command sees those of the other. */
+        if (is_pending && request->by && request->by != by && request->by->ended_us == 0)
+                request->n_parallel += n_parallel;
+        else if ((request->at_us + REPORT_US < at_us && !is_pending) ||
+                 request->n_parallel < n_parallel)
                 request->n_parallel = n_parallel;
 
         request->by = by;
@@ -228,7 +231,7 @@ static bool is_being_pruned(const UpdateStory *story, size_t service) {
                 const UpdateCommand *command = &story->commands[i];
 
                 if (command->prunes && command->folder[service].program == 0 &&
-                    command->ended_us == 0)
+                    (command->ended_us == 0 || command->ended_us + IN_PLACE_US > now_us(story)))
                         return true;
         }
         return false;

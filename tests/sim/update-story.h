@@ -45,7 +45,7 @@ typedef struct UpdateRequest {
         const UpdateCommand *by; /* NULL = there was none */
         uint64_t at_us;
 
-        unsigned n_parallel; /* the greater one, if two commands have asked at once */
+        unsigned n_parallel; /* more, if two commands have asked at once */
 } UpdateRequest;
 
 /* What the checks remember of a copy, besides its last process. */
