@@ -39,6 +39,9 @@ static const char *stray_remedy(const CheckupStray *stray) {
                 const char *prefix, *remedy;
         } remedies[] = {
                 { "unit/", "submit the unit again (fleetctl start --replace), or destroy it" },
+                { "versions/",
+                  "remove it with etcdctl del: the unit loses its history, its set and, after an "
+                  "hour or two, its File= contents, so change and apply it again" },
                 { "hold/", "when the unit runs on no machine, remove it with etcdctl del" },
                 { "held/", "run 'systemctl restart fleet' on that machine; if it stays, remove it "
                            "with etcdctl del" },
@@ -140,12 +143,26 @@ static void judge_rollout(Judge *judge, const CheckupView *view, const CheckupUn
                            "its former content %.8s is missing in the store", rollout->former);
 }
 
+static void judge_attached(Judge *judge, const CheckupView *view, const CheckupUnit *unit) {
+        HashNode *node = hash_map_get(&view->files, unit->record.file);
+        const char *lacks = node ? container_of(node, CheckupFile, node)->lacks : NULL;
+
+        if (lacks)
+                judge_find(judge, unit->name,
+                           "change that file (a comment will do), then fleetctl apply, or start "
+                           "--replace",
+                           "the content of its File=%s is missing in the store: no other machine "
+                           "can load the unit",
+                           lacks);
+}
+
 static void judge_unit(Judge *judge, const CheckupView *view, const CheckupUnit *unit) {
         if (!unit->is_known || unit->is_bad)
                 return;
         if (!file_is_there(view, unit->record.file))
                 judge_find(judge, unit->name, "submit it again: fleetctl apply, or start --replace",
                            "its content %.8s is missing in the store", unit->record.file);
+        judge_attached(judge, view, unit);
         if (unit->record.rollout)
                 judge_rollout(judge, view, unit);
         if (unit->record.desired != JOB_STATE_INACTIVE)

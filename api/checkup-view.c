@@ -10,12 +10,14 @@
 
 #include "api/checkup.h"
 #include "api/order-call.h"
+#include "lib/unit/attached.h"
 
 void checkup_view_init(CheckupView *view, const char *machine, uint64_t seed) {
         *view = (CheckupView){ .machine = machine,
                                .machines = hash_map_make(seed),
                                .units = hash_map_make(seed),
                                .files = hash_map_make(seed),
+                               .kept = hash_map_make(seed),
                                .holds = hash_map_make(seed),
                                .answers = hash_map_make(seed) };
 }
@@ -54,6 +56,7 @@ static void free_files(HashMap *map) {
 
         while ((node = hash_map_first(map))) {
                 hash_map_remove(map, node);
+                free(container_of(node, CheckupFile, node)->lacks);
                 free(container_of(node, CheckupFile, node));
         }
         hash_map_done(map);
@@ -104,6 +107,7 @@ void checkup_view_done(CheckupView *view) {
         free_machines(&view->machines);
         free_units(&view->units);
         free_files(&view->files);
+        free_files(&view->kept);
         free_holds(&view->holds);
         free(view->rows);
         free(view->strays);
@@ -172,15 +176,14 @@ int checkup_view_stray(CheckupView *view, const char *key, const char *why, bool
         return stray->key && stray->why ? 0 : -ENOMEM;
 }
 
-/* Adds a stray record with the key "<word>/<part>" or "<word>/<machine>/<unit>". */
-static int view_stray(CheckupView *view, const char *word, const Record *record, const char *why,
-                      bool is_note) {
+/* Adds a stray record with its key as in docs/records.md. */
+static int view_stray(CheckupView *view, const Record *record, const char *why, bool is_note) {
         const char *machine = record->key.machine, *unit = record->key.unit;
         _cleanup_(freep) char *key = NULL;
         int r;
 
-        if (asprintf(&key, "%s/%s%s%s", word, machine ? machine : "", machine && unit ? "/" : "",
-                     unit ? unit : "") < 0) {
+        if (asprintf(&key, "%s%s%s%s", record_kind_to_string(record->key.kind),
+                     machine ? machine : "", machine && unit ? "/" : "", unit ? unit : "") < 0) {
                 key = NULL;
                 return -ENOMEM;
         }
@@ -188,14 +191,14 @@ static int view_stray(CheckupView *view, const char *word, const Record *record,
         return r;
 }
 
-static int view_bad(CheckupView *view, const char *word, const Record *record) {
+static int view_bad(CheckupView *view, const Record *record) {
         _cleanup_(freep) char *why = NULL;
 
         if (asprintf(&why, "it does not parse: %s", record->why_bad) < 0) {
                 why = NULL;
                 return -ENOMEM;
         }
-        return view_stray(view, word, record, why, false);
+        return view_stray(view, record, why, false);
 }
 
 static int copy_text(const char **target, const char *text) {
@@ -214,7 +217,7 @@ static int apply_machine(CheckupView *view, const Record *record) {
         machine->is_present = true;
         machine->is_bad = record->is_bad;
         if (record->is_bad)
-                return view_bad(view, "machine", record);
+                return view_bad(view, record);
         machine->record.is_leaving = from->is_leaving;
         machine->record.level = from->level;
         r = copy_text(&machine->record.hostname, from->hostname);
@@ -225,7 +228,7 @@ static int apply_machine(CheckupView *view, const Record *record) {
 
 static int apply_brake(CheckupView *view, const Record *record) {
         if (record->is_bad)
-                return checkup_view_stray(view, "engine/brake", record->why_bad, false);
+                return view_bad(view, record);
 
         for (size_t i = 0; i < record->brake.n_machines; i++) {
                 CheckupMachine *machine = view_machine(view, record->brake.machines[i].id);
@@ -242,7 +245,7 @@ static int apply_order(CheckupView *view, const Record *record) {
         CheckupMachine *machine;
 
         if (record->is_bad)
-                return view_bad(view, is_reboot ? "reboot" : "order", record);
+                return view_bad(view, record);
         if (!is_reboot && !order_key_is_drain(&record->key))
                 return 0;
 
@@ -267,20 +270,54 @@ static int apply_unit(CheckupView *view, const Record *record) {
 
         unit->is_known = true;
         unit->is_bad = record->is_bad;
-        return record->is_bad ? view_bad(view, "unit", record)
+        return record->is_bad ? view_bad(view, record)
                               : unit_record_copy(&record->unit, &unit->record);
 }
 
-static int apply_file(CheckupView *view, const Record *record) {
+static CheckupFile *view_add_file(HashMap *map, const char *hash) {
         CheckupFile *file = calloc(1, sizeof(*file));
 
         if (!file)
-                return -ENOMEM;
+                return NULL;
 
-        memcpy(file->hash, record->key.unit, strnlen(record->key.unit, UNIT_HASH_BYTES - 1));
-        if (hash_map_put(&view->files, &file->node, file->hash) < 0) {
+        memcpy(file->hash, hash, strnlen(hash, UNIT_HASH_BYTES - 1));
+        if (hash_map_put(map, &file->node, file->hash) < 0) {
                 free(file);
+                return NULL;
+        }
+        return file;
+}
+
+static int apply_kept(CheckupView *view, const Record *record) {
+        return view_add_file(&view->kept, record->key.unit) ? 0 : -ENOMEM;
+}
+
+/* File= is looked up in the text, as the agents do: a unit need not have a record of versions. */
+static int apply_file(CheckupView *view, const Record *record) {
+        _cleanup_(unit_file_freep) UnitFile *parsed = NULL;
+        CheckupFile *file;
+        int r;
+
+        if (record->is_bad)
+                return view_bad(view, record);
+        file = view_add_file(&view->files, record->key.unit);
+        if (!file)
                 return -ENOMEM;
+        if (record->n_text_bytes == 0)
+                return 0;
+
+        r = unit_file_parse(record->text, record->n_text_bytes, &parsed, NULL);
+        if (r < 0)
+                return r == -ENOMEM ? r : view_stray(view, record, "it is no unit file", false);
+        for (size_t i = 0; i < parsed->n_options; i++) {
+                AttachedFile attached;
+
+                if (!attached_is_option(&parsed->options[i]) ||
+                    attached_read(&parsed->options[i], &attached, NULL) < 0 ||
+                    hash_map_get(&view->kept, attached.hash))
+                        continue;
+                file->lacks = strndup(attached.name, attached.n_name_bytes);
+                return file->lacks ? 0 : -ENOMEM;
         }
         return 0;
 }
@@ -290,13 +327,13 @@ static int apply_placement(CheckupView *view, const Record *record) {
         CheckupUnit *unit;
 
         if (record->is_bad)
-                return view_bad(view, "placement", record);
+                return view_bad(view, record);
         /* The leader keeps the placement of a destroyed unit as long as it names machines where the
          * unit may still be ending. */
         if (!node && record->placement.left.n_items > 0 && !record->placement.machine)
                 return 0;
         if (!node)
-                return view_stray(view, "placement", record, "there is no such unit", false);
+                return view_stray(view, record, "there is no such unit", false);
 
         unit = container_of(node, CheckupUnit, node);
         unit->has_placement = true;
@@ -326,7 +363,7 @@ static int apply_row(CheckupView *view, const Record *record) {
         if (!machine)
                 return -ENOMEM;
         if (!unit)
-                return view_stray(view, "schedule", record, "there is no such unit", false);
+                return view_stray(view, record, "there is no such unit", false);
 
         row = view_add_row(view);
         if (!row)
@@ -341,7 +378,7 @@ static int apply_row(CheckupView *view, const Record *record) {
                 machine->n_singles++;
                 unit->has_row_there = true;
         }
-        return record->is_bad ? view_bad(view, "schedule", record)
+        return record->is_bad ? view_bad(view, record)
                               : schedule_record_copy(&record->schedule, &row->row);
 }
 
@@ -374,7 +411,7 @@ static int apply_state(CheckupView *view, const Record *record) {
         CheckupRow *row;
 
         if (record->is_bad)
-                return view_bad(view, "state", record);
+                return view_bad(view, record);
 
         while (view->i_row < view->n_rows &&
                compare_row(&view->rows[view->i_row], &record->key) < 0)
@@ -383,7 +420,7 @@ static int apply_state(CheckupView *view, const Record *record) {
         if (!row || compare_row(row, &record->key) != 0) {
                 bool is_there = node && container_of(node, CheckupMachine, node)->is_present;
 
-                return view_stray(view, "state", record,
+                return view_stray(view, record,
                                   is_there ? "it is not scheduled there: its machine is ending it"
                                            : "its machine is not there",
                                   is_there);
@@ -405,7 +442,7 @@ static int apply_hold(CheckupView *view, const Record *record) {
                 hold_free(hold);
                 return r;
         }
-        return record->is_bad ? view_bad(view, "hold", record) : 0;
+        return record->is_bad ? view_bad(view, record) : 0;
 }
 
 static int apply_held(CheckupView *view, const Record *record) {
@@ -413,10 +450,10 @@ static int apply_held(CheckupView *view, const Record *record) {
         CheckupHold *hold = node ? container_of(node, CheckupHold, node) : NULL;
 
         if (record->is_bad)
-                return view_bad(view, "held", record);
+                return view_bad(view, record);
         if (!hold || !hold->machine || !streq(hold->machine, record->key.machine))
                 return view_stray(
-                        view, "held", record,
+                        view, record,
                         "the machine may run this Exclusive unit, and hold/ does not keep "
                         "the others from it",
                         false);
@@ -426,16 +463,8 @@ static int apply_held(CheckupView *view, const Record *record) {
 
 static int apply_leader(CheckupView *view, const Record *record) {
         if (record->is_bad)
-                return checkup_view_stray(view, "engine/leader", record->why_bad, false);
+                return view_bad(view, record);
         return copy_text(&view->leader, record->leader.machine);
-}
-
-static int apply_metadata(CheckupView *view, const Record *record) {
-        return record->is_bad ? view_bad(view, "metadata", record) : 0;
-}
-
-static int apply_set(CheckupView *view, const Record *record) {
-        return record->is_bad ? view_bad(view, "set", record) : 0;
 }
 
 /* One whose unit does not exist is harmless: a new unit begins with a higher generation. */
@@ -443,25 +472,52 @@ static int apply_job(CheckupView *view, const Record *record) {
         HashNode *node = hash_map_get(&view->units, record->key.unit);
 
         if (record->is_bad)
-                return view_bad(view, "job", record);
+                return view_bad(view, record);
         if (node && record->job.has_ended)
                 container_of(node, CheckupUnit, node)->ended = record->job.generation;
         return 0;
 }
 
-int checkup_view_apply(CheckupView *view, const Record *record) {
-        static int (*const apply[_RECORD_KIND_MAX])(CheckupView * view, const Record *record) = {
-                [RECORD_BRAKE] = apply_brake,     [RECORD_FILE] = apply_file,
-                [RECORD_HELD] = apply_held,       [RECORD_HOLD] = apply_hold,
-                [RECORD_JOB] = apply_job,         [RECORD_LEADER] = apply_leader,
-                [RECORD_MACHINE] = apply_machine, [RECORD_METADATA] = apply_metadata,
-                [RECORD_ORDER] = apply_order,     [RECORD_PLACEMENT] = apply_placement,
-                [RECORD_REBOOT] = apply_order,    [RECORD_SCHEDULE] = apply_row,
-                [RECORD_STATE] = apply_state,     [RECORD_UNIT] = apply_unit,
-                [RECORD_SET] = apply_set,
-        };
+/* The kinds whose values are looked at, each after those that it refers to. Records of all other
+ * kinds only have to parse. */
+static const struct {
+        RecordKind kind;
+        int (*apply)(CheckupView *view, const Record *record);
+} readers[] = {
+        { RECORD_LEADER, apply_leader },       { RECORD_MACHINE, apply_machine },
+        { RECORD_BRAKE, apply_brake },         { RECORD_UNIT, apply_unit },
+        { RECORD_KEPT, apply_kept },           { RECORD_FILE, apply_file },
+        { RECORD_PLACEMENT, apply_placement }, { RECORD_SCHEDULE, apply_row },
+        { RECORD_STATE, apply_state },         { RECORD_HOLD, apply_hold },
+        { RECORD_HELD, apply_held },           { RECORD_JOB, apply_job },
+        { RECORD_ORDER, apply_order },         { RECORD_REBOOT, apply_order },
+};
 
-        return apply[record->key.kind] ? apply[record->key.kind](view, record) : 0;
+/* The index of a kind in `readers`, or their number if it has none. */
+static size_t reader_find(RecordKind kind) {
+        size_t i = 0;
+
+        while (i < ELEMENTSOF(readers) && readers[i].kind != kind)
+                i++;
+        return i;
+}
+
+RecordKind checkup_view_kind(size_t i) {
+        size_t i_next = ELEMENTSOF(readers);
+
+        if (i < ELEMENTSOF(readers))
+                return readers[i].kind;
+        for (RecordKind kind = 0;; kind++)
+                if (reader_find(kind) == ELEMENTSOF(readers) && i_next++ == i)
+                        return kind;
+}
+
+int checkup_view_apply(CheckupView *view, const Record *record) {
+        size_t i = reader_find(record->key.kind);
+
+        if (i < ELEMENTSOF(readers))
+                return readers[i].apply(view, record);
+        return record->is_bad ? view_bad(view, record) : 0;
 }
 
 /* Answers */

@@ -20,7 +20,7 @@
 typedef struct CheckupCall {
         ApiCall call;
         CheckupView view;
-        size_t i_kind;    /* index in `kinds` of the records being read */
+        size_t i_kind;    /* of the records being read; see checkup_view_kind() */
         int64_t revision; /* revision at which they are read; 0 before the first page */
         char *after;      /* owned: the last key of the previous page, or NULL */
         LoopTimer timer;  /* when to look for answers again */
@@ -28,12 +28,8 @@ typedef struct CheckupCall {
         bool is_asking; /* the checkup record is being written */
 } CheckupCall;
 
-/* In the order that checkup_view_apply() requires. */
-static const RecordKind kinds[] = {
-        RECORD_LEADER, RECORD_MACHINE,   RECORD_BRAKE,    RECORD_METADATA, RECORD_UNIT,
-        RECORD_FILE,   RECORD_PLACEMENT, RECORD_SCHEDULE, RECORD_STATE,    RECORD_HOLD,
-        RECORD_HELD,   RECORD_JOB,       RECORD_ORDER,    RECORD_REBOOT,   RECORD_SET,
-};
+/* A content has up to 1 MiB, and a page must fit into one message of the store. */
+enum { CONTENTS_PAGE_KEYS = 50 };
 
 static CheckupCall *checkup_of(ApiCall *call) {
         return container_of(call, CheckupCall, call);
@@ -170,19 +166,20 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
         checkup->revision = page->revision;
         if (checkup_take_page(checkup, page) < 0)
                 api_call_give_up(call, -ENOMEM);
-        else if (checkup->i_kind < ELEMENTSOF(kinds))
+        else if (checkup->i_kind < _RECORD_KIND_MAX)
                 checkup_read(checkup);
         else
                 checkup_look_for_answers(checkup);
 }
 
 static void checkup_read(CheckupCall *checkup) {
+        const RecordKind kind = checkup_view_kind(checkup->i_kind);
         const RegistryRange range = {
-                .key = { .kind = kinds[checkup->i_kind] },
+                .key = { .kind = kind },
                 .after = checkup->after,
                 .revision = checkup->revision,
-                .limit = STORE_PAGE_KEYS,
-                .keys_only = kinds[checkup->i_kind] == RECORD_FILE,
+                .limit = kind == RECORD_FILE ? CONTENTS_PAGE_KEYS : STORE_PAGE_KEYS,
+                .keys_only = kind == RECORD_KEPT,
         };
 
         api_call_read(&checkup->call, &range, on_page);

@@ -61,10 +61,11 @@ typedef struct CheckupUnit {
         bool has_row_there; /* it has a row on the machine that its placement names */
 } CheckupUnit;
 
-/* A unit file's content. */
+/* The content of a unit file (file/), or one that is kept (kept/). */
 typedef struct CheckupFile {
-        HashNode node; /* CheckupView.files, by hash */
+        HashNode node; /* CheckupView.files or .kept, by hash */
         char hash[UNIT_HASH_BYTES];
+        char *lacks; /* owned: the name of its first File= whose content is not kept; or NULL */
         bool is_used;
 } CheckupFile;
 
@@ -99,6 +100,7 @@ typedef struct CheckupView {
         HashMap machines;
         HashMap units;
         HashMap files;
+        HashMap kept;
         HashMap holds;
         CheckupRow *rows; /* owned; by machine, then unit */
         size_t n_rows, n_rows_allocated;
@@ -124,8 +126,11 @@ void checkup_view_init(CheckupView *view, const char *machine, uint64_t seed);
 /* Free everything. */
 void checkup_view_done(CheckupView *view);
 
-/* Store what a record says. The kinds must come in this order: leader, machines, the brake,
- * metadata, units, files, placements, schedule, states, holds, held/. Returns 0 or -ENOMEM. */
+/* The i-th kind of record to read, for i < _RECORD_KIND_MAX. Every kind occurs once. */
+RecordKind checkup_view_kind(size_t i);
+
+/* Store what a record says. The kinds must come in the order of checkup_view_kind(). Returns 0 or
+ * -ENOMEM. */
 int checkup_view_apply(CheckupView *view, const Record *record);
 
 /* Store a key that nothing explains. Returns 0 or -ENOMEM. */

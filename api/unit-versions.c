@@ -93,6 +93,13 @@ int versions_read_plan(VersionsRead *read, UnitChange *changes, size_t n_changes
         return 0;
 }
 
+const UnitChange *versions_find_unrecorded(const VersionsRead *read, size_t n_changes) {
+        for (size_t i = 0; n_changes > VERSIONS_BATCH_MAX && i < read->n_needed; i++)
+                if (read->needed[i].change->status == 201)
+                        return read->needed[i].change;
+        return NULL;
+}
+
 size_t versions_read_size(const VersionsRead *read) {
         return read->n_changes + read->n_formers + read->n_needed;
 }

@@ -10,7 +10,8 @@
 
 enum {
         /* Units in a request whose versions are recorded: more do not fit into one transaction.
-         * Larger requests name no set, and leave the versions as they are. */
+         * Larger requests name no set, bring no new content with File=, and leave the versions as they
+         * are. */
         VERSIONS_BATCH_MAX = 1024,
 };
 
@@ -44,6 +45,10 @@ void versions_read_done(VersionsRead *read);
 
 /* Find out what to read for these decided changes. Returns 0 or -ENOMEM. */
 int versions_read_plan(VersionsRead *read, UnitChange *changes, size_t n_changes);
+
+/* A unit whose File= no record of versions would name, because the request is too large; or NULL.
+ * The leader would remove the file's content. Borrowed. */
+const UnitChange *versions_find_unrecorded(const VersionsRead *read, size_t n_changes);
 
 /* Its number of reads; what the i-th one reads; and take the i-th result. Returns 0 or -ENOMEM. */
 size_t versions_read_size(const VersionsRead *read);

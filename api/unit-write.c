@@ -363,9 +363,18 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
 static void write_read_versions(ApiCall *call) {
         WriteCall *write = container_of(call, WriteCall, call);
         int r = versions_read_plan(&write->versions, write->changes, write->n_changes);
+        const UnitChange *unrecorded;
 
         if (r < 0) {
                 api_call_fail(&write->call, r);
+                return;
+        }
+        unrecorded = versions_find_unrecorded(&write->versions, write->n_changes);
+        if (unrecorded) {
+                api_call_error(call, 413,
+                               "%s: it has File=, so the request may have at most %d units: send "
+                               "fewer at a time, or use fleetctl apply",
+                               unrecorded->asked.name, VERSIONS_BATCH_MAX);
                 return;
         }
         write->call.fetch.range = versions_range;

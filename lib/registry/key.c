@@ -229,6 +229,10 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_VERSIONS] = { "versions/", false, true, decode_versions, free_versions },
 };
 
+const char *record_kind_to_string(RecordKind kind) {
+        return formats[kind].word;
+}
+
 bool record_key_is_complete(const RecordKey *key) {
         const RecordFormat *format = &formats[key->kind];
 

@@ -81,6 +81,9 @@ typedef enum RecordKind {
         _RECORD_KIND_MAX,
 } RecordKind;
 
+/* How the keys of a kind begin after the prefix: "unit/", or all of "engine/leader". Static. */
+const char *record_kind_to_string(RecordKind kind);
+
 /* The key of a record. With parts left NULL it stands for all keys that begin like it:
  * {RECORD_SCHEDULE, machine, NULL} is one machine's schedule, {RECORD_UNIT} all units.
  * Strings are borrowed. */

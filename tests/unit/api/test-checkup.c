@@ -124,6 +124,24 @@ START_TEST(test_failed_run_of_a_loaded_unit) {
 }
 END_TEST
 
+START_TEST(test_missing_attached_file) {
+        static const char text[] = "[X-Fleet]\nFile=shop.env " HASH "\n";
+        char hash[UNIT_HASH_BYTES], key[128], unit[128];
+        Fixture *f = healthy();
+
+        unit_text_hash(text, strlen(text), hash);
+        (void)snprintf(key, sizeof(key), "/fleet/file/%s", hash);
+        (void)snprintf(unit, sizeof(unit), "{\"desired\":\"inactive\",\"file\":\"%s\"}", hash);
+        put(f, key, text);
+        expect_part(f, "\"findings\":[]");
+        put(f, "/fleet/unit/b.service", unit);
+        expect_part(f, "\"b.service\",\"what\":\"the content of its File=shop.env is missing");
+        put(f, "/fleet/kept/" HASH, "");
+        expect_part(f, "\"findings\":[]");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_older_machines_are_named) {
         Fixture *f = healthy();
 
@@ -229,6 +247,13 @@ static const struct {
           true },
         { "/fleet/state/m9/a.service", UP, "state/m9/a.service", "its machine is not there",
           false },
+        { "/fleet/versions/a.service", "{", "versions/a.service", "it does not parse: ", false },
+        { "/fleet/tries/a.service", "{", "tries/a.service", "it does not parse: ", false },
+        { "/fleet/evict/m9", "{", "evict/m9", "it does not parse: ", false },
+        { "/fleet/progress/m1/drain", "{", "progress/m1/drain", "it does not parse: ", false },
+        { "/fleet/report/m9/1", "{", "report/m9/1", "it does not parse: ", false },
+        { "/fleet/origin", "{", "origin", "it does not parse: ", false },
+        { "/fleet/file/" HASH, "x", "file/" HASH, "the content has the hash", false },
         { "/fleet/set/shop", "{", "set/shop", "it does not parse: ", false },
         { "/fleet/job/a.service", "{", "job/a.service", "it does not parse: ", false },
         { "/fleet/hold/a.service", "{", "hold/a.service", "it does not parse: ", false },
@@ -552,6 +577,7 @@ int main(void) {
                 test_versions,
                 test_finished_job_with_new_content,
                 test_failed_run_of_a_loaded_unit,
+                test_missing_attached_file,
                 test_older_machines_are_named,
                 test_checkup_patience,
                 test_checkup_of_a_full_store,

@@ -286,6 +286,36 @@ START_TEST(test_too_many_in_a_set) {
 }
 END_TEST
 
+/* Without versions nothing would refer to the file, and the leader would remove it. */
+START_TEST(test_too_many_with_a_file) {
+        for (int n = 1024; n <= 1025; n++) {
+                _cleanup_(buf_done) Buf body = buf_make(1024 * 1024);
+                _cleanup_(freep) char *versions = NULL;
+                _cleanup_(freep) char *unit = NULL;
+                Fixture *f = fixture_new(100);
+                char hash[UNIT_HASH_BYTES], key[128];
+
+                unit_text_hash("A=1\n", 4, hash);
+                (void)snprintf(key, sizeof(key), "/fleet/kept/%s", hash);
+                put(f, key, "A=1\n");
+                for (int i = 0; i < n; i++)
+                        ck_assert_int_eq(
+                                buf_printf(
+                                        &body,
+                                        "%s{\"name\":\"u%d.service\",\"options\":[{\"section\":\"X-"
+                                        "Fleet\",\"name\":\"File\",\"value\":\"shop.env %s\"}]}",
+                                        i ? "," : "{\"units\":[", i, hash),
+                                0);
+                ck_assert_int_eq(buf_append_string(&body, "]}"), 0);
+                expect(f, "POST", "/fleet/v1/units", body.data, n == 1024 ? 204 : 413, NULL);
+                unit = get(f, "/fleet/unit/u0.service");
+                versions = get(f, "/fleet/versions/u0.service");
+                ck_assert(n == 1024 ? versions && strstr(versions, hash) : !unit);
+                fixture_free(f);
+        }
+}
+END_TEST
+
 /* A former content that the store has lost is listed without its options. */
 START_TEST(test_lost_content) {
         Fixture *f = fixture_new(100);
@@ -395,12 +425,19 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_former_contents,      test_among_older_daemons,
-                test_versions_sets,        test_replaced_content,
-                test_same_change_twice,    test_lost_content,
-                test_too_many_in_a_set,    test_versions_attached_file,
-                test_many_former_contents, test_versions_of_a_namesake,
-                test_set_and_state,        test_new_content_overtakes_a_removal,
+                test_former_contents,
+                test_among_older_daemons,
+                test_versions_sets,
+                test_replaced_content,
+                test_same_change_twice,
+                test_lost_content,
+                test_too_many_in_a_set,
+                test_too_many_with_a_file,
+                test_versions_attached_file,
+                test_many_former_contents,
+                test_versions_of_a_namesake,
+                test_set_and_state,
+                test_new_content_overtakes_a_removal,
                 test_replaced_generation,
         };
 
