@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The table below names the options whose change needs no restart. All others do. */
+/* The tables below name the options whose change needs no restart. All others do. */
 
 #include "lib/unit/change.h"
+
+#include <string.h>
 
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
@@ -16,19 +18,11 @@ static const char *const unseen_options[] = { "Description", "Documentation" };
 /* The limits of a unit's control group (systemd.resource-control(5)). systemd writes them to the
  * kernel again whenever it has read its unit files. */
 static const char *const limits[] = {
-        "AllowedCPUs",
-        "AllowedMemoryNodes",
         "CPUQuota",
         "CPUQuotaPeriodSec",
         "CPUShares",
         "CPUWeight",
-        "IODeviceLatencyTargetSec",
-        "IODeviceWeight",
-        "IOReadBandwidthMax",
-        "IOReadIOPSMax",
         "IOWeight",
-        "IOWriteBandwidthMax",
-        "IOWriteIOPSMax",
         "MemoryHigh",
         "MemoryLimit",
         "MemoryLow",
@@ -36,8 +30,6 @@ static const char *const limits[] = {
         "MemoryMin",
         "MemorySwapMax",
         "MemoryZSwapMax",
-        "StartupAllowedCPUs",
-        "StartupAllowedMemoryNodes",
         "StartupCPUShares",
         "StartupCPUWeight",
         "StartupIOWeight",
@@ -49,11 +41,35 @@ static const char *const limits[] = {
         "TasksMax",
 };
 
+/* Limits that a reload sets and changes, but does not lift: systemd writes only those that the file
+ * still has, so the kernel keeps a removed one until the control group is created again. */
+static const char *const cpuset_limits[] = {
+        "AllowedCPUs",
+        "AllowedMemoryNodes",
+        "StartupAllowedCPUs",
+        "StartupAllowedMemoryNodes",
+};
+
+/* The same, for each device. Their values are "DEVICE LIMIT". */
+static const char *const device_limits[] = {
+        "IODeviceLatencyTargetSec", "IODeviceWeight", "IOReadBandwidthMax", "IOReadIOPSMax",
+        "IOWriteBandwidthMax",      "IOWriteIOPSMax",
+};
+
 static bool has(const char *const *names, size_t n_names, const char *name) {
         for (size_t i = 0; i < n_names; i++)
                 if (streq(names[i], name))
                         return true;
         return false;
+}
+
+static bool is_device_limit(const UnitOption *option) {
+        return has(device_limits, ELEMENTSOF(device_limits), option->name);
+}
+
+static bool outlasts_reload(const UnitOption *option) {
+        return has(cpuset_limits, ELEMENTSOF(cpuset_limits), option->name) ||
+               is_device_limit(option);
 }
 
 static UnitChange option_change(const UnitOption *option) {
@@ -65,7 +81,7 @@ static UnitChange option_change(const UnitOption *option) {
         if (streq(option->section, "Unit") &&
             has(unseen_options, ELEMENTSOF(unseen_options), option->name))
                 return UNIT_CHANGE_NOTHING;
-        if (has(limits, ELEMENTSOF(limits), option->name))
+        if (has(limits, ELEMENTSOF(limits), option->name) || outlasts_reload(option))
                 return UNIT_CHANGE_RELOAD;
         return UNIT_CHANGE_RESTART;
 }
@@ -111,8 +127,47 @@ static bool differs(const UnitFile *a, const UnitFile *b, bool (*counts)(const U
         }
 }
 
+/* The length of the device in a limit's value, 0 if it has none. A quoted path may contain blanks. */
+static size_t device_bytes(const UnitOption *limit) {
+        size_t n = is_device_limit(limit) ? strlen(limit->value) : 0;
+
+        while (n > 0 && !strchr(" \t", limit->value[n - 1]))
+                n--;
+        return n;
+}
+
+/* Does the file set this limit, for the same device, to any value? An empty assignment resets
+ * those before it. */
+static bool sets_limit(const UnitFile *file, const UnitOption *limit) {
+        size_t n = device_bytes(limit);
+
+        for (size_t i = file->n_options; i > 0; i--) {
+                const UnitOption *option = &file->options[i - 1];
+
+                if (!streq(option->name, limit->name) || !streq(option->section, limit->section))
+                        continue;
+                if (!*option->value)
+                        return false;
+                if (device_bytes(option) == n && memcmp(option->value, limit->value, n) == 0)
+                        return true;
+        }
+        return false;
+}
+
+/* Would a reload leave a limit in force that the new file does not have? */
+static bool leaves_limit(const UnitFile *old_file, const UnitFile *new_file) {
+        const UnitOption *limit;
+        size_t i = 0;
+
+        while ((limit = next_option(old_file, needs_reload, &i)))
+                if (outlasts_reload(limit) && sets_limit(old_file, limit) &&
+                    !sets_limit(new_file, limit))
+                        return true;
+        return false;
+}
+
 UnitChange unit_file_change(const UnitFile *old_file, const UnitFile *new_file) {
-        if (differs(old_file, new_file, needs_restart))
+        if (differs(old_file, new_file, needs_restart) || leaves_limit(old_file, new_file))
                 return UNIT_CHANGE_RESTART;
         return differs(old_file, new_file, needs_reload) ? UNIT_CHANGE_RELOAD : UNIT_CHANGE_NOTHING;
 }

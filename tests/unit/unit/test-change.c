@@ -37,7 +37,7 @@ static const Row rows[] = {
         { "[Service]\nExecStart=/bin/a\n[Socket]\nEnvironment=A=1\n", UNIT_CHANGE_RESTART },
         { "[Unit]\nRequires=b.service\n[Service]\nExecStart=/bin/a\nEnvironment=A=1\n",
           UNIT_CHANGE_RESTART },
-        { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nAllowedCPUs=1\nCPUQuota=5%\nTasksMax=9\n",
+        { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nIOWeight=1\nCPUQuota=5%\nTasksMax=9\n",
           UNIT_CHANGE_RELOAD },
         /* A file that the unit brings along. */
         { "[Service]\nExecStart=/bin/a\nEnvironment=A=1\nMemoryMax=1G\n"
@@ -64,6 +64,43 @@ START_TEST(test_change_rows) {
 }
 END_TEST
 
+/* A reload sets and changes these limits; only a restart lifts them. */
+START_TEST(test_lifted_limits) {
+        static const struct {
+                const char *from, *to;
+                UnitChange change;
+        } lifts[] = {
+#define SERVICE "[Service]\nExecStart=/bin/a\n"
+                { SERVICE, SERVICE "AllowedCPUs=1\nIOReadIOPSMax=/dev/a 5\n", UNIT_CHANGE_RELOAD },
+                { SERVICE "AllowedCPUs=1 2\n", SERVICE "AllowedCPUs=3\n", UNIT_CHANGE_RELOAD },
+                { SERVICE "AllowedCPUs=1\n", SERVICE, UNIT_CHANGE_RESTART },
+                { SERVICE "AllowedMemoryNodes=0\n", SERVICE "AllowedCPUs=0\n",
+                  UNIT_CHANGE_RESTART },
+                { SERVICE "AllowedCPUs=1\n", SERVICE "AllowedCPUs=1\nAllowedCPUs=\n",
+                  UNIT_CHANGE_RESTART },
+                { SERVICE "AllowedCPUs=1\n", SERVICE "AllowedCPUs=\nAllowedCPUs=2\n",
+                  UNIT_CHANGE_RELOAD },
+                { SERVICE "AllowedCPUs=1\nAllowedCPUs=\n", SERVICE, UNIT_CHANGE_RELOAD },
+                { SERVICE "IOReadIOPSMax=/dev/a 5\n",
+                  SERVICE "IOReadIOPSMax=/dev/a 70\nIOReadIOPSMax=/dev/b 5\n", UNIT_CHANGE_RELOAD },
+                { SERVICE "IOReadIOPSMax=/dev/a 5\n", SERVICE "IOReadIOPSMax=/dev/a1 5\n",
+                  UNIT_CHANGE_RESTART },
+                { SERVICE "IODeviceWeight=/dev/a 5\nIODeviceWeight=/dev/b 5\n",
+                  SERVICE "IODeviceWeight=/dev/a 5\n", UNIT_CHANGE_RESTART },
+                { SERVICE "IOWriteBandwidthMax=\"/a b\" 5M\n",
+                  SERVICE "IOWriteBandwidthMax=\"/a c\" 5M\n", UNIT_CHANGE_RESTART },
+#undef SERVICE
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(lifts); i++) {
+                _cleanup_(unit_file_freep) UnitFile *from = parse(lifts[i].from);
+                _cleanup_(unit_file_freep) UnitFile *to = parse(lifts[i].to);
+
+                ck_assert_msg(unit_file_change(from, to) == lifts[i].change, "row %zu", i);
+        }
+}
+END_TEST
+
 /* Only what a unit asks of machines can make it move. */
 START_TEST(test_may_move) {
         _cleanup_(unit_file_freep) UnitFile *old_file = parse(old_text);
@@ -78,7 +115,7 @@ START_TEST(test_may_move) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_change_rows, test_may_move };
+        const TTest *const tests[] = { test_change_rows, test_lifted_limits, test_may_move };
 
         return tests_run("change", tests, ELEMENTSOF(tests));
 }
