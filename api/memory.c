@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "api/api-private.h"
 #include "api/checkup.h"
@@ -52,10 +53,12 @@ static int compare_leases(const void *a, const void *b) {
         return (x > y) - (x < y);
 }
 
+/* The lease is taken from the key, since a read of keys only may not have it. */
 static bool is_answer(const MemoryCall *memory, const Record *report) {
+        const int64_t lease = (int64_t)strtoull(report->key.unit, NULL, 16);
+
         return report->mod_revision > memory->call.revision &&
-               bsearch(&report->lease, memory->leases, memory->n_leases, sizeof(int64_t),
-                       compare_leases);
+               bsearch(&lease, memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
 }
 
 static void memory_reply(MemoryCall *memory) {
@@ -134,17 +137,10 @@ static void on_asked(ApiCall *call, int status) {
         timer_set_in(loop, &memory_of(call)->timer, CHECKUP_POLL_US);
 }
 
-static void on_machines(ApiCall *call, const RegistryPage *page) {
+static void ask_daemons(ApiCall *call) {
         const CheckupRecord ask = { .machine = call->api->options.machine, .wants_memory = true };
         MemoryCall *memory = memory_of(call);
 
-        memory->leases = calloc(page->n_records + 1, sizeof(int64_t));
-        if (!memory->leases) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        for (size_t i = 0; i < page->n_records; i++)
-                memory->leases[memory->n_leases++] = page->records[i].lease;
         qsort(memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
 
         registry_write_begin(&call->write, call->api->registry);
@@ -153,13 +149,41 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
         api_call_write(call, on_asked);
 }
 
+static void read_machines(ApiCall *call, const char *after);
+
+static void on_machines(ApiCall *call, const RegistryPage *page) {
+        MemoryCall *memory = memory_of(call);
+        int64_t *leases = realloc(memory->leases,
+                                  (memory->n_leases + page->n_records + 1) * sizeof(*leases));
+
+        if (!leases) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        memory->leases = leases;
+        for (size_t i = 0; i < page->n_records; i++)
+                leases[memory->n_leases++] = page->records[i].lease;
+        if (page->more && page->n_records > 0)
+                read_machines(call, page->records[page->n_records - 1].key.machine);
+        else
+                ask_daemons(call);
+}
+
+/* Reads the page after this machine, or (NULL) the first. Leases come only with the values. */
+static void read_machines(ApiCall *call, const char *after) {
+        const RegistryRange range = { .key.kind = RECORD_MACHINE,
+                                      .after = after,
+                                      .limit = STORE_PAGE_KEYS };
+
+        api_call_read(call, &range, on_machines);
+}
+
 void api_memory(Api *api, HttpExchange *exchange, const char *name) {
-        const RegistryRange range = { .key.kind = RECORD_MACHINE, .keys_only = true };
         MemoryCall *memory = api_checkup_call_new(sizeof(*memory), api, exchange, &memory_vtable);
 
         (void)name;
         if (!memory)
                 return;
         memory->timer.fn = on_timer;
-        api_call_read(&memory->call, &range, on_machines);
+        read_machines(&memory->call, NULL);
 }

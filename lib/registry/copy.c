@@ -450,7 +450,8 @@ static int look_again(Copy *copy, Diag *diag) {
 
         copy->n_lasting = 0;
         copy->last = 0;
-        r = side_list(&copy->from, 0, true, take_changes, NULL, copy, diag);
+        /* With values, because classify() needs the leases. */
+        r = side_list(&copy->from, 0, false, take_changes, NULL, copy, diag);
         if (r < 0)
                 return r;
         if (copy->n_lasting == copy->report.n_records && copy->last <= copy->report.revision)

@@ -118,7 +118,7 @@ typedef struct StoreRange {
         StoreBytes end;   /* empty = only `key`; else all keys k with key <= k < end */
         int64_t revision; /* 0 = now (linearizable), else as of that revision */
         int64_t limit;    /* 0 = all */
-        bool keys_only;   /* values come empty */
+        bool keys_only;   /* values come empty, and leases may come as 0 (etcd 3.7) */
 } StoreRange;
 
 /* One comparison of a transaction: the key's create or mod revision, 0 for a key that does not

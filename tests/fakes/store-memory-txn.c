@@ -41,6 +41,8 @@ static int memory_answer_add(MemoryAnswer *answer, MemoryVersion *version, bool 
                 return -ENOMEM;
 
         answer->kvs[reply->n_kvs] = memory_version_kv(version, keys_only);
+        if (keys_only) /* as etcd 3.7 does */
+                answer->kvs[reply->n_kvs].lease = 0;
         answer->versions[reply->n_kvs++] = memory_version_ref(version);
         return 0;
 }
