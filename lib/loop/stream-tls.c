@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/log.h"
 #include "lib/loop/stream-backend.h"
 #include "lib/loop/tls-engine.h"
 
@@ -72,6 +73,21 @@ static int engine_load(const char *path, Diag *diag) {
         r = module_load(&head, path ? path : FLEET_TLS_MODULE, TLS_ENGINE_SYMBOL, "TLS", diag);
         if (r == 0)
                 engine = container_of(head, TlsEngine, head);
+        return r;
+}
+
+/* As TlsEngine.open. Every connection reads the files again, so each warning is logged only once. */
+static int session_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
+                        Diag *diag) {
+        static StrList logged;
+        Diag warning = { 0 };
+        int r = engine->open(ret_session, identity, sink, diag);
+
+        if (r == 0 && engine->warning(*ret_session, &warning) &&
+            !strlist_has(&logged, warning.message)) {
+                log_line(LOG_WARNING, "%s", warning.message);
+                (void)strlist_add(&logged, warning.message);
+        }
         return r;
 }
 
@@ -408,7 +424,7 @@ static int tls_prepare(TlsStream *tls, const char *module, const TlsIdentity *id
 
         r = engine_load(module, &tls->explanation);
         if (r == 0)
-                r = engine->open(&tls->session, identity, &sink, &tls->explanation);
+                r = session_open(&tls->session, identity, &sink, &tls->explanation);
         if (r < 0 && r != -ENOMEM)
                 tls_fail_later(tls, r);
         return r;
@@ -509,7 +525,7 @@ int stream_tls_server_check(const StreamTlsServer *options, Diag *diag) {
 
         r = engine_load(options->module, diag);
         if (r == 0)
-                r = engine->open(&session, &identity, &sink, diag);
+                r = session_open(&session, &identity, &sink, diag);
         if (r == -ENOMEM)
                 return diag_set(diag, r, "out of memory");
         if (r == 0)

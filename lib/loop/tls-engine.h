@@ -7,6 +7,7 @@
  * through its caller.
  */
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -89,4 +90,7 @@ typedef struct TlsEngine {
 
         /* Read a file of certificates. Returns as open(). */
         int (*expiry)(const char *path, TlsExpiry *ret_expiry, Diag *diag);
+
+        /* Before the handshake: has a CRL in the session's CA file expired? If so, `diag` gets a sentence for the log. */
+        bool (*warning)(const TlsSession *session, Diag *diag);
 } TlsEngine;

@@ -126,18 +126,13 @@ static int refuse_pem(Diag *diag, bool is_missing, const char *what, const char 
                                      path, wanted);
 }
 
+typedef int (*TakeCertificate)(X509 *certificate, int index, void *userdata);
+
 /* Passes the certificates in the file to `take`, one by one. Returns how many there were, -ENOMEM,
  * or another negative errno with a message. */
-static int read_certificates(const char *what, const char *path,
-                             int (*take)(X509 *certificate, int index, void *userdata),
-                             void *userdata, Diag *diag) {
-        _cleanup_(pem_file_done) PemFile file = { 0 };
-        _cleanup_(bio_freep) BIO *bio = NULL;
+static int parse_certificates(BIO *bio, const char *what, const char *path, TakeCertificate take,
+                              void *userdata, Diag *diag) {
         int n = 0, r;
-
-        r = pem_file_open(&file, &bio, what, path, diag);
-        if (r < 0)
-                return r;
 
         for (;;) {
                 _cleanup_(x509_freep) X509 *certificate = PEM_read_bio_X509(bio, NULL, NULL, NULL);
@@ -157,16 +152,53 @@ static int read_certificates(const char *what, const char *path,
         return n;
 }
 
+/* Reads the file, and continues as parse_certificates(). */
+static int read_certificates(const char *what, const char *path, TakeCertificate take,
+                             void *userdata, Diag *diag) {
+        _cleanup_(pem_file_done) PemFile file = { 0 };
+        _cleanup_(bio_freep) BIO *bio = NULL;
+        int r = pem_file_open(&file, &bio, what, path, diag);
+
+        return r < 0 ? r : parse_certificates(bio, what, path, take, userdata, diag);
+}
+
 static int take_authority(X509 *certificate, int index, void *userdata) {
         (void)index;
         return X509_STORE_add_cert(userdata, certificate) == 1 ? 0 : -ENOMEM;
 }
 
-int tls_trust_file(SSL_CTX *context, const char *path, Diag *diag) {
-        int r = read_certificates("CA file", path, take_authority, SSL_CTX_get_cert_store(context),
-                                  diag);
+static int parse_crls(BIO *bio, const char *what, const char *path, STACK_OF(X509_CRL) * crls,
+                      Diag *diag) {
+        X509_CRL *crl;
 
-        return r < 0 ? r : 0;
+        while ((crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, NULL)))
+                if (sk_X509_CRL_push(crls, crl) <= 0) {
+                        X509_CRL_free(crl);
+                        return -ENOMEM;
+                }
+        /* Skipping a damaged CRL would admit those whom it lists. */
+        if (!is_at_end())
+                return refuse_pem(diag, false, what, path, "usable CRL");
+
+        ERR_clear_error();
+        return 0;
+}
+
+int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls, Diag *diag) {
+        static const char what[] = "CA file";
+        _cleanup_(pem_file_done) PemFile file = { 0 };
+        _cleanup_(bio_freep) BIO *bio = NULL;
+        int r;
+
+        r = pem_file_open(&file, &bio, what, path, diag);
+        if (r == 0)
+                r = parse_certificates(bio, what, path, take_authority,
+                                       SSL_CTX_get_cert_store(context), diag);
+        if (r < 0)
+                return r;
+
+        (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
+        return BIO_reset(bio) == 1 ? parse_crls(bio, what, path, crls, diag) : -ENOMEM;
 }
 
 static int take_expiry(X509 *certificate, int index, void *userdata) {

@@ -8,9 +8,10 @@
 #include "lib/base/diag.h"
 #include "lib/loop/tls-engine.h"
 
-/* Trust the certificate authorities in the file and no others. Returns 0, -ENOMEM, or a negative
- * errno with a message. */
-int tls_trust_file(SSL_CTX *context, const char *path, Diag *diag);
+/* Trust the certificate authorities in the file, be they roots or intermediates, and no others.
+ * Append the file's CRLs to `crls`, which then owns them, also after a failure. Returns 0, -ENOMEM,
+ * or a negative errno with a message. */
+int tls_trust_file(SSL_CTX *context, const char *path, STACK_OF(X509_CRL) * crls, Diag *diag);
 
 /* Present the first certificate in the file, with the others as the chain to its CA, and prove it
  * with the key. Returns 0, -ENOMEM, or a negative errno with a message. */

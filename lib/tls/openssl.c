@@ -6,7 +6,7 @@
  * the sink, so nothing is buffered twice. Every session has its own context and reads its files
  * again, so that a rotated certificate takes effect.
  *
- * Memory: what only the handshake needs (the trusted certificates, our key) is dropped when it is
+ * Memory: what only the handshake needs (the trusted certificates, CRLs, our key) is dropped when it is
  * done, buffers are released while they are empty, and sessions are neither cached nor resumed.
  * OpenSSL's error texts (thousands) and its configuration file are not loaded. Debian sets the
  * security level in that file, so it is set here.
@@ -42,6 +42,7 @@ struct TlsSession {
         X509 *own;       /* owned; or NULL */
         char *protocol;  /* owned */
         Diag refusal;    /* why the peer's certificate was refused */
+        STACK_OF(X509_CRL) * crls; /* owned: those of the CA file; NULL after the handshake */
         bool is_protocol_implied;
 };
 
@@ -100,12 +101,38 @@ static bool engine_set_up(void) {
 
 /* Making a session */
 
+/* Fails the verification if a CRL lists a certificate of the chain. OpenSSL's own check is not used:
+ * it demands a current CRL of every authority. A CRL is trusted for being in the CA file, like the
+ * authorities, so its signature is not checked. */
+static bool check_crls(X509_STORE_CTX *verification, const STACK_OF(X509_CRL) * crls) {
+        const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(verification);
+
+        for (int depth = 0; depth < sk_X509_num(chain); depth++) {
+                X509 *certificate = sk_X509_value(chain, depth);
+
+                for (int i = 0; i < sk_X509_CRL_num(crls); i++) {
+                        X509_REVOKED *entry;
+
+                        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(crls, i), &entry,
+                                                  certificate) != 1)
+                                continue;
+                        X509_STORE_CTX_set_current_cert(verification, certificate);
+                        X509_STORE_CTX_set_error_depth(verification, depth);
+                        X509_STORE_CTX_set_error(verification, X509_V_ERR_CERT_REVOKED);
+                        return false;
+                }
+        }
+        return true;
+}
+
 static int on_verified(int is_good, X509_STORE_CTX *verification) {
         const SSL *ssl = X509_STORE_CTX_get_ex_data(verification,
                                                     SSL_get_ex_data_X509_STORE_CTX_idx());
         TlsSession *session = SSL_get_app_data(ssl);
         const TlsSubject subject = { .name = session->name, .ca_path = session->ca_path };
 
+        if (is_good && X509_STORE_CTX_get_error_depth(verification) == 0)
+                is_good = check_crls(verification, session->crls);
         if (!is_good && !session->refusal.message[0])
                 tls_say_refused(verification, &subject, &session->refusal);
         return is_good;
@@ -131,17 +158,19 @@ static int on_offered(SSL *ssl, const unsigned char **ret_protocol, unsigned cha
 
 /* Sets whom to trust. A server without certificate authorities asks its clients for no
  * certificate. */
-static int context_set_trust(SSL_CTX *context, const TlsIdentity *identity, Diag *diag) {
+static int context_set_trust(SSL_CTX *context, const TlsIdentity *identity,
+                             STACK_OF(X509_CRL) * crls, Diag *diag) {
         if (!identity->name && !identity->ca_path)
                 return 0;
 
         SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verified);
         if (identity->ca_path)
-                return tls_trust_file(context, identity->ca_path, diag);
+                return tls_trust_file(context, identity->ca_path, crls, diag);
         return SSL_CTX_set_default_verify_paths(context) == 1 ? 0 : -ENOMEM;
 }
 
-static int make_context(SSL_CTX **ret_context, const TlsIdentity *identity, Diag *diag) {
+static int make_context(SSL_CTX **ret_context, const TlsIdentity *identity,
+                        STACK_OF(X509_CRL) * crls, Diag *diag) {
         SSL_CTX *context = SSL_CTX_new(identity->name ? TLS_client_method() : TLS_server_method());
         int r;
 
@@ -156,7 +185,7 @@ static int make_context(SSL_CTX **ret_context, const TlsIdentity *identity, Diag
         (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
         (void)SSL_CTX_set_num_tickets(context, 0);
         SSL_CTX_set_alpn_select_cb(context, on_offered, NULL);
-        r = context_set_trust(context, identity, diag);
+        r = context_set_trust(context, identity, crls, diag);
         if (r < 0) {
                 SSL_CTX_free(context);
                 return r;
@@ -244,7 +273,10 @@ static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *
         r = session_note(session, identity);
         if (r < 0)
                 return r;
-        r = make_context(&context, identity, diag);
+        session->crls = sk_X509_CRL_new_null();
+        if (!session->crls)
+                return -ENOMEM;
+        r = make_context(&context, identity, session->crls, diag);
         if (r < 0)
                 return r;
 
@@ -263,6 +295,7 @@ static void engine_close(TlsSession *session) {
         ERR_clear_error();
         SSL_free(session->ssl);
         X509_free(session->own);
+        sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
         free(session->name);
         free(session->ca_path);
         free(session->cert_path);
@@ -322,6 +355,8 @@ static int session_settle(TlsSession *session) {
 
         SSL_CTX_set_cert_store(SSL_get_SSL_CTX(session->ssl), empty);
         SSL_certs_clear(session->ssl);
+        sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
+        session->crls = NULL;
         session->is_proven = true;
         return 0;
 }
@@ -393,6 +428,19 @@ static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag)
         return r;
 }
 
+static bool engine_warning(const TlsSession *session, Diag *diag) {
+        for (int i = 0; i < sk_X509_CRL_num(session->crls); i++) {
+                const X509_CRL *crl = sk_X509_CRL_value(session->crls, i);
+                const ASN1_TIME *until = X509_CRL_get0_nextUpdate(crl);
+
+                if (until && X509_cmp_current_time(until) < 0) {
+                        tls_say_expired_crl(crl, session->ca_path, diag);
+                        return true;
+                }
+        }
+        return false;
+}
+
 static int engine_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
         return engine_set_up() ? tls_file_expiry(path, ret_expiry, diag) : -ENOMEM;
 }
@@ -409,4 +457,5 @@ __attribute__((visibility("default"))) const TlsEngine fleet_tls_engine = {
         .close = engine_close,
         .holder = engine_holder,
         .expiry = engine_expiry,
+        .warning = engine_warning,
 };

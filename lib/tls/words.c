@@ -77,8 +77,7 @@ static void print_names(const X509 *certificate, Cut *out) {
 }
 
 /* Prints the common name of the issuer, or its full name if it has no common name. */
-static void print_issuer(const X509 *certificate, Cut *out) {
-        const X509_NAME *issuer = X509_get_issuer_name(certificate);
+static void print_issuer(const X509_NAME *issuer, Cut *out) {
         int at = X509_NAME_get_index_by_NID(issuer, NID_commonName, -1);
         const ASN1_STRING *common;
         char text[NAMES_BYTES] = "";
@@ -111,7 +110,7 @@ static void say_unknown_authority(const X509 *certificate, const TlsSubject *sub
         char issuer[NAMES_BYTES] = "";
         Cut out = { issuer, sizeof(issuer) };
 
-        print_issuer(certificate, &out);
+        print_issuer(X509_get_issuer_name(certificate), &out);
         if (subject->ca_path)
                 (void)diag_set(diag, 0,
                                "its certificate comes from \"%s\", which is no authority of the CA "
@@ -158,6 +157,10 @@ void tls_say_refused(X509_STORE_CTX *verification, const TlsSubject *subject, Di
                                "%s is not valid yet, only from %s; is this machine's clock right?",
                                whose, print_date(X509_get0_notBefore(certificate), date));
                 return;
+        case X509_V_ERR_CERT_REVOKED:
+                (void)diag_set(diag, 0, "%s is revoked by a CRL in the CA file %s", whose,
+                               subject->ca_path);
+                return;
         case X509_V_ERR_HOSTNAME_MISMATCH:
         case X509_V_ERR_IP_ADDRESS_MISMATCH:
                 say_wrong_name(certificate, subject, diag);
@@ -177,6 +180,17 @@ void tls_say_refused(X509_STORE_CTX *verification, const TlsSubject *subject, Di
                 (void)diag_set(diag, 0, "%s cannot be verified: %s", whose,
                                X509_verify_cert_error_string(error));
         }
+}
+
+void tls_say_expired_crl(const X509_CRL *crl, const char *ca_path, Diag *diag) {
+        char issuer[NAMES_BYTES] = "", date[DATE_BYTES];
+        Cut out = { issuer, sizeof(issuer) };
+
+        print_issuer(X509_CRL_get_issuer(crl), &out);
+        (void)diag_set(diag, 0,
+                       "The CRL of \"%s\" in the CA file %s expired on %s. It still applies; "
+                       "replace it with a current one",
+                       issuer, ca_path, print_date(X509_CRL_get0_nextUpdate(crl), date));
 }
 
 /* The peer refuses our certificate, or misses one. Programs in Go say "bad certificate" for

@@ -22,5 +22,8 @@ typedef struct TlsSubject {
  * certificate. */
 void tls_say_refused(X509_STORE_CTX *verification, const TlsSubject *subject, Diag *diag);
 
+/* Warn that this CRL of the CA file has expired. */
+void tls_say_expired_crl(const X509_CRL *crl, const char *ca_path, Diag *diag);
+
 /* Explain an OpenSSL error (ERR_peek_error()) that ended the handshake or the connection. */
 void tls_say_error(unsigned long error, const TlsSubject *subject, Diag *diag);

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/log.h"
 #include "lib/grpc/channel.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/grpc/server-fixture.h"
@@ -30,6 +31,12 @@ static const TestCertificate certificates[] = {
         { { "client", "client", "ca", "fleet" } },
         { { "client", "late", "ca", "fleet", "20200101000000Z", "20200201000000Z" } },
         { { "client", "strange", "other", "fleet" } },
+        { { "intermediate", "issuing", "ca" } },
+        { { "server", "issued", "issuing", "IP:127.0.0.1" } },
+        { { "crl", "no-client", "ca", "client" } },
+        { { "crl", "no-issuing", "ca", "issuing" } },
+        { { "crl", "no-issued", "issuing", "issued" } },
+        { { "crl", "stale", "ca", "client", "20200101000000Z", "20200201000000Z" } },
 };
 
 /* A server and a client of it. */
@@ -159,6 +166,89 @@ START_TEST(test_served) {
 }
 END_TEST
 
+/* Either side trusts an intermediate without its root. */
+START_TEST(test_intermediate) {
+        Pair p;
+
+        set_up(&p, "issued", "issuing");
+        ask(&p, "issuing", "issued");
+        assert_answered(&p);
+        tear_down(&p);
+}
+END_TEST
+
+/* Writes the file `name` with the contents of `first`, then of `second`, then `text`. */
+static void join_files(const char *name, const char *first, const char *second, const char *text) {
+        const char *const parts[] = { first, second };
+        char path[128];
+        FILE *out = fopen(path_of(path, name, ".pem"), "we");
+
+        ck_assert_ptr_nonnull(out);
+        for (size_t i = 0; i < ELEMENTSOF(parts); i++) {
+                FILE *in = fopen(path_of(path, parts[i], ".pem"), "re");
+                char bytes[4096];
+
+                ck_assert_ptr_nonnull(in);
+                ck_assert_uint_gt(fwrite(bytes, 1, fread(bytes, 1, sizeof(bytes), in), out), 0);
+                (void)fclose(in);
+        }
+        (void)fputs(text, out);
+        ck_assert_int_eq(fclose(out), 0);
+}
+
+/* A CRL concerns only those whom it lists and those below them. A damaged one is not skipped. */
+START_TEST(test_crl_scope) {
+        Diag diag = { 0 };
+        Pair p;
+
+        join_files("two", "no-client", "other", "");
+        set_up(&p, "good", "two");
+        ask(&p, "two", "strange");
+        assert_answered(&p);
+        tear_down(&p);
+
+        join_files("chain", "no-issuing", "issuing", "");
+        set_up(&p, "issued", NULL);
+        ask(&p, "chain", NULL);
+        ck_assert_str_eq(p.reason,
+                         "the certificate of its CA is revoked by a CRL in the CA file chain.pem");
+
+        join_files("damaged", "ca", "other",
+                   "-----BEGIN X509 CRL-----\nAAAA\n-----END X509 CRL-----\n");
+        ck_assert_int_eq(try_to_listen(&p, "good", "damaged", &diag), -EINVAL);
+        ck_assert_ptr_nonnull(strstr(diag.message, "is damaged, or holds no usable CRL"));
+        tear_down(&p);
+}
+END_TEST
+
+static char warning[512];
+static unsigned n_warnings;
+
+static void on_log(int priority, const LogSubject *subject, const char *text) {
+        (void)subject;
+        if (priority != LOG_WARNING)
+                return;
+        without_folder(warning, text);
+        n_warnings++;
+}
+
+/* An expired CRL locks nobody out, and is logged once. */
+START_TEST(test_expired_crl) {
+        Pair p;
+
+        log_set_sink(on_log);
+        set_up(&p, "good", "stale");
+        ask(&p, "stale", "good");
+        log_set_sink(NULL);
+        assert_answered(&p);
+        ck_assert_uint_eq(n_warnings, 1);
+        ck_assert_str_eq(warning,
+                         "The CRL of \"ca\" in the CA file stale.pem expired on Feb  1 00:00:00 "
+                         "2020 GMT. It still applies; replace it with a current one");
+        tear_down(&p);
+}
+END_TEST
+
 /* Replaced files are used for the next connection; established ones continue. */
 START_TEST(test_renewed) {
         char from[128], to[128];
@@ -202,6 +292,17 @@ static const struct {
           "its certificate comes from \"other\", which is no authority of the CA file ca.pem",
           "it refuses the client certificate strange.pem: it does not trust the CA that it is "
           "from" },
+        { "good", "no-client", "ca", "client",
+          "its certificate is revoked by a CRL in the CA file no-client.pem",
+          "it refuses the client certificate client.pem: it is revoked" },
+        { "good", "stale", "ca", "client",
+          "its certificate is revoked by a CRL in the CA file stale.pem",
+          "it refuses the client certificate client.pem: it is revoked" },
+        { "issued", NULL, "no-issued", NULL, "it refuses our certificate issued.pem: it is revoked",
+          "its certificate is revoked by a CRL in the CA file no-issued.pem" },
+        { "good", NULL, "issuing", NULL,
+          "it refuses our certificate good.pem: it does not trust the CA that it is from",
+          "its certificate comes from \"ca\", which is no authority of the CA file issuing.pem" },
         { "expired", NULL, "ca", NULL,
           "it refuses our certificate expired.pem, which has expired, on Feb  1 00:00:00 2020 GMT",
           "its certificate has expired, on Feb  1 00:00:00 2020 GMT" },
@@ -327,6 +428,9 @@ static int run_all(void) {
         int n_failed;
 
         tcase_add_loop_test(cases, test_served, 0, 2);
+        tcase_add_test(cases, test_intermediate);
+        tcase_add_test(cases, test_crl_scope);
+        tcase_add_test(cases, test_expired_crl);
         tcase_add_test(cases, test_renewed);
         tcase_add_loop_test(cases, test_server_tls_refused, 0, (int)ELEMENTSOF(refusals));
         tcase_add_test(cases, test_wrong_files);
