@@ -6,6 +6,7 @@
 #include "fleetctl/reach/way.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -35,6 +36,13 @@ static int run_here(const StrList *words, Diag *diag) {
         return child_run(&spec, NULL, diag);
 }
 
+/* Has the reader of our output gone, as `head` does? */
+static bool is_output_closed(void) {
+        struct pollfd out = { .fd = STDOUT_FILENO };
+
+        return poll(&out, 1, 0) > 0;
+}
+
 static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Diag *diag) {
         _cleanup_(buf_done) Buf command = buf_make(SSH_TEXT_MAX_BYTES);
         bool has_terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
@@ -43,6 +51,7 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Diag
                 .port = (uint32_t)cli->options.ssh_port.value,
                 .has_terminal = has_terminal,
                 .leaves_stdin = !has_terminal,
+                .probes_host = true,
         };
         Ssh *ssh;
         int r;
@@ -55,7 +64,14 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Diag
         if (r < 0)
                 return r;
         job.command = command.data;
-        return ssh_run(ssh, &job, diag);
+        r = ssh_run(ssh, &job, diag);
+        /* ssh may be silent about this. It has the same code for a command that Ctrl-C on its
+         * terminal or a closed pipe has ended, which needs no message. */
+        if (r == SSH_FAILED && !has_terminal && !is_output_closed())
+                (void)cli_fail(
+                        "The SSH connection to %s was lost, or the command there was killed.",
+                        place->address);
+        return r;
 }
 
 static int run_at(Cli *cli, const Place *place, const StrList *words) {

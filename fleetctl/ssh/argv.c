@@ -314,10 +314,15 @@ static int add_over_master(const SshCall *call, StrList *argv) {
 }
 
 static int add_connection(const SshCall *call, StrList *argv) {
+        /* ssh gives up one interval after the last probe. TCP alone would take two hours. */
+        static const char *const probes[] = { "ServerAliveInterval=15", "ServerAliveCountMax=2",
+                                              NULL };
         int r = add_key_checks(call, argv);
 
         if (r == 0)
                 r = add_timeout(call, argv);
+        if (r == 0 && call->probes_host)
+                r = add_options(argv, probes);
         if (r == 0 && call->user)
                 r = strlist_add(argv, "-l");
         if (r == 0 && call->user)

@@ -215,6 +215,7 @@ int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
         if (r < 0)
                 return r;
         call.control_path = wait.ready_file;
+        call.probes_host = true;
         r = ssh_start(&call, &spec, &wait.pid, diag);
         if (r < 0)
                 return r;
@@ -373,6 +374,7 @@ int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
         call.command = job->command;
         call.forward_agent = job->forward_agent;
         call.has_terminal = job->has_terminal;
+        call.probes_host = job->probes_host;
         call.marker = scratch_path(SCRATCH_CONNECTED);
         (void)unlink(call.marker);
         return run_call(ssh, &call, job, diag);

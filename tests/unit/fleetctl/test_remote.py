@@ -288,6 +288,13 @@ class Journal(RemoteTest):
         done = self.run_raw("journal", "a", FAKE_DEAD="10.77.0.11")
         self.assertEqual(done.returncode, 255)
 
+    def test_journal_connection_lost(self):
+        """ssh probes the machine, and may end without a word when it gets no answer."""
+        self.tool("journalctl", "#!/bin/sh\nexit 255\n")
+        self.check("journal -f a", code=255, err="The SSH connection to 10.77.0.11 was lost, or the command there was killed.\n")
+        options = self.call()["options"]
+        self.assertLess(int(options["ServerAliveInterval"]) * (int(options["ServerAliveCountMax"]) + 1), 60)
+
     def test_journal_global(self):
         self.cluster.add("g.service", GLOBAL, "launched")
         self.report("g.service", M1, M2)
@@ -556,6 +563,7 @@ class Tunnel(RemoteTest):
         master, *channels = self.calls()
         self.assertEqual(master["host"], "bastion")
         self.assertEqual(master["options"]["ControlMaster"], "yes")
+        self.assertEqual(master["options"]["ServerAliveInterval"], "15")
         self.assertEqual(master["options"]["StrictHostKeyChecking"], "ask")
         self.assertIn("-p2222", master["flags"])
         self.assertIn("me", master["flags"])
