@@ -40,6 +40,7 @@
 #include "agent/agent-private.h"
 #include "agent/exclusive.h"
 #include "agent/leave.h"
+#include "agent/socket.h"
 #include "lib/base/log.h"
 #include "lib/unit/requirements.h"
 
@@ -75,6 +76,7 @@ struct AgentHold {
         int64_t sent_member;   /* Agent.member_revision when it was sent */
         bool is_sure;          /* written since this machine became a member, so it is reliable */
         bool is_others;        /* another machine has it */
+        bool owes_resume;      /* agent_socket_resume(), once the unit can be started */
         bool was_seen;         /* by the read in progress */
         char text[TEXT_BYTES]; /* what the unit waits for */
 };
@@ -124,9 +126,21 @@ bool agent_hold_is_wanted(const AgentUnit *unit) {
                 unit->agent->n_ending > 0 || !hold_is_good(unit) || is_told_done(unit));
 }
 
-bool agent_lacks_lock(const AgentUnit *unit) {
+/* Is the unit's file on this machine known to be Exclusive? */
+static bool file_is_exclusive(const AgentUnit *unit) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return host_read(unit->agent->host, unit->name, &file) >= 0 &&
+               requirements_new(&requirements, file, unit->name) >= 0 && requirements->exclusive;
+}
+
+/* Is the unit on this machine, and bound to the guard? */
+static bool is_guarded(const AgentUnit *unit) {
+        return (!agent_row(unit) || row_is_exclusive(unit)) && file_is_exclusive(unit);
+}
+
+bool agent_lacks_lock(const AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
 
         if (!row_is_exclusive(unit) || !host_unit || !agent_is_running(host_unit->active) ||
@@ -134,8 +148,7 @@ bool agent_lacks_lock(const AgentUnit *unit) {
                 return false;
         if (!unit->hold || unit->hold->stop_s != unit->row.exclusive_s)
                 return true;
-        return host_read(unit->agent->host, unit->name, &file) < 0 ||
-               requirements_new(&requirements, file, unit->name) < 0 || !requirements->exclusive;
+        return !file_is_exclusive(unit);
 }
 
 const char *agent_hold_text(const AgentUnit *unit) {
@@ -195,6 +208,13 @@ static void unit_bar(AgentUnit *unit) {
         agent_mark_state(unit);
 }
 
+static void agent_mark_holds(Agent *agent) {
+        for (HashNode *node = hash_map_first(&agent->units); node;
+             node = hash_map_next(&agent->units, node))
+                if (container_of(node, AgentUnit, node)->hold)
+                        agent_mark_work(container_of(node, AgentUnit, node));
+}
+
 /* The unit is stopped, and no earlier request can start it: the guard may be extended again. */
 void agent_exclusive_stopped(AgentUnit *unit) {
         Agent *agent = unit->agent;
@@ -203,12 +223,8 @@ void agent_exclusive_stopped(AgentUnit *unit) {
                 return;
 
         unit->bar = AGENT_BAR_UNLOAD;
-        if (--agent->n_ending > 0)
-                return;
-        for (HashNode *node = hash_map_first(&agent->units); node;
-             node = hash_map_next(&agent->units, node))
-                if (container_of(node, AgentUnit, node)->hold)
-                        agent_mark_work(container_of(node, AgentUnit, node));
+        if (--agent->n_ending == 0)
+                agent_mark_holds(agent);
 }
 
 static void agent_expire(Agent *agent, const char *why) {
@@ -277,6 +293,9 @@ static int agent_extend_guard(Agent *agent) {
 
         agent_note_lapse(agent);
         r = host_guard_until(agent->host, until_us);
+        /* Timers wait for this (agent_exclusive_is_ready()). */
+        if (r == 0 && agent->guarded_until_us <= now_us(agent))
+                agent_mark_holds(agent);
         if (r == 0)
                 agent->guarded_until_us = until_us;
         if (r < 0 && !agent->is_guard_broken)
@@ -288,14 +307,39 @@ static int agent_extend_guard(Agent *agent) {
         return r;
 }
 
-/* Extends the guard for running units. If the guard had lapsed, the units it stopped must leave the
- * machine first (agent_end_interrupted()): should this daemon end before that, the next run must
- * still be able to see the lapse. After a lapse, it is therefore the start of a unit that first
- * extends the guard. */
+/* After a lapse: have the units that the guard stopped left the machine (agent_end_interrupted()),
+ * and does this machine hold each one that is still loaded, which systemd may start at any time? */
+static bool agent_has_recovered(const Agent *agent) {
+        if (!agent->was_synced || !host_is_ready(agent->host))
+                return false;
+
+        for (HashNode *node = hash_map_first(&agent->units); node;
+             node = hash_map_next(&agent->units, node)) {
+                const AgentUnit *unit = container_of(node, AgentUnit, node);
+
+                if (unit->is_adopted || unit->bar != AGENT_BAR_NONE ||
+                    (!(unit->hold && unit->hold->is_sure) && is_guarded(unit)))
+                        return false;
+        }
+        return true;
+}
+
+/* Extends the guard for units that run, or that a timer, socket or path may start. After a lapse
+ * that waits: should this daemon end before it has recovered, the next run must still see the lapse. */
 static void agent_keep_guard(Agent *agent) {
         agent_note_lapse(agent);
-        if (!agent->has_lapsed || agent->guarded_until_us > 0)
+        if (!agent->has_lapsed || agent->guarded_until_us > 0 || agent_has_recovered(agent))
                 (void)agent_extend_guard(agent);
+}
+
+bool agent_exclusive_has_lapsed(const AgentUnit *unit) {
+        agent_note_lapse(unit->agent);
+        return unit->agent->has_lapsed && is_guarded(unit);
+}
+
+bool agent_exclusive_is_ready(const AgentUnit *unit) {
+        return !row_is_exclusive(unit) ||
+               (!agent_hold_is_wanted(unit) && now_us(unit->agent) < unit->agent->guarded_until_us);
 }
 
 void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us) {
@@ -423,6 +467,7 @@ static void hold_written(AgentHold *hold, HoldWrite what, int64_t revision) {
 
         hold->revision = hold->own_revision = revision;
         hold->stop_s = hold->sent_stop_s;
+        hold->owes_resume = true;
         /* Not reliable if the machine lost its membership during the write, even if it has
          * rejoined. */
         hold->is_sure = hold->sent_member == unit->agent->member_revision &&
@@ -543,6 +588,13 @@ void agent_hold_update(AgentUnit *unit, bool must_wait_first) {
         }
         if (unit->op)
                 return;
+        if (hold_is_good(unit) && agent_may_run_exclusive(unit->agent))
+                agent_keep_guard(unit->agent);
+        if (hold_is_good(unit) && unit->hold->owes_resume && is_host_there &&
+            agent_exclusive_is_ready(unit)) {
+                unit->hold->owes_resume = false;
+                agent_socket_resume(unit);
+        }
 
         /* A hold with a different stop time is rewritten only while no unit runs here that may take
          * longer to stop. */

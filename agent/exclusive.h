@@ -27,6 +27,13 @@ void agent_adopt_hold(AgentUnit *unit, const Record *record);
  * negative errno. */
 int agent_exclusive_starts(AgentUnit *unit);
 
+/* Would the guard let systemd start the unit now? True for a unit that is not Exclusive. The unit
+ * is marked for work when that becomes so. */
+bool agent_exclusive_is_ready(const AgentUnit *unit);
+
+/* Is it an Exclusive unit that the guard may have stopped before this run of the daemon took over? */
+bool agent_exclusive_has_lapsed(const AgentUnit *unit);
+
 /* The host has stopped the unit. */
 void agent_exclusive_stopped(AgentUnit *unit);
 

@@ -23,7 +23,8 @@
  *
  * If the job ended while no fleetd ran here, the next run finds a record that has not ended, and
  * the unit inactive; one that failed would be "failed". That is a good end only if an earlier run
- * may have started it: since this boot, and since its file was installed.
+ * may have started it: since this boot, and since its file was installed; and if the guard of
+ * Exclusive units cannot have stopped it.
  *
  * A job that such a run started may have no schedule row any more, because its machine was leaving.
  * Before it is unloaded, its record is read (FINDING): if that names this machine, and no end, the
@@ -35,6 +36,7 @@
 
 #include <syslog.h>
 
+#include "agent/exclusive.h"
 #include "agent/job-runs.h"
 #include "agent/job.h"
 #include "agent/leave.h"
@@ -98,6 +100,13 @@ static const char *unit_active(const AgentUnit *unit) {
         return host_unit ? host_unit->active : "";
 }
 
+/* The job is not running. One that is stopped may exit with 0, and is inactive as well. */
+static bool unit_ended_well(const AgentUnit *unit) {
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+
+        return host_unit && streq(host_unit->active, "inactive") && !host_unit->was_interrupted;
+}
+
 /* The record */
 
 static void job_written(JobRuns *runs) {
@@ -154,7 +163,7 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
 static bool job_may_have_run(AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
-        return !unit->knows_runs && job->runs.record.boot_id &&
+        return !unit->knows_runs && !agent_exclusive_has_lapsed(unit) && job->runs.record.boot_id &&
                streq_optional(job->runs.record.boot_id, unit->agent->boot_id) &&
                (!job_runs_was_unstarted(&job->runs) || !streq(unit_active(unit), "inactive"));
 }
@@ -162,7 +171,7 @@ static bool job_may_have_run(AgentJob *job) {
 static void job_resume(AgentJob *job) {
         const AgentUnit *unit = job->unit;
 
-        if (!job_may_have_run(job) || !streq(unit_active(unit), "inactive")) {
+        if (!job_may_have_run(job) || !unit_ended_well(unit)) {
                 job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_CLAIMED);
                 return;
@@ -289,7 +298,7 @@ void agent_job_look(AgentUnit *unit) {
         if (unit->bar != AGENT_BAR_NONE || (job->phase != JOB_RUNNING && !job_is_wanted(job)))
                 job_free(job);
         else if (job->phase == JOB_RUNNING && !agent_is_running(active))
-                job_end(job, streq(active, "inactive"));
+                job_end(job, unit_ended_well(unit));
 }
 
 /* Reads what is known of a request; of any, if `generation` is 0. */

@@ -30,7 +30,11 @@ static bool step_starts(AgentStep step) {
         return step == AGENT_STEP_START || step == AGENT_STEP_RESTART;
 }
 
-/* `ret_service` = the one service of this socket, or NULL if it is no socket or fleet has none here.
+static bool has_suffix(const AgentUnit *unit, const char *suffix) {
+        return streq_optional(strrchr(unit->name, '.'), suffix);
+}
+
+/* `ret_service` = the one service of this socket or path, or NULL if fleet has none here.
  * Returns 0 or -ENOMEM; whatever else the agent cannot read, systemd judges. */
 static int find_service(const AgentUnit *unit, AgentUnit **ret_service) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -39,8 +43,6 @@ static int find_service(const AgentUnit *unit, AgentUnit **ret_service) {
         int r;
 
         *ret_service = NULL;
-        if (!streq_optional(strrchr(unit->name, '.'), ".socket"))
-                return 0;
         r = host_read(unit->agent->host, unit->name, &file);
         if (r == 0)
                 r = unit_activates(file, unit->name, &name);
@@ -88,6 +90,8 @@ AgentStep agent_socket_step(AgentUnit *unit, AgentStep step) {
                 return step;
         if (unit->awaits_socket)
                 return AGENT_STEP_NONE;
+        if (!has_suffix(unit, ".socket"))
+                return step;
 
         /* The start of the service may start the socket, too. */
         if (find_service(unit, &service) < 0 ||
@@ -103,6 +107,25 @@ AgentStep agent_socket_step(AgentUnit *unit, AgentStep step) {
                                unit->last_step != AGENT_STEP_STOP_SERVICE
                        ? AGENT_STEP_STOP_SERVICE
                        : step;
+}
+
+void agent_socket_resume(const AgentUnit *service) {
+        const HashMap *units = &service->agent->units;
+
+        for (HashNode *node = hash_map_first(units); node; node = hash_map_next(units, node)) {
+                AgentUnit *unit = container_of(node, AgentUnit, node), *found;
+                const HostUnit *host_unit;
+
+                if (!has_suffix(unit, ".socket") && !has_suffix(unit, ".path"))
+                        continue;
+                host_unit = host_find(unit->agent->host, unit->name);
+                if (!host_unit || !streq(host_unit->active, "failed") || unit->why ||
+                    find_service(unit, &found) < 0 || found != service)
+                        continue;
+                unit->done_generation = 0;
+                agent_mark_work(unit);
+                agent_mark_state(unit);
+        }
 }
 
 int agent_socket_stop_service(AgentUnit *unit, HostRequest *request, HostDone done) {

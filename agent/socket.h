@@ -17,3 +17,7 @@ int agent_socket_stop_service(AgentUnit *unit, HostRequest *request, HostDone do
 
 /* Is it a launched service that was stopped for its socket, and is to be started again? */
 bool agent_socket_return(const AgentUnit *unit);
+
+/* An Exclusive service may run here again. Start its sockets and paths that have failed, as they do
+ * when they cannot start it. */
+void agent_socket_resume(const AgentUnit *service);

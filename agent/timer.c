@@ -17,6 +17,9 @@
  * A run that was cut short is never recorded, so it begins again. So does one whose end could not be
  * recorded before the machine was lost. A run that failed has happened, as for systemd.
  *
+ * While its Exclusive service may not run here, any timer is PAUSED: it is stopped, and started again
+ * when the service is back. It would fail if it fired meanwhile, and only a start reads the stamp.
+ *
  * A timer without Persistent=true is LOCAL: it has no record, and moves like any unit. But it leaves in
  * the same order, so that its service can end a run.
  */
@@ -26,6 +29,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "agent/exclusive.h"
 #include "agent/job-runs.h"
 #include "agent/leave.h"
 #include "lib/base/log.h"
@@ -55,6 +59,7 @@ typedef enum TimerRun {
         RUN_OVER,
         RUN_UNDER_WAY,
         RUN_SETTLING, /* it seems to have ended */
+        RUN_PAUSED,   /* none counts until the timer is started again */
 } TimerRun;
 
 struct AgentTimer {
@@ -69,6 +74,7 @@ struct AgentTimer {
         TimerPhase phase;
         TimerRun run;
         bool has_just_come; /* this daemon has loaded it, and not claimed it yet */
+        bool was_found;     /* an earlier run of the daemon loaded it, and no look has followed */
         bool was_up;        /* at the last look, and the agent has not stopped it since */
 };
 
@@ -98,10 +104,16 @@ static bool is_leaving(const AgentUnit *unit) {
         return !agent_row(unit) || unit->bar != AGENT_BAR_NONE;
 }
 
+/* Returns the timer's service, or NULL if that is no unit of fleet on this machine. */
+static AgentUnit *service_of(const AgentTimer *timer) {
+        HashNode *node = unit_find_meant(&timer->runs.unit->agent->units, timer->service);
+
+        return node ? container_of(node, AgentUnit, node) : NULL;
+}
+
 /* Returns the timer's service if that is leaving this machine, else NULL. */
 static AgentUnit *leaving_service(const AgentTimer *timer) {
-        HashNode *node = unit_find_meant(&timer->runs.unit->agent->units, timer->service);
-        AgentUnit *service = node ? container_of(node, AgentUnit, node) : NULL;
+        AgentUnit *service = service_of(timer);
 
         return service && is_leaving(service) ? service : NULL;
 }
@@ -137,14 +149,15 @@ static void stamp_reset(AgentTimer *timer) {
                          "must be able to write to systemd's folder of timers",
                          unit->name, strerror(-r));
         timer->stamp_us = host_stamp_us(unit->agent->host, unit->name);
-        timer->run = RUN_OVER;
+        if (timer->run != RUN_PAUSED)
+                timer->run = RUN_OVER;
 }
 
 static void stamp_look(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
         const uint64_t stamp_us = host_stamp_us(unit->agent->host, unit->name);
 
-        if (stamp_us == 0 || stamp_us == timer->stamp_us)
+        if (stamp_us == 0 || stamp_us == timer->stamp_us || timer->run == RUN_PAUSED)
                 return;
         /* systemd begins no run before the last one has ended. */
         if (timer->run != RUN_OVER)
@@ -153,21 +166,63 @@ static void stamp_look(AgentTimer *timer) {
         timer->run = RUN_UNDER_WAY;
 }
 
+/* The guard may have ended a run before the agent heard of it, so only an end that was seen counts. */
+static void run_pause(AgentTimer *timer) {
+        if (timer->run == RUN_PAUSED)
+                return;
+        if (timer->run == RUN_SETTLING)
+                timer->ended_us = timer->stamp_us;
+        timer->run = RUN_PAUSED;
+        free(TAKE(timer->runs.unit->why));
+        if (timer->phase != TIMER_LOCAL)
+                stamp_reset(timer);
+}
+
+static bool is_to_run(const AgentUnit *unit) {
+        return agent_row(unit) && unit->row.desired == JOB_STATE_LAUNCHED;
+}
+
+static void pause_look(AgentTimer *timer) {
+        AgentUnit *unit = timer->runs.unit;
+        const AgentUnit *service = service_of(timer);
+
+        if (service && (service->bar != AGENT_BAR_NONE ||
+                        (timer->was_found && agent_exclusive_has_lapsed(service))))
+                run_pause(timer);
+        timer->was_found = false;
+        /* Its start is to be carried out again, also by the next run of the daemon. */
+        if (timer->run == RUN_PAUSED && is_to_run(unit) && !unit->why &&
+            unit->done_generation > 0) {
+                unit->done_generation = 0;
+                agent_mark_state(unit);
+        }
+}
+
+/* The run is over. Did a shutdown end it? Its exit status does not tell. If the timer has been
+ * stopped for a move, the daemon may not know of the shutdown yet. */
+static bool was_interrupted(const AgentTimer *timer) {
+        const AgentUnit *unit = timer->runs.unit, *service = leaving_service(timer);
+        const HostUnit *host_unit = service ? host_find(unit->agent->host, service->name) : NULL;
+
+        return unit->agent->is_shutdown || (host_unit && host_unit->was_interrupted);
+}
+
 static void run_look(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
         /* By a shutdown or the guard, which also end its service. */
         const bool was_stopped = timer->was_up && !is_up(timer);
         /* The timer leaves, and the run continues without it. */
         const bool is_left_behind = is_leaving(unit) && !is_up(timer) && !leaving_service(timer);
+        const bool goes_on = is_under_way(timer) && !is_left_behind;
 
         timer->was_up = is_up(timer);
         stamp_look(timer);
-        if (timer->run == RUN_OVER)
+        if (timer->run == RUN_OVER || timer->run == RUN_PAUSED)
                 return;
 
-        if (was_stopped)
+        if (was_stopped || (!goes_on && was_interrupted(timer)))
                 stamp_reset(timer);
-        else if (is_under_way(timer) && !is_left_behind)
+        else if (goes_on)
                 timer->run = RUN_UNDER_WAY;
         else if (timer->run == RUN_UNDER_WAY) {
                 timer->run = RUN_SETTLING;
@@ -245,7 +300,7 @@ static void on_record(JobRuns *runs) {
                 record_resume(timer);
                 return;
         }
-        if (!agent_row(unit) || unit->row.desired != JOB_STATE_LAUNCHED) {
+        if (!is_to_run(unit)) {
                 set_phase(timer, TIMER_THEIRS);
                 return;
         }
@@ -316,6 +371,7 @@ static int unit_read_timer(AgentUnit *unit) {
                 unit->timer->phase = is_persistent ? TIMER_NEW : TIMER_LOCAL;
                 unit->timer->settle.fn = on_settled;
                 unit->timer->has_just_come = unit->last_step == AGENT_STEP_LOAD;
+                unit->timer->was_found = !unit->knows_runs && !unit->op;
                 job_runs_init(&unit->timer->runs, unit, on_record, on_written);
                 list_append(&unit->agent->timers, &unit->timer->node);
         }
@@ -335,6 +391,8 @@ void agent_timer_notice(AgentUnit *unit) {
 bool agent_timer_look(AgentUnit *unit) {
         if (unit_read_timer(unit) < 0)
                 return false;
+        if (unit->timer)
+                pause_look(unit->timer);
         if (agent_timer_is_persistent(unit)) {
                 run_look(unit->timer);
                 record_look(unit->timer);
@@ -344,14 +402,38 @@ bool agent_timer_look(AgentUnit *unit) {
         return true;
 }
 
-static bool may_start(const AgentTimer *timer) {
+static bool service_is_back(const AgentTimer *timer) {
+        const AgentUnit *service = service_of(timer);
+
+        return !service || (service->bar == AGENT_BAR_NONE && agent_exclusive_is_ready(service) &&
+                            (!agent_row(service) || service->done_generation > 0));
+}
+
+/* Makes the stamp fit for a start. Returns false if the start must wait. */
+static bool prepare_start(AgentTimer *timer) {
         AgentUnit *unit = timer->runs.unit;
         const uint64_t wall_us = env_wall_us(loop_env(unit->agent->loop));
 
-        if (timer->phase != TIMER_OURS)
-                return timer->phase == TIMER_LOCAL;
-        if (timer->stamp_us <= wall_us || timer->stamp_us - wall_us > TIMER_SKEW_MAX_US)
+        if (timer->phase != TIMER_OURS && timer->phase != TIMER_LOCAL)
+                return false;
+        if (timer->run == RUN_PAUSED) {
+                if (!service_is_back(timer))
+                        return false;
+                timer->run = RUN_OVER;
+                if (timer->phase == TIMER_OURS)
+                        stamp_reset(timer);
+        }
+        if (timer->stamp_us <= wall_us)
                 return true;
+        if (timer->stamp_us - wall_us > TIMER_SKEW_MAX_US) {
+                log_unit(LOG_WARNING, unit->name,
+                         "The last run of %s is dated in the future, so the timer counts from now; "
+                         "check the clocks of the machines",
+                         unit->name);
+                timer->ended_us = wall_us;
+                stamp_reset(timer);
+                return true;
+        }
         /* systemd ignores a stamp of the future, and would fire when its clock gets there. */
         timer_set_in(unit->agent->loop, &unit->retry, timer->stamp_us - wall_us);
         return false;
@@ -364,7 +446,7 @@ static bool may_unload(const AgentTimer *timer) {
         /* Only the timer's file says that its service is a run. */
         if (timer->phase == TIMER_LOCAL)
                 return !leaving_service(timer) || !is_under_way(timer);
-        return timer->phase == TIMER_OURS && timer->run == RUN_OVER;
+        return timer->phase == TIMER_OURS && (timer->run == RUN_OVER || timer->run == RUN_PAUSED);
 }
 
 /* The step of a service that leaves: after its timers, so that none fires without it. */
@@ -375,6 +457,8 @@ static AgentStep service_step(const AgentUnit *service, AgentStep step) {
                         return AGENT_STEP_NONE;
 
         for (AgentTimer *timer = NULL; (timer = timer_of(service, timer));) {
+                if (service->bar != AGENT_BAR_NONE)
+                        run_pause(timer);
                 if (timer->phase != TIMER_LOCAL)
                         stamp_look(timer);
                 /* The run is cut short. The stamp says so to the next run of the daemon, too. */
@@ -403,18 +487,29 @@ static AgentStep found_running_step(AgentUnit *service) {
         return AGENT_STEP_NONE;
 }
 
+static void wake_paused_timers(const AgentUnit *service) {
+        for (AgentTimer *timer = NULL; (timer = timer_of(service, timer));)
+                if (timer->run == RUN_PAUSED)
+                        agent_mark_work(timer->runs.unit);
+}
+
 AgentStep agent_timer_step(AgentUnit *unit, AgentStep step) {
         AgentTimer *timer = unit->timer;
 
+        if (!timer && !is_leaving(unit))
+                wake_paused_timers(unit);
         if (!timer && step == AGENT_STEP_STOP && is_found_running(unit))
                 return found_running_step(unit);
         if (!timer)
                 return is_leaving(unit) && (step == AGENT_STEP_STOP || step == AGENT_STEP_UNLOAD)
                                ? service_step(unit, step)
                                : step;
+        if (timer->run == RUN_PAUSED && is_up(timer) &&
+            (step == AGENT_STEP_DONE || step == AGENT_STEP_START || step == AGENT_STEP_RESTART))
+                step = AGENT_STEP_STOP;
         if (step == AGENT_STEP_STOP)
                 timer->was_up = false;
-        if (step == AGENT_STEP_START && !may_start(timer))
+        if (step == AGENT_STEP_START && !prepare_start(timer))
                 return AGENT_STEP_NONE;
         return step == AGENT_STEP_UNLOAD && !may_unload(timer) ? AGENT_STEP_NONE : step;
 }

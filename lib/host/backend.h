@@ -166,6 +166,10 @@ const HostUnit *host_entry_unit(const Host *host, const char *name);
  * if the map has one of this name. */
 int host_entry_add(Host *host, const char *name, HostEntry **ret_entry);
 
+/* A job of the unit was cancelled, whoever had asked for it. Takes any name. Call it before the
+ * change of state that follows. */
+void host_note_cancelled_job(Host *host, const char *name);
+
 /* Set the unit's states, which must be interned; NULL keeps one as it is. If any changes, the unit
  * is reported. */
 void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const char *active,

@@ -105,7 +105,11 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
         bool was_restarting = host_unit_is_restarting(&entry->unit);
         bool is_changed = state_assign(&entry->unit.load, load);
 
-        is_changed |= state_assign(&entry->unit.active, active);
+        if (state_assign(&entry->unit.active, active)) {
+                is_changed = true;
+                if (streq(active, "activating") || streq(active, "active"))
+                        entry->unit.was_interrupted = false;
+        }
         is_changed |= state_assign(&entry->unit.sub, sub);
         if (streq(entry->unit.active, "activating") || streq(entry->unit.active, "active"))
                 entry->unit.was_active = streq(entry->unit.active, "active");
@@ -115,6 +119,13 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
         }
         if (is_changed)
                 host_entry_changed(host, entry);
+}
+
+void host_note_cancelled_job(Host *host, const char *name) {
+        HostEntry *entry = host_entry_find(host, name);
+
+        if (entry && streq(entry->unit.active, "activating"))
+                entry->unit.was_interrupted = true;
 }
 
 void host_entry_remove(Host *host, HostEntry *entry) {

@@ -64,8 +64,9 @@ struct HostUnit {
         const char *sub;    /* SubState; "" = unknown */
         /* Of the file in the units directory; empty if there is none or it cannot be read. */
         char hash[UNIT_HASH_BYTES];
-        bool was_active;  /* it was seen active since it last began to start */
-        bool is_outdated; /* host_prepare() has made another service of it than is loaded */
+        bool was_active;      /* it was seen active since it last began to start */
+        bool was_interrupted; /* since then, its start was seen to be cancelled, as by a stop */
+        bool is_outdated;     /* host_prepare() has made another service of it than is loaded */
         uint32_t n_falls; /* how often the service manager was seen to start it again by itself */
 };
 

@@ -74,6 +74,9 @@ void systemd_on_job_removed(HostSystemd *host, uint32_t id, const char *unit, co
         HostOp *base_op;
         SystemdOp *op;
 
+        if (streq(result, "canceled"))
+                host_note_cancelled_job(&host->base, unit);
+
         (void)snprintf(key, sizeof(key), "%u", id);
         node = hash_map_get(&host->jobs, key);
         if (node) {

@@ -98,6 +98,13 @@ bool fake_machine_take_name(FakeMachine *machine, const char *name) {
         return true;
 }
 
+void fake_machine_unit_stop(FakeMachine *machine, const char *name) {
+        FakeUnit *unit = fake_machine_find(machine, name);
+
+        if (unit && !host_fake_unit_is_dead(unit))
+                host_fake_unit_begin_job(unit, FAKE_JOB_STOP);
+}
+
 void fake_machine_unit_spoil(FakeMachine *machine, const char *name) {
         FakeUnit *unit = fake_machine_find(machine, name);
 

@@ -32,6 +32,8 @@ static FakeUnit *service_of(const FakeUnit *unit) {
         return fake_machine_find(unit->machine, unit->needs.to_start.items[0]);
 }
 
+static void unit_wait(FakeUnit *unit);
+
 static void on_elapse(LoopTimer *timer) {
         FakeUnit *unit = container_of(timer, FakeUnit, elapse), *service = service_of(unit);
 
@@ -41,6 +43,10 @@ static void on_elapse(LoopTimer *timer) {
         }
         unit->fired_us = env_wall_us(loop_env(unit->machine->loop));
         stamp_of(unit->machine, unit->name)->wall_us = unit->fired_us;
+        if (service->habits.is_exclusive && !timer_is_set(&unit->machine->guard)) {
+                unit_wait(unit);
+                return;
+        }
         host_fake_unit_set_state(unit, "active", "running");
         if (host_fake_unit_is_dead(service))
                 host_fake_unit_begin_job(service, FAKE_JOB_START);

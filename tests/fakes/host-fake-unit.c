@@ -223,6 +223,8 @@ static void unit_take_along(const FakeUnit *unit, FakeJob job) {
 }
 
 void host_fake_unit_begin_job(FakeUnit *unit, FakeJob job) {
+        if (unit->job == FAKE_JOB_START && unit->machine->host && unit->machine->is_connected)
+                host_note_cancelled_job(&unit->machine->host->base, unit->name);
         unit_end_job(unit, HOST_E_JOB, "the job was cancelled: another request took its place");
         if (job == FAKE_JOB_START || (job == FAKE_JOB_RESTART && host_fake_unit_is_dead(unit))) {
                 unit_queue_start(unit);

@@ -101,6 +101,9 @@ void fake_machine_unit_exit(FakeMachine *machine, const char *name, bool is_clea
  * which fake_machine_unit_revive() does. Does nothing if it is not active. */
 void fake_machine_unit_fall(FakeMachine *machine, const char *name);
 
+/* Let the service manager stop a unit that runs, as a shutdown does. Its process exits with 0. */
+void fake_machine_unit_stop(FakeMachine *machine, const char *name);
+
 /* Let somebody change the file of a loaded unit by hand, while it runs or not. */
 void fake_machine_unit_spoil(FakeMachine *machine, const char *name);
 

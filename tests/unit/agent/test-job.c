@@ -326,6 +326,34 @@ START_TEST(test_interrupted_job) {
 }
 END_TEST
 
+/* A shutdown stops it while it is handed over, and it exits with 0. */
+START_TEST(test_stopped_by_a_shutdown) {
+        Sim sim;
+        size_t i = begin(&sim, job), next;
+
+        sim_leave(&sim, i);
+        next = wait_next(&sim, i);
+        fake_machine_unit_stop(sim.machines[i].fake, name);
+        ck_assert_uint_eq(wait_runs(&sim, i, 3000), next);
+        sim_done(&sim);
+}
+END_TEST
+
+/* The guard stops it while no daemon runs, and it exits with 0. */
+START_TEST(test_stopped_by_the_guard) {
+        Sim sim;
+        size_t i = begin(&sim, "[Service]\nType=oneshot\n[X-Fake]\nStartDelayMs=60000\n[X-Fleet]\n"
+                               "Exclusive=true\nMachineID=11111111111111111111111111111111\n");
+
+        sim_crash(&sim, i);
+        rig_run_ms(&sim.rig, 30000);
+        ck_assert_uint_eq(sim_running(&sim, name), 0);
+        sim_start(&sim, i);
+        ck_assert_uint_eq(wait_runs(&sim, MACHINES, 10000), i);
+        sim_done(&sim);
+}
+END_TEST
+
 /* It fits nowhere else, and may finish all the same. */
 START_TEST(test_leaving_without_another_place) {
         Sim sim;
@@ -540,6 +568,8 @@ int main(void) {
                 test_killed_while_leaving,
                 test_leaving_too_early,
                 test_interrupted_job,
+                test_stopped_by_a_shutdown,
+                test_stopped_by_the_guard,
                 test_leaving_without_another_place,
                 test_daemon_away_at_the_end,
                 test_daemon_away_in_the_middle,

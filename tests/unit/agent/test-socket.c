@@ -152,8 +152,28 @@ START_TEST(test_accepting_socket) {
 }
 END_TEST
 
+/* A client comes while the service may not run, and the socket fails. */
+START_TEST(test_exclusive_service_returns) {
+        Sim sim;
+
+        sim_init(&sim, 1, 1, false);
+        sim_submit(&sim, name, "[Service]\nTimeoutStopSec=1\n[X-Fleet]\nExclusive=true\n",
+                   JOB_STATE_LOADED);
+        sim_submit(&sim, "a.socket", old_socket, JOB_STATE_LAUNCHED);
+        sim_wait_copies(&sim, "a.socket", 1, 10000);
+        sim_cut(&sim, 0, true);
+        rig_run_ms(&sim.rig, SIM_TTL_S * 1000);
+        fake_machine_unit_exit(sim.machines[0].fake, "a.socket", false);
+        sim_cut(&sim, 0, false);
+        sim_wait_copies(&sim, "a.socket", 1, 30000);
+        ck_assert(fake_machine_trigger(sim.machines[0].fake, "a.socket"));
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_exclusive_service_returns,
                 test_started_once,
                 test_start_fails,
                 test_constant_connections,

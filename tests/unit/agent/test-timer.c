@@ -100,6 +100,26 @@ static void leave_with_clock_ahead(void) {
         leave();
 }
 
+/* The daemon hears of the shutdown only when the service has ended. */
+static void drain_and_shut_down(void) {
+        drain();
+        rig_run_ms(&sim.rig, 2000);
+        fake_machine_unit_stop(sim.machines[0].fake, "a.service");
+}
+
+static void shut_down(void) {
+        agent_expect_shutdown(sim.machines[0].agent);
+        leave();
+        rig_run_ms(&sim.rig, 2000);
+        fake_machine_unit_stop(sim.machines[0].fake, "a.service");
+}
+
+static void stop_service_and_leave(void) {
+        sim_submit(&sim, "a.service", SERVICE "MachineOf=a.timer\n", JOB_STATE_LOADED);
+        rig_run_ms(&sim.rig, 2000);
+        leave();
+}
+
 static void stop_and_start(void) {
         sim_submit(&sim, "a.timer", TIMER, JOB_STATE_LOADED);
         rig_run_ms(&sim.rig, 3000);
@@ -132,6 +152,10 @@ START_TEST(test_timer_fires_once) {
                 { leave_now, 105000, "01." },
                 { leave_now, 110050, "0." },
                 { leave_with_clock_ahead, 111000, "0." },
+                { drain_and_shut_down, 103000, "01." },
+                { shut_down, 103000, "01." },
+                { shut_down, 111000, "0." },
+                { stop_service_and_leave, 103000, "0" },
                 { stop_and_start, 99000, "0." },
                 { stop_and_start, 109000, "0." },
         };
@@ -225,6 +249,74 @@ START_TEST(test_exclusive_timer_that_is_cut_off) {
 }
 END_TEST
 
+#define PINNED "MachineID=00000000000000000000000000000000\n"
+
+static void stay(bool is_away) {
+        (void)is_away;
+}
+
+static void cut(bool is_away) {
+        sim_cut(&sim, 0, is_away);
+}
+
+static void freeze(bool is_away) {
+        sim_pause(&sim, 0, is_away);
+}
+
+static void kill_daemon(bool is_away) {
+        (is_away ? sim_crash : sim_start)(&sim, 0);
+}
+
+static void cut_and_kill(bool is_away) {
+        if (!is_away) {
+                sim_crash(&sim, 0);
+                sim_start(&sim, 0);
+        }
+        cut(is_away);
+}
+
+/* The run takes 30 s. The machine is away for long enough to stop it, or to miss its beginning. */
+START_TEST(test_exclusive_service_of_a_timer) {
+        static const struct {
+                void (*away)(bool is_away);
+                uint64_t from_ms;
+                const char *runs;
+        } rows[] = {
+                { stay, 101000, "0." },         { cut, 101000, "00." },
+                { cut, 75000, "0." },           { cut, 131000, "0." },
+                { freeze, 101000, "00." },      { freeze, 75000, "0." },
+                { kill_daemon, 101000, "00." }, { kill_daemon, 75000, "0." },
+                { kill_daemon, 131000, "0." },  { cut_and_kill, 101000, "00." },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                begin_with(TIMER PINNED, "[Service]\nType=oneshot\nTimeoutStopSec=1\n[X-Fake]\n"
+                                         "StartDelayMs=30000\n[X-Fleet]\nExclusive=true\n" PINNED);
+                until_ms(rows[i].from_ms);
+                rows[i].away(true);
+                rig_run_ms(&sim.rig, 30000);
+                rows[i].away(false);
+                until_ms(189000);
+                ck_assert_msg(streq(runs, rows[i].runs), "row %zu: %s", i, runs);
+                end_with(rows[i].runs);
+        }
+}
+END_TEST
+
+/* The first machine's clock is a day ahead. The second counts from its own, and is lost, too. */
+START_TEST(test_stamp_from_the_future) {
+        begin_until_ms(20000);
+        sim.rig.env.wall_offset_us -= INT64_C(86400) * US_PER_S;
+        leave();
+        until_ms(30000);
+        sim_stop(&sim, 0);
+        sim_start(&sim, 0);
+        until_ms(95000);
+        sim_power_off(&sim, 1);
+        end_with("0.");
+}
+END_TEST
+
 START_TEST(test_global_timer_has_no_record) {
         begin_with(TIMER "Global=true\n", SERVICE "Global=true\n");
         until_ms(150000);
@@ -258,6 +350,8 @@ int main(void) {
                                        test_timer_runs_on_if_its_successor_fails,
                                        test_destroying_a_timer_waits_for_no_run,
                                        test_exclusive_timer_that_is_cut_off,
+                                       test_exclusive_service_of_a_timer,
+                                       test_stamp_from_the_future,
                                        test_global_timer_has_no_record,
                                        test_timer_is_adopted };
 
