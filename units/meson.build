@@ -20,4 +20,4 @@ configure_file(
   install_dir: unitdir)
 install_data(meson.current_build_dir() / 'fleet-guard.service', install_dir: user_unitdir)
 install_data('isolation.conf', install_dir: guard_dir)
-install_data('fleet.socket', 'fleet-networks.service', install_dir: unitdir)
+install_data('fleet.socket', 'fleet-boot.service', 'fleet-networks.service', install_dir: unitdir)

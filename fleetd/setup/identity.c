@@ -64,6 +64,19 @@ static int read_machine(const char *root, char *ret_machine, Diag *diag) {
         return 0;
 }
 
+/* The kernel's ID outlives a soft-reboot, so fleet-boot.service writes another one then. */
+static int read_boot_id(const char *root, char **ret_text) {
+        _cleanup_(freep) char *text = NULL;
+        int r = read_below(root, "/run/fleet/boot-id", &text);
+
+        if (r == -ENOMEM)
+                return r;
+        if (r < 0 || *text == '\0')
+                return read_below(root, "/proc/sys/kernel/random/boot_id", ret_text);
+        *ret_text = TAKE(text);
+        return 0;
+}
+
 int identity_renew_hostname(Identity *identity) {
         struct utsname names;
         char *copy;
@@ -91,7 +104,7 @@ int identity_read(Identity *ret_identity, const char *root, Diag *diag) {
         if (r < 0)
                 return r;
 
-        r = read_below(root, "/proc/sys/kernel/random/boot_id", &boot_id);
+        r = read_boot_id(root, &boot_id);
         if (r == -ENOMEM)
                 return r;
         if (r == 0) {

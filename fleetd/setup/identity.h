@@ -13,7 +13,7 @@ enum { IDENTITY_MACHINE_BYTES = 33 /* 32 hexadecimal digits, NUL (machine-id(5))
 /* Strings are owned. */
 typedef struct Identity {
         char machine[IDENTITY_MACHINE_BYTES]; /* /etc/machine-id */
-        char *boot_id;  /* of the current boot (random(4)), or NULL if unknown */
+        char *boot_id;  /* of the current boot or soft-reboot, or NULL if unknown */
         char *hostname; /* or NULL */
         Metadata facts; /* see facts.h */
 } Identity;

@@ -64,6 +64,27 @@ class Leaving(ClusterTest):
         self.cluster.start({f"v{i}.service": service() for i in range(6)}).ok()
         self.assertTrue(any(leaver.is_active(f"v{i}.service") for i in range(6)))
 
+    def test_a_client_does_not_bring_a_stopped_machine_back(self):
+        leaver = self.machines[2]
+        socket = leaver.show("fleet.socket", "InvocationID")
+        leaver.exec("systemctl", "restart", "fleet.service").ok()
+        self.assertEqual(leaver.show("fleet.socket", "InvocationID", "ActiveState"), [socket, "active"])
+        leaver.exec("systemctl", "disable", "--now", "fleet").ok()
+        self.assertNotEqual(leaver.fleetctl("list-machines").rc, 0)
+        self.assertEqual(leaver.show("fleet.service", "ActiveState"), "inactive")
+
+    def test_a_soft_reboot_counts_as_a_boot(self):
+        """This systemd may be too old for one, so the test does what it does: stop units, and keep /run."""
+        machine = self.machines[2]
+        self.cluster.start({"pinned.service": service(fleet_lines=[f"MachineID={machine.id}"])}).ok()
+        before = self.cluster.record(f"machine/{machine.id}")["bootID"]
+        machine.exec("systemd-run", "--wait", "--property=Conflicts=fleet-boot.service pinned.service",
+                     "--property=After=fleet-boot.service pinned.service", "true").ok()
+        self.assertFalse(machine.is_active("pinned.service"))
+        machine.exec("systemctl", "restart", "fleet.service").ok()
+        wait_for(lambda: machine.is_active("pinned.service"), 20, "the unit is started again")
+        self.assertNotEqual(self.cluster.record(f"machine/{machine.id}")["bootID"], before)
+
     def test_rescue_mode_and_back(self):
         leaver = self.machines[0]
         texts = {f"r{i}.service": stamped(f"r{i}", start_s=i % 2) for i in range(6)}
