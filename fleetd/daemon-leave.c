@@ -16,6 +16,10 @@
  *                 STOPS         The remaining units are stopped, and waited for.
  *                      | nothing left
  *                      v
+ *                 SERVES        Only if the store is served here, and successors are still waited for:
+ *                      |        they cannot start without it (agent/takeover.h).
+ *                      | they have started; leave_timeout; another signal
+ *                      v
  *                     end, and the lease with it
  *
  * A machine that loses the store while leaving cannot know what runs elsewhere. It ends as for a
@@ -45,19 +49,35 @@ static bool is_member(const Daemon *daemon) {
 
 static void end_as_it_is(Daemon *daemon) {
         timer_clear(&daemon->leave_beat);
+        daemon->takeover = takeover_free(daemon->takeover);
         daemon_close(daemon, EXIT_SUCCESS);
+}
+
+static void leave_finish(Daemon *daemon) {
+        log_line(LOG_NOTICE, "This machine has left the cluster; no unit is left here");
+        daemon->leave = LEAVE_DONE;
+        end_as_it_is(daemon);
 }
 
 static void on_left(Agent *agent, void *userdata) {
         Daemon *daemon = userdata;
 
         (void)agent;
-        log_line(LOG_NOTICE, "This machine has left the cluster; no unit is left here");
-        daemon->leave = LEAVE_DONE;
-        end_as_it_is(daemon);
+        if (!daemon->takeover || takeover_is_done(daemon->takeover)) {
+                leave_finish(daemon);
+                return;
+        }
+        log_line(LOG_NOTICE, "Serving the store until other machines have started the units");
+        daemon->leave = LEAVE_SERVES;
 }
 
+/* Waits for no successor any more. */
 static void leave_stop(Daemon *daemon) {
+        daemon->takeover = takeover_free(daemon->takeover);
+        if (daemon->leave == LEAVE_SERVES) {
+                leave_finish(daemon);
+                return;
+        }
         daemon->leave = LEAVE_STOPS;
         daemon->leave_until_us = loop_now_us(daemon->loop) + LEAVE_STOP_US;
         agent_leave_now(daemon->agent);
@@ -67,7 +87,7 @@ static void leave_stop(Daemon *daemon) {
 static void leave_try(Daemon *daemon) {
         int r;
 
-        if (!is_member(daemon))
+        if (!is_member(daemon) || (daemon->takeover && !takeover_is_ready(daemon->takeover)))
                 return;
 
         daemon->leave = LEAVE_HANDS_OVER;
@@ -83,6 +103,26 @@ static void leave_try(Daemon *daemon) {
         agent_leave(daemon->agent, on_left, daemon);
 }
 
+static void on_takeover_changed(void *userdata) {
+        Daemon *daemon = userdata;
+
+        if (daemon->leave == LEAVE_JOINS)
+                leave_try(daemon);
+        else if (daemon->leave == LEAVE_SERVES && takeover_is_done(daemon->takeover))
+                leave_finish(daemon);
+}
+
+static void watch_takeover(Daemon *daemon) {
+        int r = takeover_new(&daemon->takeover, daemon->registry, daemon->identity->machine,
+                             on_takeover_changed, daemon);
+
+        if (r < 0)
+                log_line(LOG_WARNING,
+                         "Cannot watch other machines take over: %s; the store may end before "
+                         "they have",
+                         strerror(-r));
+}
+
 /* Ends a stage that has taken too long. */
 static void leave_look(Daemon *daemon) {
         uint64_t now_us = loop_now_us(daemon->loop);
@@ -91,7 +131,7 @@ static void leave_look(Daemon *daemon) {
                 leave_try(daemon);
         if (daemon->is_closing)
                 return;
-        if (is_member(daemon))
+        if (is_member(daemon) && daemon->leave != LEAVE_JOINS)
                 daemon->member_us = now_us;
 
         if (now_us - daemon->member_us >= LEAVE_STORE_US) {
@@ -101,7 +141,8 @@ static void leave_look(Daemon *daemon) {
                         "them when the lease has ended",
                         daemon->store_name);
                 end_as_it_is(daemon);
-        } else if (daemon->leave == LEAVE_HANDS_OVER && now_us >= daemon->leave_until_us) {
+        } else if ((daemon->leave == LEAVE_HANDS_OVER || daemon->leave == LEAVE_SERVES) &&
+                   now_us >= daemon->leave_until_us) {
                 log_line(LOG_WARNING, "Units still wait for their successors after leave_timeout");
                 leave_stop(daemon);
         } else if (daemon->leave == LEAVE_STOPS && now_us >= daemon->leave_until_us) {
@@ -132,6 +173,8 @@ static void on_end_told(HostEnd end, void *userdata) {
                 return;
         }
 
+        if (daemon->serve)
+                watch_takeover(daemon);
         daemon->leave = LEAVE_JOINS;
         daemon->member_us = loop_now_us(daemon->loop);
         leave_look(daemon);
@@ -153,6 +196,7 @@ void daemon_on_end(void *userdata) {
                 host_ask_end(daemon->host, on_end_told, daemon);
                 break;
         case LEAVE_HANDS_OVER:
+        case LEAVE_SERVES:
                 log_line(LOG_NOTICE, "Told to end again: waiting for no successor any more");
                 leave_stop(daemon);
                 break;

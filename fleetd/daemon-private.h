@@ -11,6 +11,7 @@
 #include "agent/checkup.h"
 #include "agent/presence.h"
 #include "agent/reboot.h"
+#include "agent/takeover.h"
 #include "api/api.h"
 #include "engine/engine.h"
 #include "fleetd/address.h"
@@ -58,6 +59,7 @@ typedef enum DaemonLeave {
         LEAVE_JOINS,
         LEAVE_HANDS_OVER,
         LEAVE_STOPS,
+        LEAVE_SERVES,
         LEAVE_DONE,
 } DaemonLeave;
 
@@ -111,6 +113,7 @@ struct Daemon {
         LoopTimer deadline;      /* set while closing */
         LoopTimer leave_beat;    /* set from the signal to end until we close */
         DaemonLeave leave;       /* how far that has come */
+        Takeover *takeover;      /* owned; while leaving, if the store is served here; or NULL */
         uint64_t leave_until_us; /* the deadline of this stage */
         uint64_t member_us;      /* when we were last a member, once leaving */
         uint64_t n_leaving_told; /* units still here, as last reported to the service manager */

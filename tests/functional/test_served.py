@@ -119,6 +119,23 @@ class Served(unittest.TestCase):
         self.cluster.wait_active(*UNITS, timeout_s=20)
         self.assertEqual({key: pid for key, pid in self.pids().items() if key in left}, left)
 
+    def test_the_machine_that_serves_shuts_down(self):
+        self.start_units()
+        # Slow machines: by the time they hear of the move, no unit runs on the server any more.
+        daemons = {machine: str(machine.daemon_pid()) for machine in self.others}
+        for machine, pid in daemons.items():
+            machine.exec("kill", "-STOP", pid).ok()
+        try:
+            self.server.exec("systemctl", "poweroff")
+            wait_for(lambda: "Serving the store until" in self.server.journal(), 10, "the server waits for the others")
+        finally:
+            for machine, pid in daemons.items():
+                machine.exec("kill", "-CONT", pid).ok()
+        wait_for(lambda: not self.server.is_on(), 20, "the machine is off")
+        wait_for(lambda: all(any(machine.is_active(unit) for machine in self.others) for unit in UNITS), what="all units run on the others")
+        self.server.power_on()
+        self.cluster.wait_for_machines(self.cluster.machines)
+
     def test_the_store_goes_back_to_a_backup(self):
         self.start_units()
         pids, revision = self.pids(), self.revision()
