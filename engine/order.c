@@ -10,7 +10,12 @@
 
 #include "engine/why.h"
 
-enum { MOVED_LISTED = 2 * ORDER_PARALLEL_MAX };
+enum {
+        MOVED_LISTED = 2 * ORDER_PARALLEL_MAX,
+        /* Machines that one drain tries for a unit. Each try may interrupt it, and a unit that is
+         * itself at fault fails everywhere. */
+        DRAIN_TRIES_MAX = 3,
+};
 
 /* One call of order_advance(). */
 typedef struct Advance {
@@ -143,7 +148,17 @@ static int list_stuck(Advance *advance, const Group *group) {
         return r;
 }
 
-static int move_away(Advance *advance, const Group *group) {
+/* Lists the machines from which this order has taken the group back. */
+static int list_tried(const Order *order, const Group *group, StrList *tried) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < order->stuck.n_items; i++)
+                if (streq(order->stuck.items[i].unit, group->units[0]->name))
+                        r = strlist_add(tried, order->stuck.items[i].to);
+        return r;
+}
+
+static int move_away(Advance *advance, const Group *group, const StrList *tried) {
         _cleanup_(buf_done) Buf why = buf_make(WHY_BYTES_MAX);
         ClusterMachine *to;
         int r;
@@ -153,16 +168,19 @@ static int move_away(Advance *advance, const Group *group) {
                 return 0;
         }
 
-        r = target_find(advance->candidates, group, AIM_AWAY, (TargetFloor){ 0 }, &to);
+        r = target_find_away(advance->candidates, group, tried, &to);
         if (r == 0 && to)
                 return begin_move(advance, group, to);
+        if (r == 0 && tried->n_items > 0)
+                return list_stuck(advance, group);
         if (r == 0)
                 r = why_write_staying(advance->candidates, group, &why);
         return r < 0 ? r : list_misfit(advance, group, why.data);
 }
 
 static int drain_group(Advance *advance, const Group *group) {
-        const ProgressList *stuck = &advance->order->stuck;
+        _cleanup_(strlist_done) StrList tried = { 0 };
+        int r;
 
         if (group->why_broken)
                 return list_misfit(advance, group, group->why_broken);
@@ -175,9 +193,12 @@ static int drain_group(Advance *advance, const Group *group) {
                         advance, group,
                         why ? why : "its machine is missing, and keeps its units (fleetctl evict)");
         }
-        if (stuck->n_more > 0 || progress_list_find(stuck, group->units[0]->name))
+        r = list_tried(advance->order, group, &tried);
+        if (r < 0)
+                return r;
+        if (advance->order->stuck.n_more > 0 || tried.n_items >= DRAIN_TRIES_MAX)
                 return list_stuck(advance, group);
-        return move_away(advance, group);
+        return move_away(advance, group, &tried);
 }
 
 static uint64_t asked_mib(const ClusterUnit *unit) {

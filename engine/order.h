@@ -22,7 +22,7 @@ typedef struct Order {
         uint64_t n_parallel;
         Balance balance;
         ProgressList moved; /* the latest */
-        ProgressList stuck; /* were taken back, and are not tried again */
+        ProgressList stuck; /* moves that were taken back, and are not tried again */
         ProgressRecord progress;
 } Order;
 

@@ -104,7 +104,7 @@ static bool has_hidden_cost(const Group *group, const ClusterMachine *machine) {
 }
 
 static ClusterMachine *search(Cluster *cluster, Ranking *ranking, const Group *group, Aim aim,
-                              TargetFloor floor) {
+                              TargetFloor floor, const StrList *avoided) {
         Cost to_beat = cost_to_beat(group, ranking, aim);
         ClusterMachine *machine, *best = NULL;
 
@@ -123,7 +123,7 @@ static ClusterMachine *search(Cluster *cluster, Ranking *ranking, const Group *g
                 if (!is_cheaper(least, to_beat))
                         break;
                 if (machine != group->machine && is_cheaper(cost, to_beat) &&
-                    group_fits(group, cluster, machine) &&
+                    !strlist_has(avoided, machine->id) && group_fits(group, cluster, machine) &&
                     (aim == AIM_AWAY || !has_hidden_cost(group, machine))) {
                         best = machine;
                         to_beat = cost;
@@ -134,8 +134,8 @@ static ClusterMachine *search(Cluster *cluster, Ranking *ranking, const Group *g
         return best;
 }
 
-int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
-                ClusterMachine **ret_machine) {
+static int find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
+                const StrList *avoided, ClusterMachine **ret_machine) {
         const ClusterFamily *family = group->units[0]->family;
         Ranking *ranking = NULL;
         int n_own = 0, r;
@@ -148,7 +148,17 @@ int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor
         for (size_t i = 0; family && i < group->n_units; i++)
                 n_own += group->units[i]->family == family;
         ranking_suppose(ranking, group->machine, -n_own);
-        *ret_machine = search(candidates->cluster, ranking, group, aim, floor);
+        *ret_machine = search(candidates->cluster, ranking, group, aim, floor, avoided);
         ranking_suppose(ranking, group->machine, n_own);
         return 0;
+}
+
+int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
+                ClusterMachine **ret_machine) {
+        return find(candidates, group, aim, floor, &(StrList){ 0 }, ret_machine);
+}
+
+int target_find_away(Candidates *candidates, const Group *group, const StrList *avoided,
+                     ClusterMachine **ret_machine) {
+        return find(candidates, group, AIM_AWAY, (TargetFloor){ 0 }, avoided, ret_machine);
 }

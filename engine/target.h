@@ -40,3 +40,7 @@ bool target_may_gain(const Group *group, Aim aim, TargetFloor floor);
  * must be on a present machine, and not broken. Returns 0 or -ENOMEM. */
 int target_find(Candidates *candidates, const Group *group, Aim aim, TargetFloor floor,
                 ClusterMachine **ret_machine);
+
+/* The same with AIM_AWAY, but none of the machines whose IDs are in `avoided`. */
+int target_find_away(Candidates *candidates, const Group *group, const StrList *avoided,
+                     ClusterMachine **ret_machine);

@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "fleetctl/care/well.h"
-#include "fleetctl/client/patience.h"
 
 static int read_answer(Care *care, const Order *order, ProgressRecord *ret_progress) {
         const Patience patience = patience_begin(care->answer_ms);
@@ -94,9 +93,12 @@ static int add_surplus(Care *care, const char *machine, Moves *moves) {
         return r;
 }
 
-int moves_follow(Care *care, const Order *order, Moves *ret_moves) {
+Patience moves_deadline(const Care *care) {
+        return patience_begin(care->options->timeout_ms ?: UINT64_MAX);
+}
+
+int moves_follow(Care *care, const Order *order, Patience deadline, Moves *ret_moves) {
         _cleanup_(progress_record_done) ProgressRecord last = { 0 };
-        const Patience endless = patience_begin(UINT64_MAX);
 
         *ret_moves = (Moves){ 0 };
         do {
@@ -112,7 +114,12 @@ int moves_follow(Care *care, const Order *order, Moves *ret_moves) {
                         }
                 progress_record_done(&last);
                 last = now;
-        } while (!last.is_done && patience_pause(&endless));
+        } while (!last.is_done && patience_pause(&deadline));
+        if (!last.is_done)
+                return diag_set(&care->diag, -ETIMEDOUT,
+                                "its units have not all moved within %g s (--timeout), %" PRIu64
+                                " to go; the drain continues",
+                                (double)deadline.span_ms / 1000, last.n_left);
 
         sum_up(&last, ret_moves);
         return order->verb == ORDER_DRAIN ? add_surplus(care, order->machine, ret_moves) : 0;

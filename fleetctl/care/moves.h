@@ -4,6 +4,7 @@
 /* Follows the leader's progress with an order, and prints what becomes of each unit. */
 
 #include "fleetctl/care/care.h"
+#include "fleetctl/client/patience.h"
 
 /* How it has ended. */
 typedef struct Moves {
@@ -12,9 +13,13 @@ typedef struct Moves {
         size_t n_troubled; /* units that fit nowhere else, or do not run where they went */
 } Moves;
 
+/* When the wait for moves that begins now ends: after --timeout, or never if that is 0. */
+Patience moves_deadline(const Care *care);
+
 /* Wait until the leader can do no more. Returns 0, or a negative errno with a message: -ENOMSG if no
- * leader answers, -ECANCELED if the order was withdrawn, or an error of the client. */
-int moves_follow(Care *care, const Order *order, Moves *ret_moves);
+ * leader answers, -ECANCELED if the order was withdrawn, -ETIMEDOUT at the deadline, or an error of
+ * the client. */
+int moves_follow(Care *care, const Order *order, Patience deadline, Moves *ret_moves);
 
 /* Only wait until the leader has answered, and print nothing. Returns the same. */
 int moves_await_answer(Care *care, const Order *order);

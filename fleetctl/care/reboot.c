@@ -103,7 +103,7 @@ static int empty(Care *care, const RebootTurn *turn) {
         if (r < 0)
                 return r;
         care_say(stdout, "Machine %s is being drained", turn->name);
-        r = moves_follow(care, &drain, &moves);
+        r = moves_follow(care, &drain, moves_deadline(care), &moves);
         if (r == 0 && moves.n_troubled > 0 && !care->options->force)
                 return diag_set(
                         &care->diag, -EBUSY,

@@ -10,14 +10,14 @@ static Order order_of(const Care *care, size_t i) {
         return (Order){ ORDER_DRAIN, care->chosen.items[i], care->options->parallel.value };
 }
 
-static int await(Care *care, const Order *order) {
+static int await(Care *care, const Order *order, Patience deadline) {
         Moves moves;
         int r;
 
         if (!care->options->wait)
                 return moves_await_answer(care, order);
 
-        r = moves_follow(care, order, &moves);
+        r = moves_follow(care, order, deadline, &moves);
         if (r < 0)
                 return r;
         if (moves.n_pinned + moves.n_troubled > 0)
@@ -29,6 +29,7 @@ static int await(Care *care, const Order *order) {
 static int run(Cli *cli) {
         _cleanup_(care_done) Care care = { 0 };
         int code = care_begin(&care, cli, "drains");
+        Patience deadline;
 
         if (code != EXIT_OK)
                 return code;
@@ -41,13 +42,14 @@ static int run(Cli *cli) {
                         return care_fail(&care, "draining", order.machine, r);
                 care_say(stdout, "Machine %s is being drained", care_name(&care, order.machine));
         }
+        deadline = moves_deadline(&care);
         for (size_t i = 0; i < care.chosen.n_items; i++) {
                 const Order order = order_of(&care, i);
-                int r = await(&care, &order);
+                int r = await(&care, &order, deadline);
 
                 if (r < 0)
                         code = care_fail(&care, "draining", order.machine, r);
-                if (r < 0 && r != -EBUSY)
+                if (r < 0 && r != -EBUSY && r != -ETIMEDOUT)
                         break;
         }
         return code;
@@ -58,13 +60,18 @@ static const Flag rows[] = {
           .help = "Wait until the units have moved",
           .offset = offsetof(Options, wait),
           .kind = FLAG_BOOL },
+        { .name = "timeout",
+          .metavar = "SECONDS",
+          .help = "With --wait, end with 1 after this time; the drain continues",
+          .offset = offsetof(Options, timeout_ms),
+          .kind = FLAG_SECONDS },
         CARE_PARALLEL_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_drain = {
         .name = "drain",
-        .usage = "[--wait] [--parallel=N] MACHINE...",
+        .usage = "[--wait] [--timeout=SECONDS] [--parallel=N] MACHINE...",
         .summary = "Move the units off machines, and let no new ones come",
         .description = "Each unit stops once its successor runs; an Exclusive unit stops\n"
                        "first. Global units stay. So do units that are pinned or fit\n"

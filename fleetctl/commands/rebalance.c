@@ -24,7 +24,7 @@ static int rebalance(Care *care) {
         int r = orders_give(&care->orders, &order, &care->diag);
 
         if (r == 0)
-                r = moves_follow(care, &order, &moves);
+                r = moves_follow(care, &order, moves_deadline(care), &moves);
         /* Else a later leader would carry it out when nobody expects that. */
         if (r == -ENOMSG)
                 (void)orders_withdraw(&care->orders, &order, &(Diag){ 0 });

@@ -121,6 +121,27 @@ START_TEST(test_a_unit_whose_successor_fails_is_taken_back) {
 }
 END_TEST
 
+/* Of the other machines, the first `n_bad` cannot start it. */
+START_TEST(test_a_drain_tries_three_machines) {
+        for (size_t n_bad = 1; n_bad <= 3; n_bad++) {
+                Sim sim;
+
+                set_up(&sim, SLOW, 1);
+                for (size_t i = 2; i <= 4; i++)
+                        sim_start(&sim, sim_add_machine(&sim));
+                rig_run_ms(&sim.rig, 2000);
+                for (size_t i = 1; i <= n_bad; i++)
+                        fake_machine_fail_starts(sim.machines[i].fake, true);
+                rig_set(&sim.rig, "order" DRAIN, "{}");
+                ck_assert_uint_eq(watch_drain(&sim, 1, 40000).n_down_most, 0);
+                ck_assert_int_eq(says(&sim, "progress" DRAIN, "stuck"), n_bad == 3);
+                ck_assert_uint_eq(count_on(&sim, n_bad == 3 ? 0 : n_bad + 1), 1);
+                ck_assert_uint_eq(sim_running(&sim, "a.service"), 1);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 START_TEST(test_an_exclusive_unit_whose_successor_fails_is_taken_back) {
         Sim sim;
 
@@ -362,6 +383,7 @@ int main(void) {
                 test_a_drain_keeps_its_pace_under_a_new_leader,
                 test_a_drain_moves_exclusive_units_one_by_one,
                 test_a_unit_whose_successor_fails_is_taken_back,
+                test_a_drain_tries_three_machines,
                 test_an_exclusive_unit_whose_successor_fails_is_taken_back,
                 test_a_move_lasts_for_the_healthy_period,
                 test_a_successor_that_ends_in_its_period_is_taken_back,

@@ -61,6 +61,13 @@ class Care(CommandTest):
         self.serve(f"drains/{self.ids[0]}", {"done": True, "units": [moved]})
         self.fails("drain --wait web1", "not all of its units run elsewhere")
 
+    def test_a_drain_that_takes_too_long_is_left_in_force(self):
+        self.serve(f"drains/{self.ids[0]}", {"left": 2})
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "ready"})
+        for command in ("drain --wait", "reboot"):
+            self.fails(f"{command} --timeout=0.1 web1", "web1: its units have not all moved within 0.1 s (--timeout), 2 to go")
+        self.assertEqual(self.sent("DELETE"), [])
+
     def test_a_surplus_copy_fails_the_drain(self):
         self.serve(f"drains/{self.ids[0]}", {"done": True})
         self.cluster.add("a.service", PLAIN, "launched")
