@@ -493,9 +493,19 @@ static void wake_paused_timers(const AgentUnit *service) {
                         agent_mark_work(timer->runs.unit);
 }
 
+/* Has somebody else started the timer, with the times of its start before? It may be global. */
+static bool has_old_times(const AgentUnit *unit) {
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+
+        return host_unit && host_unit->has_old_times && streq(host_unit->active, "active") &&
+               is_to_run(unit) && !unit->why && unit->agent->stay == AGENT_STAYS;
+}
+
 AgentStep agent_timer_step(AgentUnit *unit, AgentStep step) {
         AgentTimer *timer = unit->timer;
 
+        if (step == AGENT_STEP_NONE && has_old_times(unit))
+                step = AGENT_STEP_RESTART;
         if (!timer && !is_leaving(unit))
                 wake_paused_timers(unit);
         if (!timer && step == AGENT_STEP_STOP && is_found_running(unit))

@@ -66,8 +66,10 @@ struct HostUnit {
         char hash[UNIT_HASH_BYTES];
         bool was_active;      /* it was seen active since it last began to start */
         bool was_interrupted; /* since then, its start was seen to be cancelled, as by a stop */
-        bool is_outdated;     /* host_prepare() has made another service of it than is loaded */
-        uint32_t n_falls; /* how often the service manager was seen to start it again by itself */
+        bool has_old_times; /* a timer that counts from an earlier start until host_unit_start() or
+                               host_unit_restart() starts it */
+        bool is_outdated;   /* host_prepare() has made another service of it than is loaded */
+        uint32_t n_falls;   /* how often the service manager was seen to start it again by itself */
 };
 
 /* Has the unit ended, and is the service manager about to start it again (Restart=)? */

@@ -198,8 +198,8 @@ bool systemd_timers_keep(HostSystemd *host);
 /* A reload has ended, or the connection: drop the call in flight, and forget what was done. */
 void systemd_timers_clear(HostSystemd *host);
 
-/* The unit has stopped, or gets another file: if it is a timer, its file alone counts again. */
-void systemd_timer_release(HostSystemd *host, const char *name);
+/* The unit has stopped, or gets another file: remove a timer's drop-in. Returns whether it had one. */
+bool systemd_timer_release(HostSystemd *host, const char *name);
 
 /* Prepare the start or restart of a timer, so that it fires as its file says, then request the
  * job. */

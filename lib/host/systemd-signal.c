@@ -127,8 +127,8 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         host_entry_set_states(&host->base, entry, NULL,
                               active ? intern_word(&host->intern, active) : NULL,
                               sub ? intern_word(&host->intern, sub) : NULL);
-        if (active && streq(active, "inactive"))
-                systemd_timer_release(host, name);
+        if (active && streq(active, "inactive") && systemd_timer_release(host, name))
+                entry->unit.has_old_times = true;
 }
 
 static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {

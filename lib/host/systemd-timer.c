@@ -16,7 +16,8 @@
  *
  * The drop-in is about one activation, and is removed when the timer stops or is started. systemd
  * may still have it loaded then, so a start of a timer checks that (systemd-renew.c). A restart stops
- * the timer first, or the reload in between would make it fire.
+ * the timer first, or the reload in between would make it fire. If systemd itself starts the timer
+ * again (PartOf=), nothing checks: HostUnit.has_old_times then has the agent restart it.
  */
 
 #include <errno.h>
@@ -58,15 +59,16 @@ static bool drop_in_exists(const HostSystemd *host, const char *name) {
         return drop_in_path(host, name, drop_in_name, path) >= 0 && access(path, F_OK) >= 0;
 }
 
-void systemd_timer_release(HostSystemd *host, const char *name) {
+bool systemd_timer_release(HostSystemd *host, const char *name) {
         char path[PATH_MAX];
 
         if (!systemd_name_is_timer(name) || drop_in_path(host, name, drop_in_name, path) < 0 ||
             unlink(path) < 0)
-                return;
+                return false;
         /* Fails if the folder contains other drop-ins, which is fine. */
         if (drop_in_path(host, name, "", path) >= 0)
                 (void)rmdir(path);
+        return true;
 }
 
 static bool option_is_trigger(const UnitOption *option) {
@@ -265,10 +267,11 @@ static int send_stop(SystemdOp *op) {
 void systemd_timer_begin(SystemdOp *op) {
         HostSystemd *host = systemd_of_op(op);
         const char *name = host_op_name(&op->base);
-        bool was_kept = drop_in_exists(host, name);
+        HostUnit *unit = &host_entry_find(&host->base, name)->unit;
+        bool was_kept = systemd_timer_release(host, name) || unit->has_old_times;
 
-        systemd_timer_release(host, name);
-        if (was_kept && streq(host_entry_unit(&host->base, name)->active, "active"))
+        unit->has_old_times = false;
+        if (was_kept && streq(unit->active, "active"))
                 systemd_op_call(op, send_stop);
         else
                 systemd_renew(op);

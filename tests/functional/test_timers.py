@@ -72,6 +72,25 @@ class Timers(ClusterTest):
                 wait_for(lambda: self.last_trigger() != before, what="the timer fires")
                 self.assertNotIn("00-fleet-timer.conf", self.machine.show("fired.timer", "DropInPaths"))
 
+    def test_a_timer_that_systemd_restarts_counts_from_then(self):
+        self.replace("other.service", service("/bin/sleep 1001"))
+        self.assertIn("00-fleet-timer.conf", self.machine.show("fired.timer", "DropInPaths"))
+        before = self.last_trigger()
+        self.machine.exec("systemctl", "restart", "fired.timer").ok()
+        wait_for(lambda: self.last_trigger() not in (before, ""), what="the timer fires")
+
+    def test_a_job_that_exits_with_0_when_stopped_runs_again(self):
+        runs = self.machine.root / "root" / "trapped"
+        command = "/bin/sh -c 'trap \"exit 0\" TERM; echo run >>/root/trapped; sleep 1000 & wait'"
+        self.machine.put_unit("job.service", service(command, service_lines=["Type=oneshot"]))
+        self.machine.fleetctl("start", "--no-block", "job.service").ok()
+        wait_for(runs.exists, what="the job runs")
+        # The next daemon has no request to systemd whose result would tell.
+        self.machine.exec("systemctl", "restart", "fleet.service").ok()
+        self.cluster.start({"later.service": service()}).ok()
+        self.machine.exec("systemctl", "stop", "job.service").ok()
+        wait_for(lambda: runs.read_text() == "run\nrun\n", what="the job runs again")
+
     def test_a_crash_before_the_reload_fires_no_timer(self):
         before = self.times()
         self.machine.exec("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "fleet.service")
