@@ -249,6 +249,29 @@ START_TEST(test_exclusive_timer_that_is_cut_off) {
 }
 END_TEST
 
+/* systemd stops a timer after its service, so the agent sees only that both are down. A service that
+ * is no oneshot has no start job to be cancelled. */
+START_TEST(test_service_stops_before_its_timer) {
+        static const struct {
+                void (*event)(void);
+                const char *service, *runs;
+        } rows[] = {
+                { drain_and_shut_down, SERVICE "MachineOf=a.timer\n", "01." },
+                { shut_down, "[X-Fleet]\nMachineOf=a.timer\n", "01" },
+                { leave_now, "[X-Fleet]\nMachineOf=a.timer\n", "01" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                begin_with(TIMER "[X-Fake]\nStopDelayMs=4000\n", rows[i].service);
+                until_ms(103000);
+                rows[i].event();
+                until_ms(180000);
+                ck_assert_msg(streq(runs, rows[i].runs), "row %zu: %s", i, runs);
+                end_with(rows[i].runs);
+        }
+}
+END_TEST
+
 #define PINNED "MachineID=00000000000000000000000000000000\n"
 
 static void stay(bool is_away) {
@@ -351,6 +374,7 @@ int main(void) {
                                        test_destroying_a_timer_waits_for_no_run,
                                        test_exclusive_timer_that_is_cut_off,
                                        test_exclusive_service_of_a_timer,
+                                       test_service_stops_before_its_timer,
                                        test_stamp_from_the_future,
                                        test_global_timer_has_no_record,
                                        test_timer_is_adopted };
