@@ -64,11 +64,14 @@ class Leaving(ClusterTest):
         self.cluster.start({f"v{i}.service": service() for i in range(6)}).ok()
         self.assertTrue(any(leaver.is_active(f"v{i}.service") for i in range(6)))
 
-    def test_a_client_does_not_bring_a_stopped_machine_back(self):
+    def test_a_client_does_not_bring_a_disabled_machine_back(self):
         leaver = self.machines[2]
         socket = leaver.show("fleet.socket", "InvocationID")
         leaver.exec("systemctl", "restart", "fleet.service").ok()
         self.assertEqual(leaver.show("fleet.socket", "InvocationID", "ActiveState"), [socket, "active"])
+        leaver.exec("systemctl", "enable", "fleet").ok()
+        leaver.exec("systemctl", "stop", "fleet").ok()
+        leaver.fleetctl("list-machines").ok()
         leaver.exec("systemctl", "disable", "--now", "fleet").ok()
         self.assertNotEqual(leaver.fleetctl("list-machines").rc, 0)
         self.assertEqual(leaver.show("fleet.service", "ActiveState"), "inactive")
