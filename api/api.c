@@ -78,6 +78,10 @@ void api_handle(HttpExchange *exchange, void *userdata) {
         api_route(api, exchange);
 }
 
+bool api_is_followed(const Api *api) {
+        return api->n_waits > 0 || api->n_event_streams > 0;
+}
+
 void api_close(Api *api, void (*closed)(void *userdata), void *userdata) {
         ListNode *next;
 

@@ -50,6 +50,10 @@ void api_set_closed(Api *api, const char *why);
 /* Change the number of entries of a page. Calls in progress keep the old one. */
 void api_set_token_limit(Api *api, uint16_t token_limit);
 
+/* Does a client wait for units, or read events? Such clients are told if the store is full, as far as
+ * store_space() knows. */
+bool api_is_followed(const Api *api);
+
 /* The handler for the HTTP server, with the Api as its userdata. */
 void api_handle(HttpExchange *exchange, void *userdata);
 

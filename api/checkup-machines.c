@@ -89,6 +89,11 @@ static void judge_answer(Judge *judge, const CheckupAnswer *answer) {
                            "look there: systemctl is-system-running, journalctl -u fleet",
                            "systemd does not answer fleetd on %s: its units are not looked after",
                            label);
+        if (report->disk_percent >= CHECKUP_FULL_PERCENT)
+                judge_find(judge, id, NULL,
+                           "the disk that holds the built-in store on %s is %llu%% full: make "
+                           "room, since at 100%% nothing is scheduled or reported",
+                           label, (unsigned long long)report->disk_percent);
         if (report->n_late > 0)
                 judge_find(judge, id, "look at journalctl -u fleet there, and at the store",
                            "%s could not report %llu of its %llu units for some seconds: what is "

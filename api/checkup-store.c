@@ -5,10 +5,7 @@
 #include <stdio.h>
 
 #include "api/checkup-judge.h"
-
-/* etcd's default for --quota-backend-bytes, for versions that do not report theirs (etcd before
- * 3.6). */
-enum { ETCD_QUOTA_BYTES = 2147483647 };
+#include "lib/store/space.h"
 
 /* For the built-in store, which has no version of its own. */
 static void judge_built_in_space(Judge *judge, const StoreStatus *status, const char *endpoint) {
@@ -22,7 +19,7 @@ static void judge_built_in_space(Judge *judge, const StoreStatus *status, const 
 }
 
 static void judge_space(Judge *judge, const StoreStatus *status, const char *endpoint) {
-        int64_t quota = status->quota_bytes > 0 ? status->quota_bytes : ETCD_QUOTA_BYTES;
+        int64_t quota = store_status_quota(status);
 
         if (status->is_full)
                 judge_find(
@@ -76,6 +73,12 @@ void judge_store(Judge *judge, const CheckupView *view) {
         char size[32], used[32];
 
         judge_begin(judge, "store");
+        if (view->n_uncompacted > 0)
+                judge_find(judge, view->endpoint, NULL,
+                           "none of the store's %lld revisions has been compacted, so it grows "
+                           "until it is full: give etcd --auto-compaction-retention=1h, or set "
+                           "etcd_compact_after=1h in fleet.conf",
+                           (long long)view->n_uncompacted);
         if (view->store_outcome == STORE_E_DENIED) {
                 judge_end(judge, "etcd, which tells its version, size and alarms only to root");
                 return;

@@ -530,6 +530,7 @@ static int report_copy(const ReportRecord *from, ReportRecord *to) {
                               .is_host_lost = from->is_host_lost,
                               .n_units = from->n_units,
                               .n_late = from->n_late,
+                              .disk_percent = from->disk_percent,
                               .expires_s = from->expires_s };
         r = copy_text(&to->hostname, from->hostname);
         if (r == 0)

@@ -25,7 +25,11 @@ typedef struct CheckupCall {
         char *after;      /* owned: the last key of the previous page, or NULL */
         LoopTimer timer;  /* when to look for answers again */
         uint64_t until_us;
-        bool is_asking; /* the checkup record is being written */
+        enum {
+                CHECKUP_READING,
+                CHECKUP_ASKING,  /* the checkup record is being written */
+                CHECKUP_PROBING, /* the first revision is being read */
+        } step;
 } CheckupCall;
 
 /* A content has up to 1 MiB, and a page must fit into one message of the store. */
@@ -50,17 +54,22 @@ static void checkup_cancel(ApiCall *call) {
 }
 
 static void checkup_read(CheckupCall *checkup);
+static void checkup_look_for_answers(CheckupCall *checkup);
 
 /* If the checkup record cannot be written, for instance because the store is full, that is a
  * finding. */
 static void checkup_fail(ApiCall *call, int status) {
         CheckupCall *checkup = checkup_of(call);
 
-        if (!checkup->is_asking || status == -ENOMEM) {
+        if (checkup->step == CHECKUP_PROBING && status == REGISTRY_E_COMPACTED) {
+                checkup_look_for_answers(checkup);
+                return;
+        }
+        if (checkup->step != CHECKUP_ASKING || status == -ENOMEM) {
                 api_call_give_up(call, status);
                 return;
         }
-        checkup->is_asking = false;
+        checkup->step = CHECKUP_READING;
         checkup->view.unasked = registry_outcome_to_string(status);
         checkup_read(checkup);
 }
@@ -126,11 +135,32 @@ static void on_answers(ApiCall *call, const RegistryPage *page) {
 static void checkup_look_for_answers(CheckupCall *checkup) {
         const RegistryRange range = { .key = { .kind = RECORD_REPORT } };
 
+        checkup->step = CHECKUP_READING;
         api_call_read(&checkup->call, &range, on_answers);
 }
 
 static void on_timer(LoopTimer *timer) {
         checkup_look_for_answers(container_of(timer, CheckupCall, timer));
+}
+
+/* The history */
+
+static void on_first_revision(ApiCall *call, const RegistryPage *page) {
+        CheckupCall *checkup = checkup_of(call);
+
+        (void)page;
+        checkup->view.n_uncompacted = checkup->revision;
+        checkup_look_for_answers(checkup);
+}
+
+/* etcd does not say whether it is set to compact, but its first revision shows whether it ever has. */
+static void checkup_probe_history(CheckupCall *checkup) {
+        const RegistryRange range = { .key = { .kind = RECORD_LEADER },
+                                      .revision = 1,
+                                      .keys_only = true };
+
+        checkup->step = CHECKUP_PROBING;
+        api_call_read(&checkup->call, &range, on_first_revision);
 }
 
 /* The records */
@@ -168,6 +198,8 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
                 api_call_give_up(call, -ENOMEM);
         else if (checkup->i_kind < _RECORD_KIND_MAX)
                 checkup_read(checkup);
+        else if (checkup->revision >= CHECKUP_HISTORY_REVISIONS)
+                checkup_probe_history(checkup);
         else
                 checkup_look_for_answers(checkup);
 }
@@ -195,7 +227,7 @@ static void on_asked(ApiCall *call, int status) {
                 checkup_fail(call, status);
                 return;
         }
-        checkup->is_asking = false;
+        checkup->step = CHECKUP_READING;
         checkup->view.asked = call->revision;
         checkup->until_us = loop_now_us(loop) + CHECKUP_PATIENCE_US;
         checkup_read(checkup);
@@ -206,7 +238,7 @@ static void checkup_ask(CheckupCall *checkup) {
         ApiCall *call = &checkup->call;
 
         checkup->view.asked_ms = wall_ms(checkup);
-        checkup->is_asking = true;
+        checkup->step = CHECKUP_ASKING;
         registry_write_begin(&call->write, call->api->registry);
         registry_write_if_open(&call->write);
         registry_write_put_checkup(&call->write, &record);

@@ -18,6 +18,7 @@ enum {
         CHECKUP_PATIENCE_US = 2000 * US_PER_MS, /* how long to wait for the daemons' answers */
         CHECKUP_POLL_US = 100 * US_PER_MS,      /* how often to look for them */
         CHECKUP_FULL_PERCENT = 80,              /* of the store's quota */
+        CHECKUP_HISTORY_REVISIONS = 20000,      /* more than the built-in store keeps */
         CHECKUP_EXPIRY_DAYS = 14,               /* certificates with less time left are reported */
         CHECKUP_NAMES_MAX = 10,                 /* machines that one finding names at most */
 };
@@ -109,14 +110,15 @@ typedef struct CheckupView {
         size_t n_strays;      /* stored ones, at most CHECKUP_FINDINGS_MAX */
         size_t n_more_strays; /* further ones, only counted */
         HashMap answers;
-        const char *leader;  /* owned: machine ID, or NULL */
-        int64_t asked;       /* revision of the checkup record; 0 = it could not be written */
-        const char *unasked; /* why it could not be written; static */
-        uint64_t asked_ms;   /* our wall clock before the checkup record was written */
-        int store_outcome;   /* outcome of the store's status request: 0, STORE_E_* or negative
+        const char *leader;    /* owned: machine ID, or NULL */
+        int64_t asked;         /* revision of the checkup record; 0 = it could not be written */
+        const char *unasked;   /* why it could not be written; static */
+        uint64_t asked_ms;     /* our wall clock before the checkup record was written */
+        int store_outcome;     /* outcome of the store's status request: 0, STORE_E_* or negative
                                 errno */
-        StoreStatus status;  /* while store_outcome is 0; strings owned */
-        char *endpoint;      /* owned: of the store, or NULL */
+        StoreStatus status;    /* while store_outcome is 0; strings owned */
+        int64_t n_uncompacted; /* all its revisions, if they are CHECKUP_HISTORY_REVISIONS or more and none was compacted; else 0 */
+        char *endpoint;        /* owned: of the store, or NULL */
         uint64_t client_expires_s; /* the certificate of the client that asks; 0 = it has none */
 } CheckupView;
 

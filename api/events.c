@@ -20,6 +20,7 @@
 #include "api/api-private.h"
 #include "api/gate.h"
 #include "lib/registry/changes.h"
+#include "lib/store/space.h"
 
 enum {
         EVENTS_PAGE_KEYS = 2000,
@@ -81,7 +82,11 @@ static void events_add(EventsCall *events, const Event *event) {
 }
 
 static void events_mark(EventsCall *events, EventKind kind) {
-        events_add(events, &(Event){ .kind = kind, .revision = (uint64_t)events->revision });
+        const StoreSpace space = store_space(registry_store(events->call.api->registry));
+
+        events_add(events, &(Event){ .kind = kind,
+                                     .revision = (uint64_t)events->revision,
+                                     .is_store_full = space.is_full });
 }
 
 static void events_reach_present(EventsCall *events) {

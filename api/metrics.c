@@ -8,8 +8,9 @@
 
 #include "api/api-private.h"
 #include "lib/base/metrics.h"
+#include "lib/store/space.h"
 
-enum { METRICS_MAX_BYTES = 1024 * 1024 };
+enum { METRICS_MAX_BYTES = 1024 * 1024, METRICS_SPACE_AGE_US = 5 * US_PER_S };
 
 static int append_requests(Buf *out, const Api *api) {
         static const char *const classes[_API_CLASS_MAX] = {
@@ -52,6 +53,7 @@ static const char *const kinds[_STORE_KIND_MAX] = {
         [STORE_KIND_LEASE_REVOKE] = "type=\"lease_revoke\"",
         [STORE_KIND_LEASE_LOOK] = "type=\"lease_look\"",
         [STORE_KIND_STATUS] = "type=\"status\"",
+        [STORE_KIND_COMPACT] = "type=\"compact\"",
 };
 
 static int append_by_kind(Buf *out, const char *family, const char *help,
@@ -83,7 +85,15 @@ static int append_durations(Buf *out, const StoreStats *stats) {
 
 static int append_store(Buf *out, const Api *api) {
         StoreStats stats = store_stats(registry_store(api->registry));
+        StoreSpace space = store_space(registry_store(api->registry));
         const MetricsSample samples[] = {
+                { "fleet_store_size_bytes", "", "gauge", "Size of the store; 0 if unknown.",
+                  (double)space.size_bytes },
+                { "fleet_store_quota_bytes", "", "gauge",
+                  "Size at which etcd refuses writes; 0 if unknown, or with the built-in store.",
+                  (double)space.quota_bytes },
+                { "fleet_store_full", "", "gauge",
+                  "1 while the store refuses writes for lack of space.", space.is_full },
                 { "fleet_store_pending_requests", "", "gauge", "Requests to the store in flight.",
                   (double)stats.n_pending },
                 { "fleet_store_watches", "", "gauge", "Watches on the store.",
@@ -106,11 +116,10 @@ static int append_store(Buf *out, const Api *api) {
         return r;
 }
 
-void api_metrics(Api *api, HttpExchange *exchange, const char *name) {
+static void reply_metrics(Api *api, HttpExchange *exchange) {
         Buf body = buf_make(METRICS_MAX_BYTES);
         int r;
 
-        (void)name;
         r = append_requests(&body, api);
         if (r == 0)
                 r = append_store(&body, api);
@@ -124,7 +133,14 @@ void api_metrics(Api *api, HttpExchange *exchange, const char *name) {
         buf_done(&body);
 }
 
+void api_metrics(Api *api, HttpExchange *exchange, const char *name) {
+        (void)name;
+        reply_metrics(api, exchange);
+        /* For the next scrape: this one must not wait for the store. */
+        store_space_refresh(registry_store(api->registry), METRICS_SPACE_AGE_US);
+}
+
 void api_reply_metrics(Api *api, HttpExchange *exchange) {
         http_exchange_set_tag(exchange, API_CLASS_METRICS);
-        api_metrics(api, exchange, NULL);
+        reply_metrics(api, exchange);
 }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "api/wait.h"
+#include "lib/store/space.h"
 
 enum { WAIT_LINE_MAX_BYTES = 512 * 1024 };
 
@@ -79,6 +80,21 @@ static void unit_tell_meanwhile(WaitUnit *unit, const char *outcome, const char 
                 wait_break(unit->wait, -ENOMEM);
 }
 
+/* The reason that holds for every unit while the store is full; otherwise NULL. Static. */
+static const char *why_full(const WaitCall *wait) {
+        if (!store_space(registry_store(wait->call.api->registry)).is_full)
+                return NULL;
+        return "cannot be placed or reported: the store is full; see: fleetctl doctor";
+}
+
+void wait_tell_if_full(WaitCall *wait) {
+        const char *why = why_full(wait);
+
+        for (size_t i = 0; why && i < wait->n_units; i++)
+                if (!wait->units[i].is_done)
+                        unit_tell_meanwhile(&wait->units[i], "waiting", why);
+}
+
 /* The last known reason why the unit has not reached its target; borrowed, or NULL. The `why` of a
  * state that answers an earlier request is not one, unless the unit cannot be stopped. */
 static const char *unit_last_reason(const WaitUnit *unit) {
@@ -91,7 +107,7 @@ static const char *unit_last_reason(const WaitUnit *unit) {
 
 void wait_time_out(WaitUnit *unit) {
         const WaitState *state = wait_unit_state(unit);
-        const char *why = unit_last_reason(unit);
+        const char *why = why_full(unit->wait) ?: unit_last_reason(unit);
         char doing[192];
 
         if (!why && state && state->active && *state->active) {

@@ -146,7 +146,10 @@ static void on_timeout(LoopTimer *timer) {
 }
 
 static void on_heartbeat(LoopTimer *timer) {
-        wait_send(container_of(timer, WaitCall, heartbeat), "\n", 1);
+        WaitCall *wait = container_of(timer, WaitCall, heartbeat);
+
+        wait_tell_if_full(wait);
+        wait_send(wait, "\n", 1);
 }
 
 static void on_retry(LoopTimer *timer) {

@@ -222,6 +222,8 @@ void wait_read(WaitCall *wait);
 void wait_evaluate(WaitUnit *unit);
 /* Report that the unit has not got there in time. */
 void wait_time_out(WaitUnit *unit);
+/* If the store is full, report that once for each open unit. */
+void wait_tell_if_full(WaitCall *wait);
 /* Send a line about the unit on machine `id`; that and `why` may be NULL. */
 void wait_tell(WaitUnit *unit, const char *id, const char *outcome, const char *why);
 /* Send bytes, unless the client is gone. */

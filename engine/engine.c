@@ -33,6 +33,7 @@
 #include "engine/census.h"
 #include "engine/cluster.h"
 #include "engine/commit.h"
+#include "engine/compact.h"
 #include "engine/election.h"
 #include "engine/failover.h"
 #include "engine/gone.h"
@@ -64,6 +65,7 @@ struct Engine {
         Census census;
         Failover failover;
         Kept kept;
+        Compactor compactor;
         Orders orders;
         RegistryFollow follow; /* the whole view, while leading */
         RegistryWrite commit;
@@ -121,7 +123,8 @@ static void engine_maybe_closed(Engine *engine) {
         if (engine->is_election_closed && !registry_write_is_pending(&engine->commit) &&
             !left_is_busy(&engine->left) && !holds_is_busy(&engine->holds) &&
             !brake_is_pending(&engine->brake) && !kept_is_busy(&engine->kept) &&
-            !catch_up_is_busy(&engine->catch_up) && !census_is_busy(&engine->census))
+            !compactor_is_busy(&engine->compactor) && !catch_up_is_busy(&engine->catch_up) &&
+            !census_is_busy(&engine->census))
                 loop_defer(engine->loop, &engine->closing);
 }
 
@@ -135,6 +138,10 @@ static void on_catch_up_read_ended(CatchUp *catch_up) {
 
 static void on_census_look_ended(Census *census) {
         engine_maybe_closed(container_of(census, Engine, census));
+}
+
+static void on_compactor_ended(Compactor *compactor) {
+        engine_maybe_closed(container_of(compactor, Engine, compactor));
 }
 
 static void on_kept_ended(Kept *kept) {
@@ -478,6 +485,7 @@ static void engine_begin(Engine *engine) {
         holds_begin(&engine->holds, engine->election.fence);
         brake_begin(&engine->brake, engine->election.predecessor);
         kept_begin(&engine->kept, engine->election.fence);
+        compactor_set_leading(&engine->compactor, true);
         engine->stats.n_elections++;
         engine->stats.leader_since_us = env_wall_us(loop_env(engine->loop));
         r = registry_follow_start(engine->registry, &engine->follow, followed, ELEMENTSOF(followed),
@@ -507,6 +515,7 @@ static void engine_end(Engine *engine) {
         holds_end(&engine->holds);
         brake_end(&engine->brake);
         kept_end(&engine->kept);
+        compactor_set_leading(&engine->compactor, false);
         census_stop(&engine->census);
         orders_end(&engine->orders);
         cluster_done(&engine->cluster);
@@ -571,6 +580,7 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
 
         brake_init(&engine->brake, registry, engine->machine, seed, on_pulse_ended);
         kept_init(&engine->kept, registry, on_kept_ended);
+        compactor_init(&engine->compactor, registry, on_compactor_ended);
         brake_set(&engine->brake, options->eviction_limit, options->ttl_us);
         loop_hook_add(engine->loop, &engine->hook);
         *ret_engine = engine;
@@ -583,6 +593,10 @@ void engine_set_disabled(Engine *engine, bool is_disabled) {
 
 void engine_set_evictions(Engine *engine, EvictRule limit, uint64_t ttl_us) {
         brake_set(&engine->brake, limit, ttl_us);
+}
+
+void engine_set_compaction(Engine *engine, uint64_t after_us) {
+        compactor_set_period(&engine->compactor, after_us);
 }
 
 void engine_set_lease(Engine *engine, int64_t lease) {

@@ -66,6 +66,10 @@ void engine_set_disabled(Engine *engine, bool is_disabled);
 /* Change the eviction limit and the TTL: see EngineOptions. */
 void engine_set_evictions(Engine *engine, EvictRule limit, uint64_t ttl_us);
 
+/* While leading, compact history that is older than `after_us`; 0, the initial value, = never. The store
+ * must support store_compact(). */
+void engine_set_compaction(Engine *engine, uint64_t after_us);
+
 /* Set the lease to lead on (the machine's presence). 0 = there is none at the moment: the engine
  * then neither leads nor stands. */
 void engine_set_lease(Engine *engine, int64_t lease);

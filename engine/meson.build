@@ -12,7 +12,7 @@ if not get_option('daemon')
   subdir_done()
 endif
 
-engine = static_library('engine', 'balance.c', 'brake.c', 'catch-up.c', 'census.c', 'commit.c', 'election.c', 'engine.c', 'evict.c', 'failover.c', 'gone.c',
+engine = static_library('engine', 'balance.c', 'brake.c', 'catch-up.c', 'census.c', 'commit.c', 'compact.c', 'election.c', 'engine.c', 'evict.c', 'failover.c', 'gone.c',
   'holds.c', 'kept.c', 'left.c', 'movable.c', 'moves.c', 'order.c', 'orders.c', 'pulse.c', 'roll.c', 'sweep.c', 'target.c',
   override_options: engine_options,
   link_with: [placement, base, loop, unit, model, store, registry],

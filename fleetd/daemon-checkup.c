@@ -30,6 +30,7 @@ static const char *why_out(Daemon *daemon) {
 
 void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
+        const StateDisk disk = daemon_store_disk(daemon);
 
         *ret_report = (ReportRecord){
                 .hostname = daemon->identity->hostname,
@@ -41,6 +42,9 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .n_units = agent_stats(daemon->agent).n_units,
                 .n_late = agent_count_late(daemon->agent),
         };
+        if (disk.size_bytes > 0)
+                ret_report->disk_percent = 100 * (disk.size_bytes - disk.free_bytes) /
+                                           disk.size_bytes;
         daemon_report_access(daemon, ret_report);
 }
 

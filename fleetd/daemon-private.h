@@ -18,6 +18,7 @@
 #include "fleetd/daemon.h"
 #include "fleetd/notify.h"
 #include "fleetd/output.h"
+#include "fleetd/setup/state.h"
 #include "lib/base/strlist.h"
 #include "lib/builtin/builtin.h"
 #include "lib/http/server.h"
@@ -49,6 +50,7 @@ typedef enum DaemonPhase {
         PHASE_LEADER,
         PHASE_CUT_OFF,
         PHASE_CLOSED,
+        PHASE_FULL,
         PHASE_LEAVING,
 } DaemonPhase;
 
@@ -169,6 +171,9 @@ int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag);
 /* The URLs of etcd: those of the configuration, or else those that were found. Borrowed from the
  * configuration or the daemon. */
 const StrList *daemon_servers(const Daemon *daemon, const Config *config);
+
+/* The disk under the built-in store; all 0 if this machine does not have it. */
+StateDisk daemon_store_disk(const Daemon *daemon);
 
 /* Stop serving the store, and close it; `closed` as in store_close(). */
 void daemon_close_store(Daemon *daemon, void (*closed)(Store *store, void *userdata));

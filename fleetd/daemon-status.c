@@ -17,6 +17,7 @@
 #include "fleetd/metrics.h"
 #include "lib/base/log.h"
 #include "lib/model/dump.h"
+#include "lib/store/space.h"
 
 enum {
         /* A window with fewer turns than this is idle; heartbeats at the shortest ttl take half of
@@ -26,6 +27,10 @@ enum {
 
         /* By then the work of starting is done, and its memory can be released. */
         STATUS_SETTLED_US = 1000 * US_PER_MS,
+
+        /* How old the knowledge of the store's space may be, for people and for monitors. */
+        SPACE_FOLLOWED_US = 5 * US_PER_S,
+        SPACE_MONITORED_US = 30 * US_PER_S,
 
         DUMP_MAX_BYTES = 64 * 1024 * 1024, /* about 100,000 units */
 };
@@ -46,6 +51,9 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                                    "the "
                                    "API answers 503",
                                    NULL },
+                [PHASE_FULL] = { "The store is full: units run, but nothing is placed or reported. "
+                                 "See fleetctl doctor",
+                                 NULL },
                 [PHASE_LEAVING] = { "Leaving the cluster", NULL },
                 [PHASE_CUT_OFF] = { "Lost ", ", trying to reach it again; units run, the API "
                                              "answers 503" },
@@ -63,6 +71,8 @@ static DaemonPhase daemon_phase(const Daemon *daemon) {
                 return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
         if (daemon->presence && presence_why_closed(daemon->presence))
                 return PHASE_CLOSED;
+        if (store_space(daemon->store).is_full)
+                return PHASE_FULL;
         if (!daemon->presence || presence_lease(daemon->presence) == 0)
                 return PHASE_JOINING;
         return engine_is_leading(daemon->engine) ? PHASE_LEADER : PHASE_MEMBER;
@@ -109,6 +119,16 @@ static void tell_leaving(Daemon *daemon) {
         notify_status(&daemon->notify, text);
 }
 
+/* Runs only when the loop is awake anyway, and a daemon that nobody looks at asks nothing. */
+static void refresh_space(Daemon *daemon) {
+        if (daemon->is_closing)
+                return;
+        if (store_space(daemon->store).is_full || api_is_followed(daemon->api))
+                store_space_refresh(daemon->store, SPACE_FOLLOWED_US);
+        else if (daemon->monitor)
+                store_space_refresh(daemon->store, SPACE_MONITORED_US);
+}
+
 static void on_status(LoopHook *hook) {
         Daemon *daemon = container_of(hook, Daemon, status);
         DaemonPhase phase = daemon_phase(daemon);
@@ -118,6 +138,7 @@ static void on_status(LoopHook *hook) {
         note_turn(daemon);
         log_target_tell_lost();
         daemon_look_around(daemon);
+        refresh_space(daemon);
         if (phase == PHASE_LEAVING) {
                 tell_leaving(daemon);
                 return;
@@ -134,7 +155,13 @@ static void on_status(LoopHook *hook) {
 }
 
 static int append_health(const Daemon *daemon, Buf *out) {
+        const StateDisk disk = daemon_store_disk(daemon);
         const MetricsSample samples[] = {
+                { "fleet_store_disk_size_bytes", "", "gauge",
+                  "Size of the disk under the built-in store; 0 if it is not on this machine.",
+                  (double)disk.size_bytes },
+                { "fleet_store_disk_free_bytes", "", "gauge", "Free space on that disk.",
+                  (double)disk.free_bytes },
                 { "fleet_ready", "", "gauge",
                   "1 while this machine is a member, and store and systemd answer.",
                   !daemon_why_unready(daemon) },

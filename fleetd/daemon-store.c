@@ -223,6 +223,10 @@ int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
         return 0;
 }
 
+StateDisk daemon_store_disk(const Daemon *daemon) {
+        return daemon->sqlite ? state_measure_disk(getenv("STATE_DIRECTORY")) : (StateDisk){ 0 };
+}
+
 /* Clients have had all the answers that they will get; they repeat unanswered requests later. */
 static void on_serve_closed(Serve *serve, void *userdata) {
         Daemon *daemon = userdata;

@@ -23,6 +23,7 @@ typedef struct Top {
         uint64_t drawn_us;
         uint64_t n_drawn_changes;
         bool was_current; /* when it was last drawn */
+        bool was_store_full;
 } Top;
 
 static int top_draw(Top *top) {
@@ -35,6 +36,7 @@ static int top_draw(Top *top) {
         terminal_show(&top->terminal, &lines);
         top->drawn_us = env_now_us(env_system());
         top->n_drawn_changes = top->live.n_changes;
+        top->was_store_full = top->live.feed.is_store_full;
         top->was_current = top->live.feed.state == FEED_CURRENT;
         return r;
 }
@@ -43,7 +45,7 @@ static bool top_is_due(const Top *top) {
         uint64_t age_us = env_now_us(env_system()) - top->drawn_us;
         bool is_current = top->live.feed.state == FEED_CURRENT;
 
-        if (is_current != top->was_current)
+        if (is_current != top->was_current || top->live.feed.is_store_full != top->was_store_full)
                 return true;
         if (age_us < live_pace_us(&top->live))
                 return false;

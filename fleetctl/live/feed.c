@@ -23,6 +23,7 @@ static int on_event(ClientListener *listener, Event *event) {
         if (event->kind == EVENT_PRESENT)
                 feed->state = FEED_CURRENT;
         if (event->kind == EVENT_PRESENT || event->kind == EVENT_MARK) {
+                feed->is_store_full = event->is_store_full;
                 feed_advance(feed, event->revision);
                 return 0;
         }

@@ -23,6 +23,7 @@ struct Feed {
                 FEED_CURRENT,
                 FEED_LOST, /* was current, and tries to get there again */
         } state;
+        bool is_store_full; /* as the latest mark says */
         uint64_t n_replies; /* that have ended, each with a new `trouble` */
         Diag trouble;       /* why it was lost, or has failed */
 

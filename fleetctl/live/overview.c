@@ -162,6 +162,10 @@ static void find_alarm(const Live *live, Diag *alarm) {
         if (live->feed.state == FEED_LOST)
                 (void)diag_set(alarm, 0, "Out of date, trying again: %s",
                                live->feed.trouble.message);
+        else if (live->feed.is_store_full)
+                (void)diag_set(alarm, 0,
+                               "The store is full, so nothing is placed or reported. See: fleetctl "
+                               "doctor");
         else if (retained)
                 (void)diag_set(alarm, 0,
                                "Too many machines vanished at once, so the units of %" PRIu64

@@ -87,7 +87,9 @@ static void put_objects(JsonOut *json, const char *key, const void *items, size_
 }
 
 uint64_t data_edition(const Live *live) {
-        return (live->n_changes + live->feed.n_replies) * (FEED_LOST + 1) + live->feed.state;
+        uint64_t n = 2 * (live->n_changes + live->feed.n_replies) + live->feed.is_store_full;
+
+        return n * (FEED_LOST + 1) + live->feed.state;
 }
 
 int data_append_overview(Buf *out, const Live *live, const char *match) {

@@ -220,6 +220,13 @@ const ConfigKey config_keys[] = {
           .help = "After so many seconds without an answer an ordinary request to etcd is given\n"
                   "up, and the API answers 503; fleetctl waits for 2.7. Renewals of leases and\n"
                   "long lists have deadlines of their own." },
+        { .name = "etcd_compact_after",
+          .parse = config_value_duration,
+          .offset = offsetof(Config, etcd_compact_after_us),
+          .kind = KIND_UINT64,
+          .initial = "0",
+          .help = "While this machine leads, it compacts the history of etcd that is older than\n"
+                  "this, such as 1h. That affects all users of that etcd. 0: never." },
         { .name = "disable_watches",
           .parse = config_value_bool,
           .offset = offsetof(Config, disable_watches),

@@ -50,6 +50,7 @@ typedef struct Config {
         char *public_ip;       /* IPv4 or IPv6 address; empty = detected */
         Metadata metadata;     /* of this machine */
         uint64_t agent_ttl_us; /* a machine that is silent for this long counts as lost; >= 2 s */
+        uint64_t etcd_compact_after_us;   /* the leader compacts older history; 0 = never */
         uint64_t leave_timeout_us;        /* how long a leaving machine waits for successors */
         char *units_directory;            /* absolute path */
         bool systemd_user;                /* use the user's service manager, not the system's */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/base/file.h"
@@ -84,4 +85,17 @@ int state_remember(const State *state, const char *text, Diag *diag) {
         if (r == 0 && rename(fresh, path) < 0)
                 r = -errno;
         return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
+}
+
+StateDisk state_measure_disk(const char *path) {
+        _cleanup_(state_done) State state = { 0 };
+        struct statvfs disk;
+
+        if (state_init(&state, path) < 0 || statvfs(state.store_path, &disk) < 0)
+                return (StateDisk){ 0 };
+        return (StateDisk){
+                .size_bytes = (uint64_t)(disk.f_blocks - disk.f_bfree + disk.f_bavail) *
+                              disk.f_frsize,
+                .free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize,
+        };
 }

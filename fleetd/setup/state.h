@@ -4,6 +4,8 @@
 /* The state directory: files that outlive the boot (StateDirectory=, systemd.exec(5)): the built-in
  * store, and a note of which store this machine uses. */
 
+#include <stdint.h>
+
 #include "lib/base/diag.h"
 
 /* Its paths. Strings are owned. */
@@ -26,3 +28,12 @@ int state_recall(const State *state, char **ret_text, Diag *diag);
 /* Write the note, unless it already says this; creates the directory if necessary. Returns 0,
  * -ENOMEM, or a negative errno with a message, and then the old note is intact. */
 int state_remember(const State *state, const char *text, Diag *diag);
+
+/* A file system, counted as df does: without the blocks that are reserved for root. */
+typedef struct StateDisk {
+        uint64_t size_bytes;
+        uint64_t free_bytes;
+} StateDisk;
+
+/* Measure the file system of the built-in store; `path` as for state_init(). All 0 if that fails. */
+StateDisk state_measure_disk(const char *path);

@@ -37,6 +37,9 @@ static const EtcdMethod method_look = { "/etcdserverpb.Lease/LeaseTimeToLive", f
                                         etcd_decode_lease_look };
 static const EtcdMethod method_status = { "/etcdserverpb.Maintenance/Status", false,
                                           etcd_decode_status };
+/* Its reply, like that of a revocation, has only a header. */
+static const EtcdMethod method_compact = { "/etcdserverpb.KV/Compact", true,
+                                           etcd_decode_lease_revoke };
 
 enum { READ_ATTEMPTS_MAX = 2 };
 
@@ -153,8 +156,9 @@ static void call_on_failure(EtcdCall *call, const GrpcStatus *status) {
         if (!goes_again) {
                 int outcome = etcd_outcome(status, call->method->is_write, elapsed_us);
 
-                /* Some releases tell their status only to root; no permission is missing then. */
-                if (outcome == STORE_E_DENIED && call->method != &method_status)
+                /* Some releases keep status and compaction for root; fleet works without them. */
+                if (outcome == STORE_E_DENIED && call->method != &method_status &&
+                    call->method != &method_compact)
                         etcd_link_note_denial(etcd, status->message);
                 call_finish(call, outcome);
                 return;
@@ -302,6 +306,12 @@ int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us) 
         EtcdCall *call = call_new(etcd_of(store), request, &method_status, timeout_us);
 
         return call ? call_begin(call, etcd_encode_status(&call->grpc)) : -ENOMEM;
+}
+
+int etcd_calls_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us) {
+        EtcdCall *call = call_new(etcd_of(store), request, &method_compact, timeout_us);
+
+        return call ? call_begin(call, etcd_encode_compact(&call->grpc, revision)) : -ENOMEM;
 }
 
 void etcd_calls_cancel(StoreRequest *request) {

@@ -109,6 +109,7 @@ static const StoreVtable etcd_vtable = {
         .lease_revoke = etcd_calls_lease_revoke,
         .lease_look = etcd_calls_lease_look,
         .status = etcd_calls_status,
+        .compact = etcd_calls_compact,
         .push = etcd_push,
         .cancel = etcd_cancel,
         .watch_start = etcd_watches_start,

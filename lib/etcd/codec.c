@@ -305,6 +305,13 @@ int etcd_encode_authenticate(GrpcCall *call, const char *username, const char *p
         return call_add(call, &request.base);
 }
 
+int etcd_encode_compact(GrpcCall *call, int64_t revision) {
+        Etcd__CompactionRequest request = ETCD__COMPACTION_REQUEST__INIT;
+
+        request.revision = revision;
+        return call_add(call, &request.base);
+}
+
 int etcd_encode_status(GrpcCall *call) {
         uint8_t *bytes;
 

@@ -59,6 +59,8 @@ int etcd_encode_watch_cancel(GrpcCall *call, int64_t watch_id);
 int etcd_encode_authenticate(GrpcCall *call, const char *username, const char *password);
 /* Maintenance's StatusRequest: does the member answer, and is it healthy? */
 int etcd_encode_status(GrpcCall *call);
+/* CompactionRequest. */
+int etcd_encode_compact(GrpcCall *call, int64_t revision);
 /* Cluster's MemberListRequest, which the member answers on its own. */
 int etcd_encode_members(GrpcCall *call);
 

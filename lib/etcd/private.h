@@ -206,6 +206,7 @@ int etcd_calls_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
                             uint64_t timeout_us);
 int etcd_calls_lease_look(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
 int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us);
+int etcd_calls_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us);
 void etcd_calls_cancel(StoreRequest *request);
 void etcd_calls_on_ready(EtcdStore *etcd);
 void etcd_calls_on_denied(EtcdStore *etcd); /* credentials refused: fail all waiting calls */

@@ -71,6 +71,7 @@ static const Member members[] = {
         { "primaryIP", MEMBER_STRING, offsetof(Event, address) },
         { "restart", MEMBER_BOOL, offsetof(Event, is_restart) },
         { "revision", MEMBER_NUMBER, offsetof(Event, revision) },
+        { "storeFull", MEMBER_BOOL, offsetof(Event, is_store_full) },
         { "systemdActiveState", MEMBER_STRING, offsetof(Event, active) },
         { "systemdSubState", MEMBER_STRING, offsetof(Event, sub) },
         { "waits", MEMBER_STRING, offsetof(Event, waits) },

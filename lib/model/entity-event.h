@@ -57,7 +57,8 @@ typedef struct Event {
         uint64_t n_machines;
         bool is_listed; /* no change: this is how things stood at the start */
         bool is_restart;
-        bool is_ordered; /* the unit is placed for a drain or a rebalance */
+        bool is_ordered;    /* the unit is placed for a drain or a rebalance */
+        bool is_store_full; /* MARK, PRESENT: now, not at `revision` */
         const char *unit;
         const char *machine;
         const char *hostname;

@@ -71,6 +71,8 @@ int report_record_encode(const ReportRecord *record, char **ret_json) {
         json_out_string(&out, "address", record->address);
         json_out_number(&out, "asked", record->asked);
         json_out_string(&out, "certificate", record->certificate);
+        if (record->disk_percent > 0)
+                json_out_number(&out, "diskPercent", record->disk_percent);
         if (record->expires_s > 0)
                 json_out_number(&out, "expires", record->expires_s);
         json_out_true(&out, "hostLost", record->is_host_lost);
@@ -114,6 +116,8 @@ static int report_read(const json_t *root, ReportRecord *record, Diag *diag) {
 
         if (r == 0)
                 r = json_in_get_number(root, "asked", &record->asked, diag);
+        if (r == 0)
+                r = json_in_get_number(root, "diskPercent", &record->disk_percent, diag);
         if (r == 0)
                 r = json_in_get_number(root, "expires", &record->expires_s, diag);
         if (r == 0)

@@ -184,6 +184,7 @@ typedef struct ReportRecord {
         const char *access_fault; /* what is wrong with that file, api_listen or a certificate */
         const char *certificate;  /* path of the one that expires first... */
         uint64_t expires_s;       /* ...and when, since 1970 */
+        uint64_t disk_percent;    /* in use, of the disk under its built-in store; 0 without one */
         Usages memory;            /* of the machine and its units, if the checkup wants it */
 } ReportRecord;
 

@@ -7,6 +7,7 @@
  */
 
 #include "lib/base/address.h"
+#include "lib/store/space.h"
 #include "lib/store/store.h"
 #include "lib/store/watch.h"
 
@@ -28,6 +29,8 @@ typedef struct StoreVtable {
                             uint64_t timeout_us);
         int (*lease_look)(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
         int (*status)(Store *store, StoreRequest *request, uint64_t timeout_us);
+        /* NULL if the store compacts by itself. */
+        int (*compact)(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us);
         void (*push)(Store *store);            /* see store_push(); NULL if nothing is gathered */
         void (*cancel)(StoreRequest *request); /* finish it with -ECANCELED, from the loop */
         int (*watch_start)(StoreWatch *watch, StoreBytes key,
@@ -48,7 +51,19 @@ struct Store {
         List listeners; /* StoreListener.node */
         void (*closed)(Store *store, void *userdata);
         void *closed_userdata;
+        struct {
+                StoreSpace known;
+                StoreRequest request;    /* of store_space_refresh() */
+                uint64_t asked_us;       /* when that was last started; 0 = never */
+                uint64_t denied_at;      /* 1 + stats.n_connections when it was denied; 0 = never */
+                const StoreRequest *put; /* in flight: if it succeeds, there is room again */
+        } space;
 };
+
+/* For the front-end: a transaction has started; a request is ending. */
+void store_space_note_txn(Store *store, const StoreRequest *request, const StoreTxn *txn);
+void store_space_note_end(Store *store, const StoreRequest *request, int status,
+                          const StoreReply *reply);
 
 /* End a request; backends call this from the loop. The request is idle before its callback runs, so
  * that the callback can start it again. */

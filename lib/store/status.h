@@ -17,6 +17,7 @@ typedef enum StoreKind {
         STORE_KIND_LEASE_REVOKE,
         STORE_KIND_LEASE_LOOK,
         STORE_KIND_STATUS,
+        STORE_KIND_COMPACT,
         _STORE_KIND_MAX,
 } StoreKind;
 

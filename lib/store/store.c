@@ -78,6 +78,8 @@ int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t
         r = txn->n_ops > STORE_NESTED_OPS_MAX || txn->n_compares > STORE_TXN_OPS_MAX
                     ? -E2BIG
                     : store->vtable->txn(store, request, txn, timeout_us);
+        if (r >= 0)
+                store_space_note_txn(store, request, txn);
         return store_began(store, request, r);
 }
 
@@ -144,6 +146,18 @@ int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, Store
         return store_began(store, request, store->vtable->status(store, request, timeout_us));
 }
 
+int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us,
+                  StoreDone done) {
+        int r = store->vtable->compact ? store_begin(store, request, STORE_KIND_COMPACT, done)
+                                       : -EOPNOTSUPP;
+
+        assert(revision > 0);
+        if (r < 0)
+                return r;
+        return store_began(store, request,
+                           store->vtable->compact(store, request, revision, timeout_us));
+}
+
 void store_push(Store *store) {
         if (store->vtable->push)
                 store->vtable->push(store);
@@ -169,6 +183,7 @@ void store_request_finish(StoreRequest *request, int status, const StoreReply *r
         store->stats.n_failed[request->kind] += status != 0;
         metrics_observe(&store->stats.durations[request->kind],
                         loop_now_us(store->loop) - request->started_us);
+        store_space_note_end(store, request, status, reply);
         request->store = NULL;
         done(request, status, reply);
 }

@@ -218,6 +218,7 @@ static int memory_call_dispatch(MemoryCall *call) {
                                          &call->answer.reply);
         case STORE_KIND_STATUS:
                 return memory_call_tell_status(call);
+        case STORE_KIND_COMPACT:
         case _STORE_KIND_MAX:
                 break;
         }

@@ -23,6 +23,19 @@ class StoreFull(ClusterTest):
         self.cluster.etcdctl("defrag")
         self.cluster.etcdctl("alarm", "disarm")
 
+    def test_the_leader_compacts_when_it_is_set_to(self):
+        def is_kept():
+            return self.cluster.lab.call("etcdctl", "get", "/other/mark", f"--rev={revision}").rc == 0
+
+        self.cluster.etcdctl("put", "/other/mark", "1")
+        revision = self.cluster.revision()
+        self.cluster.etcdctl("put", "/other/mark", "2")
+        self.assertTrue(is_kept())
+        for machine in self.machines:
+            machine.exec("sh", "-c", "echo etcd_compact_after=1s >>/etc/fleet/fleet.conf && systemctl reload fleet").ok()
+            self.addCleanup(machine.exec, "sh", "-c", "sed -i /^etcd_compact_after/d /etc/fleet/fleet.conf && systemctl reload fleet")
+        wait_for(lambda: not is_kept(), 10, "the revision is compacted")
+
     def test_a_full_store_stops_nothing_and_all_goes_on_after_it(self):
         units = {f"u{i}.service": service() for i in range(4)}
         self.cluster.start(units).ok()
@@ -42,6 +55,10 @@ class StoreFull(ClusterTest):
         refused = self.cluster.fleetctl("start", "late.service")
         self.assertNotEqual(refused.rc, 0)
         self.assertRegex(refused.err, "full")
+        for each in self.machines:
+            wait_for(lambda each=each: "The store is full" in each.exec("fleetctl", "top").out, 10, "top says so")
+            self.assertIn("The store is full", each.exec("systemctl", "show", "--property=StatusText", "fleet").ok())
+            self.assertIn("\nfleet_store_full 1\n", each.api("GET", "/metrics").body)
         # Leases are still renewed, so no machine is lost.
         let_pass(2 * TTL_S)
         self.assertEqual(self.cluster.machine_ids(), {m.id for m in self.machines})
@@ -54,6 +71,7 @@ class StoreFull(ClusterTest):
         wait_for(lambda: any(s["name"] == "u0.service" and s["systemdActiveState"] == "inactive" for s in self.cluster.states()), 20, "the state is told")
         self.cluster.fleetctl("start", "u0.service").ok()
         wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 20, "doctor finds nothing")
+        self.assertNotIn("is full", self.cluster.fleetctl("top").ok())
         self.assertEqual([m.daemon_pid() for m in self.machines], daemons, "no daemon was restarted")
         for name, (there, pid) in pids.items():
             if name != "u0.service":

@@ -142,6 +142,30 @@ START_TEST(test_missing_attached_file) {
 }
 END_TEST
 
+START_TEST(test_disk_of_the_built_in_store) {
+        Fixture *f = healthy();
+
+        answer(f, "/fleet/report/m1/1", 0, ",\"diskPercent\":79");
+        expect_part(f, "\"findings\":[]");
+        answer(f, "/fleet/report/m1/1", 0, ",\"diskPercent\":80");
+        expect_part(f, "the disk that holds the built-in store on web1 is 80% full");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_nobody_compacts) {
+        Fixture *f = healthy();
+
+        for (int i = 0; i < 20000; i++)
+                put(f, "/other", "x");
+        expect_part(f, "revisions has been compacted, so it grows");
+        expect_part(f, "\"name\":\"store\",\"problems\":0");
+        memory_store_compact(f->memory, 5);
+        expect_part(f, "\"findings\":[]");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_older_machines_are_named) {
         Fixture *f = healthy();
 
@@ -578,6 +602,8 @@ int main(void) {
                 test_finished_job_with_new_content,
                 test_failed_run_of_a_loaded_unit,
                 test_missing_attached_file,
+                test_disk_of_the_built_in_store,
+                test_nobody_compacts,
                 test_older_machines_are_named,
                 test_checkup_patience,
                 test_checkup_of_a_full_store,

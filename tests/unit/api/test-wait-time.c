@@ -2,6 +2,7 @@
 
 /* POST wait: its timeout, and units that must keep running for some time. */
 
+#include "lib/store/space.h"
 #include "tests/unit/api/waiting.h"
 #include "tests/unit/fault.h"
 
@@ -23,6 +24,53 @@ START_TEST(test_timeout) {
                              "\"inactive\",\"why\":\"no room\"}\n");
         ck_assert(client.is_closed);
         client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
+/* The write that was refused may have been another machine's, so only a status shows it. */
+START_TEST(test_full_store_explains_the_wait) {
+        Fixture *f = start();
+        Client client;
+
+        put_unit(f, "a.service", "launched", 5);
+        client = wait_open(f, "{\"state\":\"launched\",\"timeoutMs\":20000,\"units\":[{\"name\":"
+                              "\"a.service\"}]}");
+        memory_store_set_full(f->memory, true);
+        store_space_refresh(f->store, 0);
+        fixture_advance(f, &client, 16 * US_PER_S);
+        expect_line(&client, "\"waiting\",\"state\":\"inactive\",\"why\":\"cannot be placed or "
+                             "reported: the store is full");
+        fixture_advance(f, &client, 5 * US_PER_S);
+        expect_line(&client, "\"timeout\",\"state\":\"inactive\",\"why\":\"cannot be placed or "
+                             "reported: the store is full");
+        client_close(&client);
+        fixture_free(f);
+}
+END_TEST
+
+/* Where only root gets a status, writes show whether there is room. */
+START_TEST(test_full_store_without_a_status) {
+        static const char body[] = "{\"desiredState\":\"loaded\"}";
+        Fixture *f = start();
+
+        put_unit(f, "a.service", "launched", 5);
+        memory_store_hide_status(f->memory);
+        memory_store_set_full(f->memory, true);
+        for (int i = 0; i < 2; i++) {
+                store_space_refresh(f->store, 0);
+                fixture_settle(f, NULL);
+        }
+        ck_assert_uint_eq(store_stats(f->store).n_started[STORE_KIND_STATUS], 1);
+        ck_assert(!store_space(f->store).is_full);
+        Reply refused = request(f, "PUT", "/fleet/v1/units/a.service",
+                                "Content-Type: application/json\r\n", body);
+
+        reply_free(&refused);
+        ck_assert(store_space(f->store).is_full);
+        memory_store_set_full(f->memory, false);
+        expect(f, "PUT", "/fleet/v1/units/a.service", body, 204, NULL);
+        ck_assert(!store_space(f->store).is_full);
         fixture_free(f);
 }
 END_TEST
@@ -125,6 +173,8 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
+                test_full_store_explains_the_wait,
+                test_full_store_without_a_status,
                 test_timeout,
                 test_old_failure_explains_no_timeout,
                 test_keeps_running,

@@ -70,6 +70,29 @@ groups:
           summary: 'So many machines vanished at once that their units are not moved'
           description: 'Repair the network, or give the machines up with fleetctl evict.'
 
+      - alert: FleetStoreFull
+        expr: max by (job) (fleet_store_full) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: 'The store of {{ $labels.job }} is full, so nothing is placed or reported'
+          description: 'fleetctl doctor says what to do.'
+
+      - alert: FleetStoreNearQuota
+        expr: max by (job) (fleet_store_size_bytes / (fleet_store_quota_bytes > 0)) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The etcd of {{ $labels.job }} uses {{ $value | humanizePercentage }} of its quota'
+          description: 'Compact and defragment it, and set --auto-compaction-retention.'
+
+      - alert: FleetStoreDiskLow
+        expr: fleet_store_disk_free_bytes / (fleet_store_disk_size_bytes > 0) <= 0.2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The disk of the built-in store on {{ $labels.instance }} has {{ $value | humanizePercentage }} free'
+          description: 'Make room on the file system of /var/lib/fleet.'
+
       - alert: FleetCertificateExpires
         expr: fleet_certificate_left_seconds / 86400 < 14
         labels: {severity: warning}

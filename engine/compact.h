@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Compacts etcd's history while this machine leads (etcd_compact_after). Once a period it notes the
+ * store's revision and compacts up to the one noted before, so one to two periods of history remain. */
+
+#include "lib/registry/registry.h"
+
+typedef struct Compactor Compactor;
+
+/* Embed it; call compactor_init() once. It owns no memory. */
+struct Compactor {
+        Registry *registry; /* borrowed */
+        void (*ended)(
+                Compactor
+                        *compactor); /* called when a request has ended, cancelled ones included */
+        RegistryRead read;
+        StoreRequest request;
+        LoopTimer timer;
+        uint64_t period_us; /* 0 = off */
+        int64_t noted;      /* the revision a period ago; 0 = none */
+        int64_t compacted;  /* by the last compaction; 0 = none */
+        bool is_leading;
+};
+
+/* It is off at first. `ended` may be called until compactor_is_busy() is false. */
+void compactor_init(Compactor *compactor, Registry *registry, void (*ended)(Compactor *compactor));
+
+/* Set the period; 0 = off. Less than a second counts as one. */
+void compactor_set_period(Compactor *compactor, uint64_t period_us);
+
+/* Set whether this machine leads. If not, what is in flight is cancelled. */
+void compactor_set_leading(Compactor *compactor, bool is_leading);
+
+/* Is a request in flight? */
+bool compactor_is_busy(const Compactor *compactor);

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* How full the store is, as far as its answers have shown. Every status counts, whoever asked for it,
+ * and so does a write that is refused for lack of space. And how to make room. */
+
+#include "lib/store/store.h"
+
+/* What is known. The sizes are 0 before the first status, and if etcd reports it only to root. */
+typedef struct StoreSpace {
+        int64_t size_bytes;
+        int64_t quota_bytes; /* as store_status_quota() */
+        bool is_full;        /* until a status says otherwise, or a put succeeds */
+} StoreSpace;
+
+/* The size at which the store refuses writes. For an etcd that does not report it (before 3.6), this is
+ * etcd's default. 0 for the built-in store, which only its disk limits. */
+int64_t store_status_quota(const StoreStatus *status);
+
+/* Read what is known. */
+StoreSpace store_space(const Store *store);
+
+/* Ask for a status in the background, unless that was done in the last `max_age_us`, or the store is
+ * not connected, or has denied it on this connection. Cheap enough for every turn of the loop. */
+void store_space_refresh(Store *store, uint64_t max_age_us);
+
+/* Discard the history before `revision`, > 0, for all users of the store. STORE_E_COMPACTED if it is gone
+ * already. Returns as store_range(), or -EOPNOTSUPP for a store that compacts by itself. */
+int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us,
+                  StoreDone done);
