@@ -84,6 +84,7 @@ struct AgentUnit {
         int64_t put_revision;     /* at which it was last written, even if it is deleted by now */
         uint64_t done_generation; /* last request that was completed, successfully or not */
         uint64_t restarted;       /* restarts up to this generation are done */
+        uint64_t content_request; /* rows of earlier requests do not replace it (differing.c) */
         uint64_t digest;          /* of the state in the store */
         uint64_t sent_digest;     /* of the state being written */
         uint64_t state_since_us;  /* when a change was first noticed; 0 = none pending */
@@ -116,6 +117,7 @@ struct AgentUnit {
         bool may_start : 1;       /* we gave up waiting for a start that may still happen */
         bool is_kept : 1;         /* its row only brings content, and the request before is done */
         bool has_bad_content : 1; /* `why` is only about the content that such a row brought */
+        bool is_differing : 1;    /* it runs later content than a restored store has */
         bool was_stopped : 1;     /* for the generation of its row */
         bool may_run_old : 1; /* a connection may have started it just before its file changed */
         bool owes_period : 1; /* it has yet to be up for its healthy period */
@@ -131,12 +133,13 @@ typedef enum AgentStay {
 } AgentStay;
 
 struct Agent {
-        Registry *registry; /* borrowed */
-        Host *host;         /* borrowed */
-        Loop *loop;         /* borrowed */
-        char *machine;      /* owned */
-        char *boot_id;      /* owned; or NULL */
-        char *job_path;     /* owned; or NULL */
+        Registry *registry;  /* borrowed */
+        Host *host;          /* borrowed */
+        Loop *loop;          /* borrowed */
+        char *machine;       /* owned */
+        char *boot_id;       /* owned; or NULL */
+        char *requests_path; /* owned; or NULL */
+        char *job_path;      /* owned; or NULL */
         HashMap units;
         HashMap files;
         List to_work;     /* units that need a decision */

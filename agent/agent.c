@@ -464,7 +464,9 @@ static int take_options(Agent *agent, const AgentOptions *options) {
         agent->machine = strdup(options->machine);
         agent->boot_id = options->boot_id ? strdup(options->boot_id) : NULL;
         agent->job_path = options->job_path ? strdup(options->job_path) : NULL;
-        return agent->machine && (!options->boot_id || agent->boot_id) &&
+        agent->requests_path = options->requests_path ? strdup(options->requests_path) : NULL;
+        return agent->machine && (!options->requests_path || agent->requests_path) &&
+                               (!options->boot_id || agent->boot_id) &&
                                (!options->job_path || agent->job_path)
                        ? 0
                        : -ENOMEM;
@@ -527,6 +529,7 @@ Agent *agent_free(Agent *agent) {
         free(agent->machine);
         free(agent->boot_id);
         free(agent->job_path);
+        free(agent->requests_path);
         free(agent);
         return NULL;
 }

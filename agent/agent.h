@@ -20,8 +20,10 @@ typedef struct Agent Agent;
 
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
-        const char *machine;         /* machine ID */
-        const char *boot_id;         /* of the current boot, or NULL if unknown */
+        const char *machine; /* machine ID */
+        const char *boot_id; /* of the current boot, or NULL if unknown */
+        const char *
+                requests_path; /* folder that keeps the request of each unit's content until the next boot; or NULL */
         const char *job_path;        /* file that keeps the runs of global jobs until the next boot,
                                         or NULL */
         int64_t earlier_lease;       /* lease that an earlier run since this boot reported on; the

@@ -119,7 +119,7 @@ static AgentStep plan_prepared(const AgentSituation *situation) {
 
         if (situation->is_barred && (is_there || *situation->active != '\0'))
                 return must_stop(situation) ? AGENT_STEP_STOP : AGENT_STEP_UNLOAD;
-        if (situation->is_row_bad)
+        if (situation->is_row_bad || situation->is_differing)
                 return AGENT_STEP_NONE;
         if (!row)
                 return plan_unwanted(situation, is_there);

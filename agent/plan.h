@@ -63,9 +63,10 @@ typedef struct AgentSituation {
                                 run */
         bool is_kept;        /* the row only brings content, and agent_request() is done */
         bool is_under_way;   /* ...or it is not, but the job runs for it */
-        bool lacks_lock;  /* the row is Exclusive, and what runs was not started under that lock */
-        bool was_stopped; /* for this request */
-        bool may_run_old; /* what runs may have been started before the file was installed */
+        bool lacks_lock;   /* the row is Exclusive, and what runs was not started under that lock */
+        bool is_differing; /* it runs later content than a restored store has: leave it alone */
+        bool was_stopped;  /* for this request */
+        bool may_run_old;  /* what runs may have been started before the file was installed */
 } AgentSituation;
 
 /* Does this ActiveState mean that the unit may have processes, so that it must be stopped before it

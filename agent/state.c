@@ -27,6 +27,7 @@
 #include "agent/timer.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
+#include "lib/model/health.h"
 #include "lib/unit/quadlet.h"
 
 enum {
@@ -67,6 +68,8 @@ static const char *lack_text(const AgentUnit *unit) {
 static const char fell_text[] = "it did not keep running: systemd had to start it again";
 
 static const char *unit_waits(const AgentUnit *unit) {
+        if (unit->is_differing)
+                return health_why_differs;
         if (unit->wait)
                 return agent_wait_text(unit);
         if (agent_needs_text(unit))

@@ -22,6 +22,7 @@
  * none.
  */
 
+#include "agent/differing.h"
 #include "agent/exclusive.h"
 #include "agent/job.h"
 #include "agent/leave.h"
@@ -125,6 +126,7 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .is_kept = unit->is_kept,
                 .is_under_way = agent_job_is_kept(unit),
                 .lacks_lock = agent_lacks_lock(unit),
+                .is_differing = unit->is_differing,
                 .was_stopped = unit->was_stopped,
                 .may_run_old = unit->may_run_old && unit->row.starts_once,
         };
@@ -192,6 +194,7 @@ static void unit_decide(AgentUnit *unit) {
                 return;
         }
         agent_hold_update(unit, agent_must_wait(unit));
+        agent_differing_look(unit, host_unit);
         unit_check_kept(unit);
         step = unit_plan(unit, host_unit);
         agent_socket_look(unit, step);

@@ -223,6 +223,11 @@ static void judge_row(Judge *judge, const CheckupRow *row) {
         else if (state->why)
                 judge_find(judge, name, "mend the cause, then fleetctl start it again",
                            "on machine %s: %s", id, state->why);
+        else if (streq_optional(state->waits, health_why_differs))
+                judge_find(judge, name,
+                           "fleetctl apply the content that you want, or fleetctl restart it to "
+                           "get the store's",
+                           "on machine %s: %s", id, state->waits);
         else if (state->waits)
                 judge_find(judge, name, NULL, "machine %s waits: %s", id, state->waits);
         else if (state->generation != row->row.generation)

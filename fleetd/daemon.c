@@ -237,6 +237,7 @@ static int make_agent(Daemon *daemon) {
         const AgentOptions options = { .machine = machine,
                                        .boot_id = daemon->identity->boot_id,
                                        .job_path = daemon->runtime->job_path,
+                                       .requests_path = daemon->runtime->requests_path,
                                        .earlier_lease = run.is_foreign ? 0 : run.lease,
                                        .on_refused = on_refused,
                                        .userdata = daemon };

@@ -103,6 +103,11 @@ static ChangeKind judge_state(const Comparison *comparison, const Change *change
         if (unit_desired(change->current) != change->desired ||
             is_down(change, comparison->options))
                 return CHANGE_STATE;
+        /* A restart would launch a unit that is only loaded. */
+        if (change->differs)
+                return change->desired == JOB_STATE_LAUNCHED && change->workload == WORKLOAD_SERVICE
+                               ? CHANGE_RESTART
+                               : CHANGE_STATE;
         if (is_on_its_way(change, comparison->cluster))
                 return CHANGE_AWAIT;
         return change->changes_set ? CHANGE_SET : CHANGE_NONE;
@@ -141,6 +146,45 @@ static int judge_states(const Comparison *comparison) {
                     change->desired != JOB_STATE_INACTIVE)
                         r = find_unfinished_job(comparison, change);
         }
+        return r;
+}
+
+/* Makes a restart of a global unit one for each machine where it differs, so that they take turns. */
+static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
+        size_t n_states;
+        const UnitState *states = states_of_unit(&cluster->states, changes->items[i].name,
+                                                 &n_states);
+
+        for (const UnitState *state = states; state < states + n_states; state++) {
+                Change *change = &changes->items[i];
+
+                if (!unit_state_differs(state))
+                        continue;
+                if (change->machine) {
+                        Change *items = reallocarray(changes->items, changes->n_items + 2,
+                                                     sizeof(*items));
+
+                        if (!items)
+                                return -ENOMEM;
+                        changes->items = items;
+                        memmove(&items[i + 1], &items[i],
+                                (changes->n_items++ - i) * sizeof(*items));
+                        change = &items[++i];
+                        change->containers = (StrList){ 0 };
+                }
+                change->machine = state->machine_id;
+                change->health = change_health(change, state);
+        }
+        return 0;
+}
+
+static int split_restarts(Changes *changes, const Snapshot *cluster) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                if (changes->items[i].kind == CHANGE_RESTART && changes->items[i].is_global &&
+                    !changes->items[i].machine)
+                        r = split_restart(changes, i, cluster);
         return r;
 }
 
@@ -351,6 +395,8 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
                 r = walk(&comparison, folder);
         if (r == 0)
                 r = judge_states(&comparison);
+        if (r == 0)
+                r = split_restarts(ret_changes, cluster);
         if (r == 0)
                 r = check_prune(&comparison);
         for (size_t i = 0; r == 0 && comparison.n_pruned > 0 && i < folder->n_units; i++)

@@ -25,7 +25,7 @@ static int predict(const Page *machines, Changes *changes, const Snapshot *clust
                 return -ENOMEM;
         for (const Change *change = changes->items; change < changes->items + changes->n_items;
              change++)
-                if (change->kind > CHANGE_SET)
+                if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
                         items[n_items++] = (Prediction){ change->name, change->file,
                                                          change->desired };
 

@@ -43,6 +43,8 @@ static int append_difference(const Change *change, bool with_values, Buf *out) {
 
 /* The new content of a timer's service is for its next run. */
 static UnitChange effect_of(const Change *change) {
+        if (change->kind == CHANGE_RESTART)
+                return UNIT_CHANGE_RESTART;
         return change->workload == WORKLOAD_TRIGGERED && change_keeps_running(change, true)
                        ? UNIT_CHANGE_NOTHING
                        : change_cost(change);
@@ -50,9 +52,10 @@ static UnitChange effect_of(const Change *change) {
 
 static int append_change(const Change *change, bool with_values, Buf *out) {
         static const char *const kinds[] = {
-                [CHANGE_SET] = "set",       [CHANGE_AWAIT] = "await",
-                [CHANGE_STATE] = "state",   [CHANGE_CONTENT] = "content",
-                [CHANGE_CREATE] = "create", [CHANGE_PRUNE] = "destroy",
+                [CHANGE_SET] = "set",         [CHANGE_AWAIT] = "await",
+                [CHANGE_STATE] = "state",     [CHANGE_CONTENT] = "content",
+                [CHANGE_CREATE] = "create",   [CHANGE_PRUNE] = "destroy",
+                [CHANGE_RESTART] = "restart",
         };
         static const char *const effects[] = {
                 [UNIT_CHANGE_NOTHING] = "none",

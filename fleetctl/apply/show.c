@@ -105,6 +105,9 @@ static int rows_add(Rows *rows, const Change *change) {
                 *row = (Row){ .change = change, .family = TAKE(family), .difference = difference };
                 difference = (Difference){ 0 };
         }
+        /* The copies of a global unit have one name. */
+        if (row->n_names > 0 && streq(row->names[row->n_names - 1], change->name))
+                return 0;
         return row_add_name(row, change->name);
 }
 
@@ -186,6 +189,9 @@ static const char *describe_state(const Change *change) {
                 return change->runs && !change_keeps_running(change, true)
                                ? "stopped: another unit starts it"
                                : "loaded";
+        if (change->differs && !change->has_failed &&
+            unit_desired(change->current) == change->desired)
+                return "runs other content than the restored store has: replaced";
         return unit_desired(change->current) == change->desired ? "has failed, started again"
                                                                 : "does not run, started";
 }
@@ -202,7 +208,7 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
         case CHANGE_LATER:
                 return buf_append_string(out, "left for the apply after the canaries");
         case CHANGE_RESTART:
-                words = "restarted";
+                words = "runs other content than the restored store has: restarted in turn";
                 break;
         case CHANGE_AWAIT:
                 words = "requested before, but not up yet";

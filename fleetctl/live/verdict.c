@@ -38,6 +38,8 @@ static Verdict verdict_of_end(const Picture *picture, const Event *request, cons
 }
 
 static Verdict verdict_of_up(const Event *state, HealthVerdict judged) {
+        if (streq_optional(state->waits, health_why_differs))
+                return (Verdict){ GROUP_FAILING, "differs", state->waits };
         if (state->waits)
                 return (Verdict){ GROUP_UNSETTLED, "waiting", state->waits };
         if (!streq(state->active, "active"))

@@ -204,6 +204,9 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         change->is_marked = listed && listed->has_failed;
         change->is_unconfirmed = listed && listed->healthy_ms > 0;
         change->has_state = best;
+        for (size_t i = 0; i < n_states; i++)
+                change->differs |= unit_state_differs(&states[i]) &&
+                                   !streq_optional(states[i].hash, change->becomes);
         change->health = best                            ? change_health(change, best)
                          : expectation == EXPECT_NOTHING ? HEALTH_IDLE
                                                          : HEALTH_WAITING;
@@ -233,7 +236,8 @@ static int examine_content(Change *change) {
         if (r < 0 || change->kind != CHANGE_CONTENT || !old_file)
                 return r;
 
-        change->difference = unit_file_change(old_file, change->file);
+        change->difference = change->differs ? UNIT_CHANGE_RESTART
+                                             : unit_file_change(old_file, change->file);
         change->may_move = unit_file_may_move(old_file, change->file);
         change->is_by_machine = was_global && change->is_global &&
                                 (change->runs || change->current->former) &&

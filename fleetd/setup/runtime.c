@@ -50,6 +50,8 @@ static int name_files(Runtime *runtime, const char *directory) {
         if (r == 0)
                 r = path_join(directory, "jobs", &runtime->job_path);
         if (r == 0)
+                r = path_join(directory, "requests", &runtime->requests_path);
+        if (r == 0)
                 r = path_join(directory, "reboot", &runtime->reboot_path);
         if (r == 0)
                 r = path_join(directory, "guard", &runtime->guard_path);
@@ -88,6 +90,7 @@ void runtime_done(Runtime *runtime) {
                 (void)close(runtime->lock_fd);
         free(runtime->lease_path);
         free(runtime->job_path);
+        free(runtime->requests_path);
         free(runtime->reboot_path);
         free(runtime->guard_path);
         free(runtime->quadlet_directory);

@@ -9,6 +9,7 @@
 /* The files in the directory, and its lock. */
 typedef struct Runtime {
         char *lease_path;        /* owned; the file with the number of our lease */
+        char *requests_path;     /* owned; the folder with the request of each unit's content */
         char *job_path;          /* owned; the file with the runs of global jobs */
         char *reboot_path;       /* owned; the file that exists once this boot was asked to end */
         char *guard_path;        /* owned; the file that the guard of Exclusive units reads */

@@ -72,6 +72,8 @@ static void tell_restored(const char *path, const char *from, const SqliteRestor
         (void)printf("Once fleetd uses this file, units added since the backup stop and units "
                      "removed since return.\nRun `systemctl restart fleet` on every other machine "
                      "that uses this store: it touches no unit, and makes\nthem report again.\n");
+        (void)printf("Units that have been changed since keep running, and `fleetctl doctor` names "
+                     "them.\n");
 }
 
 static int run_restore(int argc, char **argv) {

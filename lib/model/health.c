@@ -5,6 +5,7 @@
 #include "lib/unit/active-state.h"
 
 const char health_why_silent[] = "it was started, but its machine has not answered since";
+const char health_why_differs[] = "its running content differs from that of the restored store";
 
 static bool is_watched(Expectation expectation) {
         return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING;

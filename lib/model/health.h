@@ -13,6 +13,10 @@ enum { HEALTH_OVERDUE_MS = 5000 }; /* a copy has failed if it is provisional for
 /* The reason then. */
 extern const char health_why_silent[];
 
+/* What a copy waits with (`waits`) if it runs later content than a restored store has. Daemons and clients
+ * recognise it by this text, which therefore must not change. */
+extern const char health_why_differs[];
+
 /* What the copy is meant to do. */
 typedef enum Expectation {
         EXPECT_NOTHING, /* it is only loaded, and may run or not */

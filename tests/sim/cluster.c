@@ -108,6 +108,7 @@ void sim_start(Sim *sim, size_t i) {
         AgentOptions agent_options = { .machine = machine->id,
                                        .boot_id = machine->boot_id,
                                        .job_path = machine->job_path,
+                                       .requests_path = machine->requests_path,
                                        .on_refused = on_refused,
                                        .userdata = machine };
         const EngineOptions engine_options = {

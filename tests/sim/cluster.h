@@ -30,7 +30,8 @@ typedef struct SimMachine {
         char boot_id[16];     /* the number of its boot */
         char lease_path[128]; /* in the machine's /run, as is the next one */
         char job_path[128];
-        Loop *loop; /* owned; of its daemon */
+        const char *requests_path; /* borrowed; NULL = its daemons forget them */
+        Loop *loop;                /* owned; of its daemon */
         /* the configuration: read when the daemon starts, and by sim_reload() */
         const char *metadata; /* borrowed, or NULL */
         uint64_t ttl_s;       /* agent_ttl */

@@ -5,6 +5,7 @@
  * daemon is restarted, its units keep running, ended ones stay ended, and it makes no decisions. */
 
 #include <stdio.h>
+#include <unistd.h>
 
 #include "lib/base/log.h"
 #include "tests/sim/cluster.h"
@@ -166,11 +167,66 @@ START_TEST(test_the_leader_writes_nothing) {
 }
 END_TEST
 
+/* Gives the row of a unit on machine 0, and waits for it to take effect. */
+static void set_content(Sim *sim, const char *text, uint64_t generation) {
+        sim_set_row(sim, 0, "web.service", text, LAUNCHED, generation);
+        rig_run_ms(&sim->rig, 5000);
+}
+
+static void restart_daemon(Sim *sim) {
+        sim_stop(sim, 0);
+        sim_start(sim, 0);
+        rig_run_ms(&sim->rig, 5000);
+}
+
+/* A row that goes back replaces nothing, however often the daemon is restarted. The next request does,
+ * even with a generation that the lost history had passed. */
+START_TEST(test_later_content_runs_until_the_next_request) {
+        static const char old[] = "[Service]\nExecStart=/old\n",
+                          new[] = "[Service]\nExecStart=/new\n";
+        char folder[160], link[192];
+        Sim sim;
+
+        sim_init(&sim, 1, 1, true);
+        (void)snprintf(folder, sizeof(folder), "%s/requests", sim.directory);
+        (void)snprintf(link, sizeof(link), "%s/web.service", folder);
+        sim.machines[0].requests_path = folder;
+        restart_daemon(&sim);
+        set_content(&sim, new, 2000);
+
+        sim_stop(&sim, 0);
+        set_content(&sim, old, 1000);
+        sim_start(&sim, 0);
+        for (int i = 0; i < 2; i++) {
+                rig_run_ms(&sim.rig, 5000);
+                ck_assert_ptr_nonnull(strstr(sim_state(&sim, 0, "web.service"), "content differs"));
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 1);
+                restart_daemon(&sim);
+        }
+
+        set_content(&sim, old, 1001);
+        ck_assert_ptr_null(strstr(sim_state(&sim, 0, "web.service"), "content differs"));
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 2);
+
+        /* An earlier generation in a row that was written later is no restore. */
+        set_content(&sim, old, 2);
+        set_content(&sim, new, 1);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 3);
+
+        sim_remove_row(&sim, 0, "web.service");
+        rig_run_ms(&sim.rig, 60000);
+        ck_assert_int_eq(unlink(link), -1);
+        ck_assert_int_eq(rmdir(folder), 0);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_later_unit_runs_on,
                 test_a_destroyed_unit_stays_away,
                 test_the_leader_writes_nothing,
+                test_later_content_runs_until_the_next_request,
         };
 
         return tests_run("sim restored", tests, ELEMENTSOF(tests));

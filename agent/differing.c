@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Each unit remembers the request for which it has its content. A row with other content that was written
+ * before that request comes from a backup. The unit then remembers the row's request instead, and differs
+ * until a later one: a restored etcd uses the lost generations again.
+ *
+ * The next run of the daemon must know all that, and cannot ask the store. It is kept as the target of a
+ * symbolic link ("17", or "12 differs"), which takes no block of /run. Without the link, that run replaces the unit.
+ */
+
+#include "agent/differing.h"
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "agent/exclusive.h"
+#include "agent/leave.h"
+#include "agent/step.h"
+#include "lib/base/log.h"
+#include "lib/model/health.h"
+
+enum { TARGET_BYTES = 32 };
+
+static const char differs_mark[] = " differs";
+
+static bool link_path(const AgentUnit *unit, char ret_path[PATH_MAX]) {
+        const char *folder = unit->agent->requests_path;
+
+        return folder && snprintf(ret_path, PATH_MAX, "%s/%s", folder, unit->name) < PATH_MAX;
+}
+
+static void recall(AgentUnit *unit) {
+        char path[PATH_MAX], target[TARGET_BYTES] = "", *rest;
+
+        if (!link_path(unit, path) || readlink(path, target, sizeof(target) - 1) <= 0)
+                return;
+        unit->content_request = strtoull(target, &rest, 10);
+        unit->is_differing = streq(rest, differs_mark);
+}
+
+/* A request of 0 forgets the unit. */
+static void remember(AgentUnit *unit, uint64_t request, bool is_differing) {
+        char path[PATH_MAX], target[TARGET_BYTES];
+
+        if (unit->content_request == request && unit->is_differing == is_differing)
+                return;
+        if (unit->is_differing != is_differing)
+                agent_mark_state(unit);
+        unit->content_request = request;
+        unit->is_differing = is_differing;
+        if (!link_path(unit, path))
+                return;
+
+        (void)unlink(path);
+        if (request == 0)
+                return;
+        (void)snprintf(target, sizeof(target), "%" PRIu64 "%s", request,
+                       is_differing ? differs_mark : "");
+        (void)mkdir(unit->agent->requests_path, 0700);
+        if (symlink(target, path) < 0)
+                log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
+}
+
+/* The generation alone does not tell: a global unit gets its former one back with its former content. */
+static bool row_is_restored(const AgentUnit *unit, uint64_t request) {
+        const uint64_t written = registry_base(unit->agent->registry) + unit->row_revision;
+
+        if (unit->is_differing)
+                return request <= unit->content_request;
+        return request < unit->content_request && written <= unit->content_request;
+}
+
+void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
+        const ScheduleRecord *row = agent_row(unit);
+        const bool was_differing = unit->is_differing;
+        uint64_t request;
+
+        if (unit->content_request == 0)
+                recall(unit);
+        if (!host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active))) {
+                remember(unit, 0, false);
+                return;
+        }
+        if (!row) {
+                remember(unit, unit->content_request, false);
+                return;
+        }
+
+        request = row->restart > row->generation ? row->restart : row->generation;
+        if (streq(host_unit->hash, row->file))
+                remember(unit, request, false);
+        else if (row_is_restored(unit, request) && agent_is_running(host_unit->active) &&
+                 unit->bar == AGENT_BAR_NONE && !agent_lacks_lock(unit))
+                remember(unit, request, true);
+        else
+                remember(unit, unit->content_request, false);
+        if (!unit->is_differing || (was_differing && unit->done_generation == row->generation))
+                return;
+
+        log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, health_why_differs);
+        unit->reached = row->desired;
+        agent_set_done(unit, row->generation, NULL);
+}
