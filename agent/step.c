@@ -24,8 +24,10 @@
 #include "agent/provisional.h"
 #include "agent/socket.h"
 #include "agent/sources.h"
+#include "agent/unstarted.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
+#include "lib/host/health.h"
 #include "lib/unit/change.h"
 
 enum {
@@ -202,6 +204,32 @@ const char *agent_refusal_text(const AgentUnit *unit) {
 
 const Refusals *agent_refused(const Agent *agent) {
         return &agent->refused;
+}
+
+/* A start is sent only for a unit whose file is there. */
+static bool is_unstarted(const AgentUnit *unit) {
+        const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
+
+        if (!agent_row(unit) || unit->may_start)
+                return false;
+        return !host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active));
+}
+
+Refusals agent_list_unstarted(const Agent *agent) {
+        const char *why = host_health_to_string(host_health(agent->host));
+        Refusals units = { 0 };
+
+        if (!why || !host_was_ready(agent->host))
+                return units;
+        for (HashNode *node = hash_map_first(&agent->units); node;
+             node = hash_map_next(&agent->units, node)) {
+                const AgentUnit *unit = container_of(node, AgentUnit, node);
+
+                if (is_unstarted(unit) &&
+                    refusals_set(&units, unit->name, unit->row.generation, why) < 0)
+                        break;
+        }
+        return units;
 }
 
 /* Reports a lack of resources, once, and retries later. */
@@ -473,6 +501,10 @@ void agent_reconsider_op(AgentUnit *unit) {
         const HostUnit *host_unit;
 
         if (op && op->step == AGENT_STEP_PREPARE && !preparation_is_wanted(op))
+                host_cancel(&op->request);
+        /* The load may never end, and the unit's next machine waits for our hold. */
+        if (op && op->step == AGENT_STEP_LOAD && !agent_row(unit) &&
+            host_health(unit->agent->host) != HOST_HEALTHY)
                 host_cancel(&op->request);
 
         /* Otherwise only a start can take forever, and only a change that undoes it may cancel it: the user

@@ -32,6 +32,12 @@ static void judge_machine(Judge *judge, const CheckupView *view, const CheckupMa
                 judge_find(judge, machine->id, NULL,
                            "%s leaves the cluster, and hands its units over",
                            judge_label(machine->record.hostname, machine->record.address, label));
+        if (machine->is_present && machine->record.unhealthy)
+                judge_find(judge, machine->id,
+                           "look there: systemctl is-system-running, df /run, journalctl -u fleet",
+                           "%s is unhealthy, and gets only units that fit nowhere else: %s",
+                           judge_label(machine->record.hostname, machine->record.address, label),
+                           machine->record.unhealthy);
         if (machine->is_present)
                 judge_silence(judge, view, machine);
         else if (machine->is_retained)

@@ -223,6 +223,8 @@ static int apply_machine(CheckupView *view, const Record *record) {
         r = copy_text(&machine->record.hostname, from->hostname);
         if (r == 0)
                 r = copy_text(&machine->record.address, from->address);
+        if (r == 0)
+                r = copy_text(&machine->record.unhealthy, from->unhealthy);
         return r < 0 ? r : copy_text(&machine->record.version, from->version);
 }
 

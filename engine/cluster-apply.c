@@ -232,14 +232,17 @@ static int own_metadata(const MachineRecord *record, Metadata *ret_metadata) {
 static int machine_take_record(ClusterMachine *machine, const Record *record) {
         bool is_readable = !record->is_deleted && !record->is_bad;
         Metadata configured = { 0 }, merged = { 0 };
-        Refusals refused = { 0 };
+        Refusals refused = { 0 }, unstarted = { 0 };
         int r = is_readable ? own_metadata(&record->machine, &configured) : 0;
 
         if (r == 0)
                 r = metadata_merge(&configured, &machine->over, &merged);
         if (r == 0 && is_readable)
                 r = refusals_copy(&record->machine.refused, &refused);
+        if (r == 0 && is_readable)
+                r = refusals_copy(&record->machine.unstarted, &unstarted);
         if (r < 0) {
+                refusals_done(&refused);
                 metadata_done(&configured);
                 metadata_done(&merged);
                 return r;
@@ -248,10 +251,12 @@ static int machine_take_record(ClusterMachine *machine, const Record *record) {
         metadata_done(&machine->configured);
         metadata_done(&machine->merged);
         refusals_done(&machine->refused);
+        refusals_done(&machine->unstarted);
         machine->configured = configured;
         machine->merged = merged;
         machine->memory_mib = room_of_metadata(&merged);
         machine->refused = refused;
+        machine->unstarted = unstarted;
         if (is_readable)
                 machine->level = record->machine.level;
         return 0;
@@ -277,6 +282,9 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         if (r < 0)
                 return r;
         machine->has_record = !record->is_deleted;
+        list_remove(&machine->unhealthy_node);
+        if (is_present && !record->is_bad && record->machine.unhealthy)
+                list_append(&cluster->unhealthy_machines, &machine->unhealthy_node);
         if (is_leaving && !machine->is_leaving)
                 list_append(&cluster->leaving_machines, &machine->leaving_node);
         else if (!is_leaving)

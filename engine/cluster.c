@@ -85,6 +85,8 @@ static void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
         metadata_done(&machine->over);
         metadata_done(&machine->merged);
         refusals_done(&machine->refused);
+        refusals_done(&machine->unstarted);
+        list_remove(&machine->unhealthy_node);
         free(machine->id);
         free(machine);
 }

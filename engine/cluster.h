@@ -51,32 +51,34 @@ struct ClusterFile {
 
 /* A machine that is registered, or that rows or metadata name. */
 struct ClusterMachine {
-        HashNode node;          /* Cluster.machines, by ID */
-        char *id;               /* owned */
-        Metadata configured;    /* from its record, over its facts */
-        Metadata over;          /* from the metadata record */
-        Metadata merged;        /* both */
-        FeatureLevel level;     /* from its last readable record; without one, ours */
-        Refusals refused;       /* from its record */
-        List rows;              /* ClusterRow.machine_node */
-        size_t n_rows;          /* how many */
-        size_t n_wanted;        /* rows wanted: its load (compatibility.md 6) */
-        size_t n_conflicts;     /* of these rows, those of units with Conflicts */
-        size_t n_replaces;      /* of these rows, those of units with Replaces */
-        uint64_t memory_mib;    /* what it has, by its metadata; 0 = unknown */
-        uint64_t set_aside_mib; /* for these rows */
-        uint64_t asked_mib;     /* by their units: Requirements.memory_hint_mib */
-        bool is_drained;        /* it gets no more units, except global ones */
-        bool is_retained;       /* missing, but keeps its units for now (engine/brake.h) */
-        bool is_just_lost;      /* less than CLUSTER_VERDICT_US ago (engine/failover.h) */
-        bool is_overdue;        /* present, but probably dead (engine/census.h) */
-        uint32_t rank;          /* its index in Cluster.by_id, while present */
-        bool has_record;        /* it has a machine record, so Exclusive units may run there */
-        ClusterRow *mark;       /* scratch of planning a global unit */
-        bool is_present;        /* it has a record, and is not leaving */
-        bool is_leaving;        /* it has a record that says it is leaving: its units are placed as
+        HashNode node;           /* Cluster.machines, by ID */
+        char *id;                /* owned */
+        Metadata configured;     /* from its record, over its facts */
+        Metadata over;           /* from the metadata record */
+        Metadata merged;         /* both */
+        FeatureLevel level;      /* from its last readable record; without one, ours */
+        Refusals refused;        /* from its record */
+        Refusals unstarted;      /* from its record: units that may leave it, as it is unhealthy */
+        ListNode unhealthy_node; /* Cluster.unhealthy_machines, while its record says so */
+        List rows;               /* ClusterRow.machine_node */
+        size_t n_rows;           /* how many */
+        size_t n_wanted;         /* rows wanted: its load (compatibility.md 6) */
+        size_t n_conflicts;      /* of these rows, those of units with Conflicts */
+        size_t n_replaces;       /* of these rows, those of units with Replaces */
+        uint64_t memory_mib;     /* what it has, by its metadata; 0 = unknown */
+        uint64_t set_aside_mib;  /* for these rows */
+        uint64_t asked_mib;      /* by their units: Requirements.memory_hint_mib */
+        bool is_drained;         /* it gets no more units, except global ones */
+        bool is_retained;        /* missing, but keeps its units for now (engine/brake.h) */
+        bool is_just_lost;       /* less than CLUSTER_VERDICT_US ago (engine/failover.h) */
+        bool is_overdue;         /* present, but probably dead (engine/census.h) */
+        uint32_t rank;           /* its index in Cluster.by_id, while present */
+        bool has_record;         /* it has a machine record, so Exclusive units may run there */
+        ClusterRow *mark;        /* scratch of planning a global unit */
+        bool is_present;         /* it has a record, and is not leaving */
+        bool is_leaving;         /* it has a record that says it is leaving: its units are placed as
                                 if it were lost, and its copies end once the new ones run */
-        ListNode leaving_node;  /* Cluster.leaving_machines, while is_leaving */
+        ListNode leaving_node;   /* Cluster.leaving_machines, while is_leaving */
 };
 
 /* The instances of one template. */
@@ -156,7 +158,8 @@ struct Cluster {
         HashMap units;
         ClusterMachine **by_id; /* owned: the present machines; by ID while is_sorted */
         size_t n_present;
-        List leaving_machines; /* ClusterMachine.leaving_node: machines that are leaving */
+        List unhealthy_machines; /* ClusterMachine.unhealthy_node */
+        List leaving_machines;   /* ClusterMachine.leaving_node: machines that are leaving */
         size_t n_present_allocated;
         List dirty;          /* units to plan */
         List uncommitted;    /* units whose wanted and stored records may differ */

@@ -192,17 +192,26 @@ static const char *why_refused(const ClusterUnit *unit, const ClusterMachine *ma
                        : refusals_get(&machine->refused, unit->name, unit->record.generation);
 }
 
-/* A drained machine keeps its units until they are moved (engine/order.h), and takes one back whose
- * move fails. Global units are part of the machine. */
-static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
+/* A unit whose move fails is not new to the machine that it came from. */
+static bool is_new_to(const ClusterUnit *unit, const ClusterMachine *machine) {
         const PlacementRecord *stored = &unit->stored;
-        const ClusterRow *row;
+        const ClusterRow *row = cluster_find_row(unit, machine);
 
-        if (!machine->is_drained || unit->requirements->global)
-                return false;
-        row = cluster_find_row(unit, machine);
         return !(row && row->is_stored) && !streq_optional(stored->machine, machine->id) &&
                !streq_optional(stored->from, machine->id);
+}
+
+/* A drained machine keeps its units until they are moved (engine/order.h). Global units are part of
+ * the machine. */
+static bool is_closed_to(const ClusterUnit *unit, const ClusterMachine *machine) {
+        return machine->is_drained && !unit->requirements->global && is_new_to(unit, machine);
+}
+
+bool fit_avoids(const ClusterUnit *unit, const ClusterMachine *machine) {
+        if (!list_node_is_linked(&machine->unhealthy_node) || unit->requirements->global)
+                return false;
+        return is_new_to(unit, machine) ||
+               refusals_get(&machine->unstarted, unit->name, unit->record.generation);
 }
 
 static Misfit weigh(uint64_t wanted_mib, uint64_t left_mib) {
@@ -239,17 +248,25 @@ static bool suits_neighbours(Cluster *cluster, const ClusterUnit *unit,
 }
 
 bool fit_allows(const ClusterUnit *unit, const ClusterMachine *machine) {
-        return admits(unit, machine) && !metadata_unmet_key(&machine->merged, unit->requirements);
+        return admits(unit, machine) && !fit_avoids(unit, machine) &&
+               !metadata_unmet_key(&machine->merged, unit->requirements);
+}
+
+bool fit_holds_despite_health(Cluster *cluster, const ClusterUnit *unit,
+                              const ClusterMachine *machine) {
+        cluster->n_looked++;
+        return admits(unit, machine) && !metadata_unmet_key(&machine->merged, unit->requirements) &&
+               suits_neighbours(cluster, unit, machine);
 }
 
 bool fit_holds(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
-        cluster->n_looked++;
-        return fit_allows(unit, machine) && suits_neighbours(cluster, unit, machine);
+        return fit_holds_despite_health(cluster, unit, machine) && !fit_avoids(unit, machine);
 }
 
 bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine) {
         cluster->n_looked++;
-        return admits(unit, machine) && suits_neighbours(cluster, unit, machine);
+        return admits(unit, machine) && !fit_avoids(unit, machine) &&
+               suits_neighbours(cluster, unit, machine);
 }
 
 /* As fit_allows(), with the reason. */
@@ -273,6 +290,8 @@ static Misfit explain_alone(const ClusterUnit *unit, const ClusterMachine *machi
                 return (Misfit){ .kind = MISFIT_LEVEL };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
+        if (fit_avoids(unit, machine))
+                return (Misfit){ .kind = MISFIT_UNHEALTHY };
         return (Misfit){ .kind = MISFIT_NONE };
 }
 

@@ -16,8 +16,9 @@ typedef enum MisfitKind {
         MISFIT_HOME, /* its data is elsewhere (engine/home.h) */
         MISFIT_METADATA,
         MISFIT_DRAINED,
-        MISFIT_LEVEL,    /* its fleetd is too old for the unit (lib/model/level.h) */
-        MISFIT_REFUSED,  /* the machine cannot run it: `why` */
+        MISFIT_LEVEL,   /* its fleetd is too old for the unit (lib/model/level.h) */
+        MISFIT_REFUSED, /* the machine cannot run it: `why` */
+        MISFIT_UNHEALTHY,
         MISFIT_PEER,     /* `other`, named by MachineOf, is not on the machine */
         MISFIT_CONFLICT, /* with `other`, from either side */
         MISFIT_REPLACED, /* by `other` */
@@ -38,7 +39,14 @@ typedef struct Misfit {
 /* Does the unit fit on the machine, next to the other units that are wanted there? */
 bool fit_holds(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
-/* The same for a machine that is known to satisfy the unit's MachineMetadata. */
+/* The same, whether or not the machine is healthy. */
+bool fit_holds_despite_health(Cluster *cluster, const ClusterUnit *unit,
+                              const ClusterMachine *machine);
+
+/* Is the machine unhealthy, and the unit either new to it or not started there? */
+bool fit_avoids(const ClusterUnit *unit, const ClusterMachine *machine);
+
+/* As fit_holds(), for a machine that is known to satisfy the unit's MachineMetadata. */
 bool fit_holds_in_pool(Cluster *cluster, const ClusterUnit *unit, const ClusterMachine *machine);
 
 /* The same, with the reason. If several units keep it off, the first by name. */

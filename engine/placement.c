@@ -19,6 +19,8 @@
  * record or content does not parse stays as it is. One that is being updated leaves a lost machine
  * only after the verdict, or a delay (engine/failover.h).
  *
+ * An unhealthy machine is the last resort: a unit waits there only while no other machine fits.
+ *
  * Reasons are written at the end of the round, from its result.
  */
 
@@ -211,8 +213,8 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterRow *curren
         return cluster_want_placement(cluster, unit, id, why);
 }
 
-/* Leaves the unit where it is if it fits there, else drops its rows. A unit on a lost machine keeps
- * its row until it has another machine. */
+/* Leaves the unit where it is if it fits there, else drops its rows. A unit on a lost or unhealthy
+ * machine keeps its row until it has another machine. */
 static int settle_single(Cluster *cluster, ClusterUnit *unit) {
         ClusterRow *current = current_row(unit);
 
@@ -224,10 +226,12 @@ static int settle_single(Cluster *cluster, ClusterUnit *unit) {
         unit->is_pending = true;
         if (!current || !current->machine->is_present)
                 return 0;
-        if (!fit_holds(cluster, unit, current->machine)) {
+        if (!fit_holds_despite_health(cluster, unit, current->machine)) {
                 drop_rows(cluster, unit, NULL);
                 return 0;
         }
+        if (fit_avoids(unit, current->machine))
+                return 0;
 
         unit->is_pending = false;
         return place_on(cluster, unit, current->machine);
@@ -395,6 +399,29 @@ static ClusterMachine *place_to_stay(Cluster *cluster, const ClusterUnit *unit) 
         return stay;
 }
 
+/* Is `a` the better one of two unhealthy machines? A unit does not go from one to another. */
+static bool is_better_resort(const ClusterUnit *unit, const ClusterMachine *a,
+                             const ClusterMachine *b) {
+        if (fit_is_on(unit, a) != fit_is_on(unit, b))
+                return fit_is_on(unit, a);
+        return a->n_wanted != b->n_wanted ? a->n_wanted < b->n_wanted : strcmp(a->id, b->id) < 0;
+}
+
+/* The unhealthy machine on which the unit can wait, or NULL. */
+static ClusterMachine *last_resort(Cluster *cluster, const ClusterUnit *unit) {
+        const List *machines = &cluster->unhealthy_machines;
+        ClusterMachine *best = NULL;
+
+        for (ListNode *node = list_first(machines); node; node = list_next(machines, node)) {
+                ClusterMachine *machine = container_of(node, ClusterMachine, unhealthy_node);
+
+                if ((!best || is_better_resort(unit, machine, best)) &&
+                    fit_holds_despite_health(cluster, unit, machine))
+                        best = machine;
+        }
+        return best;
+}
+
 static int place_single(Round *round, ClusterUnit *unit) {
         Cluster *cluster = round->cluster;
         ClusterMachine *machine;
@@ -402,7 +429,7 @@ static int place_single(Round *round, ClusterUnit *unit) {
         int r = 0;
 
         /* Already placed, together with another unit of its group. */
-        if (is_placed(unit))
+        if (is_placed(unit) && !fit_avoids(unit, current_row(unit)->machine))
                 return 0;
 
         machine = place_to_stay(cluster, unit);
@@ -412,6 +439,16 @@ static int place_single(Round *round, ClusterUnit *unit) {
                 return r;
         if (machine)
                 return place_on(cluster, unit, machine);
+
+        /* Before a layout, which would move the units that it follows, although they run. */
+        machine = last_resort(cluster, unit);
+        if (machine) {
+                r = place_on(cluster, unit, machine);
+                cluster_set_waiting(cluster, unit, true);
+                return r;
+        }
+        if (is_placed(unit))
+                drop_rows(cluster, unit, NULL);
 
         r = place_by_layout(round, unit);
         if (r < 0 || is_placed(unit))

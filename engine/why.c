@@ -126,6 +126,8 @@ static int append_misfit(Buf *out, const Why *why, const ClusterMachine *machine
         switch (misfit.kind) {
         case MISFIT_DRAINED:
                 return buf_printf(out, "%.8s: is drained", machine->id);
+        case MISFIT_UNHEALTHY:
+                return buf_printf(out, "%.8s: is unhealthy (fleetctl doctor)", machine->id);
         case MISFIT_LEVEL:
                 return buf_printf(out, "%.8s: its fleetd does not support %s: upgrade it",
                                   machine->id, level_feature(level_needed_by_unit(unit->name)));

@@ -8,8 +8,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/unstarted.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
+#include "lib/host/health.h"
 
 enum {
         /* How long the store may be unreachable after the start before the log says so. */
@@ -40,12 +42,37 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
         update_available(daemon);
 }
 
+static void on_health(LoopTimer *timer) {
+        /* Without memory, the record is corrected by its next update. */
+        (void)daemon_update_member(container_of(timer, Daemon, health));
+}
+
+/* Runs with each renewal of the lease, so that it wakes the daemon only for systemd's answer. The record
+ * is updated outside the presence's callback; while unhealthy each time, for the unstarted units. */
+static void check_health(Daemon *daemon) {
+        const bool has_changed = host_check_health(daemon->host, daemon->config->agent_ttl_us);
+        const char *why = host_health_to_string(host_health(daemon->host));
+
+        if (has_changed && why)
+                log_line(LOG_WARNING,
+                         "This machine is unhealthy: %s. Its units keep running, and new ones go "
+                         "to other machines",
+                         why);
+        else if (has_changed)
+                log_line(LOG_NOTICE, "This machine is healthy again");
+        daemon->health.fn = on_health;
+        if (has_changed || why)
+                timer_set_in(daemon->loop, &daemon->health, 0);
+}
+
 static void on_kept(uint64_t until_us, uint64_t ttl_us, void *userdata) {
         Daemon *daemon = userdata;
 
         daemon->heartbeat_us = loop_now_us(daemon->loop);
-        if (!daemon->is_closing)
-                agent_set_valid_until(daemon->agent, until_us, ttl_us);
+        if (daemon->is_closing)
+                return;
+        agent_set_valid_until(daemon->agent, until_us, ttl_us);
+        check_health(daemon);
 }
 
 static void on_closed(bool is_closed, void *userdata) {
@@ -81,6 +108,7 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .metadata = daemon->config->metadata,
                 .facts = daemon->identity->facts,
                 .refused = *agent_refused(daemon->agent),
+                .unhealthy = host_health_to_string(host_health(daemon->host)),
                 .is_leaving = daemon->leave >= LEAVE_HANDS_OVER,
                 .level = LEVEL_CURRENT,
         };
@@ -113,6 +141,7 @@ static int join(Daemon *daemon) {
 }
 
 int daemon_update_member(Daemon *daemon) {
+        _cleanup_(refusals_done) Refusals unstarted = agent_list_unstarted(daemon->agent);
         char url[API_URL_BYTES];
         MachineRecord record;
 
@@ -121,6 +150,7 @@ int daemon_update_member(Daemon *daemon) {
                 return 0;
 
         record = machine_record(daemon, url);
+        record.unstarted = unstarted;
         return presence_update(daemon->presence, &record, daemon->config->agent_ttl_us);
 }
 

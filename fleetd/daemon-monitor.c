@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* metrics_listen: /metrics, /healthz and /readyz for anybody, in plain HTTP. All three are answered from
- * what the daemon knows already; it asks systemd for signs of life at its own pace. The server is one of
+ * what the daemon knows already. The server is one of
  * its own, so its clients can neither reach the API nor displace those of the API. */
 
 #include "fleetd/daemon-private.h"
@@ -10,7 +10,6 @@
 
 enum {
         MONITOR_REPLY_MAX_BYTES = 1024 * 1024,
-        MONITOR_PINGS_PER_TTL = 3,
 };
 
 const char *daemon_why_unready(const Daemon *daemon) {
@@ -54,13 +53,6 @@ static void on_request(HttpExchange *exchange, void *userdata) {
                 reply_line(exchange, 404, "only /metrics, /healthz and /readyz are served here");
 }
 
-static void on_ping(LoopTimer *timer) {
-        Daemon *daemon = container_of(timer, Daemon, ping);
-
-        host_ping(daemon->host);
-        timer_set_in(daemon->loop, timer, daemon->config->agent_ttl_us / MONITOR_PINGS_PER_TTL);
-}
-
 void daemon_start_monitor(Daemon *daemon) {
         static const HttpLimits limits = {
                 .max_header_bytes = 8 * 1024,
@@ -88,11 +80,8 @@ void daemon_start_monitor(Daemon *daemon) {
         }
 
         log_line(LOG_NOTICE, "Serving /metrics, /healthz and /readyz at %s, to anybody", address);
-        daemon->ping.fn = on_ping;
-        on_ping(&daemon->ping);
 }
 
 void daemon_stop_monitor(Daemon *daemon) {
         daemon->monitor = http_server_free(daemon->monitor);
-        timer_clear(&daemon->ping);
 }

@@ -126,7 +126,7 @@ struct Daemon {
         DaemonPhase phase;       /* told last */
         uint64_t started_us;     /* env_wall_us() */
         uint64_t heartbeat_us;   /* when the store last renewed our lease; before that, our start */
-        LoopTimer ping;          /* set while there is a `monitor` */
+        LoopTimer health;        /* set while the machine's record is to get its health */
         uint64_t window_us;      /* start of the window in which turns are counted */
         unsigned n_turns;        /* since then */
         unsigned n_tls_clients;  /* in the previous turn */

@@ -119,6 +119,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon->reader = child_free(daemon->reader);
         loop_hook_remove(&daemon->status);
         timer_clear(&daemon->patience);
+        timer_clear(&daemon->health);
         timer_clear(&daemon->settled);
         daemon_stop_address(daemon);
         daemon_stop_monitor(daemon);

@@ -9,6 +9,7 @@
  * backend only carries out operations that have begun.
  */
 
+#include "lib/host/health.h"
 #include "lib/host/host.h"
 
 typedef struct HostOp HostOp;
@@ -93,6 +94,9 @@ typedef struct HostVtable {
         /* Find out why this process is to end, and call host_end_is(), here or later. */
         void (*ask_end)(Host *host);
 
+        /* Could a unit file be written now? Returns 0 or a negative errno. May be NULL. */
+        int (*check_writable)(const Host *host);
+
         /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
         void (*ping)(Host *host);
 
@@ -126,6 +130,9 @@ struct Host {
         void *end_userdata;
         void (*reboot_refused)(const char *why, void *userdata);
         void *reboot_userdata;
+        HostHealth health;    /* at the last check */
+        bool was_ready;       /* at any check */
+        uint64_t unready_us;  /* since when health.c finds it not ready; 0 = it does not */
         uint64_t pinged_us;   /* when the unanswered ping was sent; 0 = there is none */
         uint64_t n_falls;     /* of all units so far */
         size_t n_pending;     /* requests whose callback has not run */

@@ -574,6 +574,10 @@ static int host_systemd_set_stamp(Host *base, const char *name, uint64_t wall_us
         return stamp_write(container_of(base, HostSystemd, base)->use_user_manager, name, wall_us);
 }
 
+static int systemd_check_writable(const Host *base) {
+        return unit_directory_check(&container_of(base, HostSystemd, base)->directory);
+}
+
 static const HostVtable host_systemd_vtable = {
         .op_bytes = sizeof(SystemdOp),
         .entry_bytes = sizeof(SystemdUnit),
@@ -589,6 +593,7 @@ static const HostVtable host_systemd_vtable = {
         .stamp_us = host_systemd_stamp_us,
         .set_stamp = host_systemd_set_stamp,
         .ask_end = systemd_end_begin,
+        .check_writable = systemd_check_writable,
         .ping = systemd_ping,
         .reboot = systemd_reboot,
         .close = host_systemd_close,

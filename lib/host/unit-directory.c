@@ -23,6 +23,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "lib/unit/quadlet.h"
@@ -190,6 +191,21 @@ int unit_directory_write(const UnitDirectory *directory, const char *name, const
         if (r < 0)
                 (void)unlink(temporary);
         return r;
+}
+
+int unit_directory_check(const UnitDirectory *directory) {
+        enum { UNIT_FILES = 3 }; /* its file and its drop-ins take a block and an inode each */
+        struct statvfs fs;
+
+        if (access(directory->path, W_OK) < 0 &&
+            (errno == EROFS || errno == EACCES || errno == EPERM))
+                return -EROFS;
+        if (statvfs(directory->path, &fs) < 0)
+                return 0;
+        /* A file system without a limit reports a total of 0. */
+        if (fs.f_blocks > 0 && (geteuid() == 0 ? fs.f_bfree : fs.f_bavail) < UNIT_FILES)
+                return -ENOSPC;
+        return fs.f_files > 0 && fs.f_ffree < UNIT_FILES ? -ENOSPC : 0;
 }
 
 int unit_directory_remove(const UnitDirectory *directory, const char *name) {

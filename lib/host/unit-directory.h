@@ -45,6 +45,10 @@ int unit_directory_read(const UnitDirectory *directory, const char *name, char *
 int unit_directory_write(const UnitDirectory *directory, const char *name, const char *text,
                          size_t n_bytes);
 
+/* Find out, without writing, whether a unit could be written. Returns 0 (also if that is unknown),
+ * -ENOSPC or -EROFS. */
+int unit_directory_check(const UnitDirectory *directory);
+
 /* Remove a file; a missing one is not an error. Returns 0 or a negative errno. */
 int unit_directory_remove(const UnitDirectory *directory, const char *name);
 

@@ -23,6 +23,8 @@ void machine_record_done(MachineRecord *record) {
         metadata_done(&record->metadata);
         metadata_done(&record->facts);
         refusals_done(&record->refused);
+        free_text(record->unhealthy);
+        refusals_done(&record->unstarted);
         *record = (MachineRecord){ 0 };
 }
 
@@ -43,6 +45,8 @@ int machine_record_copy(const MachineRecord *record, MachineRecord *ret_copy) {
             !copy_text(record->boot_id, &copy.boot_id) ||
             metadata_copy(&record->metadata, &copy.metadata) < 0 ||
             metadata_copy(&record->facts, &copy.facts) < 0 ||
+            !copy_text(record->unhealthy, &copy.unhealthy) ||
+            refusals_copy(&record->unstarted, &copy.unstarted) < 0 ||
             refusals_copy(&record->refused, &copy.refused) < 0)
                 return -ENOMEM;
 
@@ -58,11 +62,11 @@ int machine_record_facts(const MachineRecord *record, Metadata *ret_facts) {
         return metadata_merge(&record->facts, &named, ret_facts);
 }
 
-static void refusals_write(const Refusals *refusals, JsonOut *out) {
+static void refusals_write(const Refusals *refusals, const char *key, JsonOut *out) {
         if (refusals->n_entries == 0)
                 return;
 
-        json_out_key(out, "refused");
+        json_out_key(out, key);
         json_out_open(out, '[');
         for (size_t i = 0; i < refusals->n_entries; i++) {
                 json_out_open(out, '{');
@@ -74,13 +78,13 @@ static void refusals_write(const Refusals *refusals, JsonOut *out) {
         json_out_close(out, ']');
 }
 
-static int refusal_read(const json_t *item, Refusals *refusals, Diag *diag) {
+static int refusal_read(const json_t *item, const char *key, Refusals *refusals, Diag *diag) {
         _cleanup_(freep) const char *unit = NULL, *why = NULL;
         uint64_t generation;
         int r;
 
         if (!json_is_object(item))
-                return diag_set(diag, -EBADMSG, "\"refused\" must be an array of objects");
+                return diag_set(diag, -EBADMSG, "\"%s\" must be an array of objects", key);
         r = json_in_require_string(item, "unit", &unit, diag);
         if (r == 0)
                 r = json_in_get_any_string(item, "why", &why, diag);
@@ -92,12 +96,12 @@ static int refusal_read(const json_t *item, Refusals *refusals, Diag *diag) {
         return r == -ENOSPC ? 0 : r;
 }
 
-static int refusals_read(const json_t *root, Refusals *refusals, Diag *diag) {
+static int refusals_read(const json_t *root, const char *key, Refusals *refusals, Diag *diag) {
         json_t *array;
-        int r = json_in_get_array(root, "refused", &array, diag);
+        int r = json_in_get_array(root, key, &array, diag);
 
         for (size_t i = 0; r == 0 && i < json_array_size(array); i++)
-                r = refusal_read(json_array_get(array, i), refusals, diag);
+                r = refusal_read(json_array_get(array, i), key, refusals, diag);
         return r;
 }
 
@@ -116,7 +120,9 @@ int machine_record_encode(const MachineRecord *record, char **ret_json) {
                 json_out_number(&out, "level", record->level);
         json_out_some_metadata(&out, "metadata", &record->metadata);
         json_out_true(&out, "quadlet", record->level >= LEVEL_QUADLET);
-        refusals_write(&record->refused, &out);
+        refusals_write(&record->refused, "refused", &out);
+        json_out_string(&out, "unhealthy", record->unhealthy);
+        refusals_write(&record->unstarted, "unstarted", &out);
         json_out_string(&out, "version", record->version);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
@@ -153,7 +159,11 @@ static int machine_record_read(const json_t *root, MachineRecord *record, Diag *
         if (r == 0)
                 r = level_read(root, &record->level, diag);
         if (r == 0)
-                r = refusals_read(root, &record->refused, diag);
+                r = refusals_read(root, "refused", &record->refused, diag);
+        if (r == 0)
+                r = json_in_get_string(root, "unhealthy", &record->unhealthy, diag);
+        if (r == 0)
+                r = refusals_read(root, "unstarted", &record->unstarted, diag);
         if (r == 0)
                 r = json_in_get_string(root, "version", &record->version, diag);
         return r;

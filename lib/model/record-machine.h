@@ -15,16 +15,18 @@
 /* machine/<id>: a member of the cluster. On the machine's lease; written by that machine's
  * agent. */
 typedef struct MachineRecord {
-        const char *address;  /* address at which other machines and users reach it, or NULL */
-        const char *api;      /* URL at which it serves the API by TLS, or NULL */
-        const char *hostname; /* its name for people, or NULL */
-        const char *version;  /* of fleetd, or NULL */
-        const char *boot_id;  /* /proc/sys/kernel/random/boot_id (random(4)), or NULL */
-        Metadata metadata;    /* configured metadata */
-        Metadata facts;       /* what it has found out about itself: arch, cores, memory */
-        Refusals refused;     /* units that it cannot run */
-        bool is_leaving;      /* it is leaving the cluster and handing over its units */
-        FeatureLevel level;   /* what its fleetd understands */
+        const char *address;   /* address at which other machines and users reach it, or NULL */
+        const char *api;       /* URL at which it serves the API by TLS, or NULL */
+        const char *hostname;  /* its name for people, or NULL */
+        const char *version;   /* of fleetd, or NULL */
+        const char *boot_id;   /* /proc/sys/kernel/random/boot_id (random(4)), or NULL */
+        Metadata metadata;     /* configured metadata */
+        Metadata facts;        /* what it has found out about itself: arch, cores, memory */
+        Refusals refused;      /* units that it cannot run */
+        const char *unhealthy; /* why it cannot start units, or NULL */
+        Refusals unstarted; /* while unhealthy: its units that systemd was never asked to start */
+        bool is_leaving;    /* it is leaving the cluster and handing over its units */
+        FeatureLevel level; /* what its fleetd understands */
 } MachineRecord;
 
 /* The command that gives a machine made from a copied image an ID of its own. D-Bus may keep the

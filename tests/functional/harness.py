@@ -529,10 +529,10 @@ class Cluster:
         text = self.etcdctl("get", PREFIX + key, "--print-value-only").strip()
         return json.loads(text) if text else None
 
-    def records(self):
-        """Return all records of the store: key -> revision of the last change."""
+    def records(self, revision="mod_revision"):
+        """Return all records of the store: key -> revision of the last change, or another one."""
         found = json.loads(self.etcdctl("get", PREFIX, "--prefix", "-w", "json")).get("kvs", [])
-        return {base64.b64decode(row["key"]).decode().removeprefix(PREFIX): row["mod_revision"] for row in found}
+        return {base64.b64decode(row["key"]).decode().removeprefix(PREFIX): row[revision] for row in found}
 
     def leader(self):
         """The machine whose engine leads."""

@@ -34,7 +34,10 @@ class Hangs(ClusterTest):
         self.addCleanup(self.watch.__exit__)
 
     def machine_records(self):
-        return {key: value for key, value in self.cluster.records().items() if key.startswith("machine/")}
+        return {key: value for key, value in self.cluster.records("create_revision").items() if key.startswith("machine/")}
+
+    def unhealthy(self):
+        return self.cluster.record(f"machine/{self.machine.id}").get("unhealthy")
 
     def assert_nothing_happened(self):
         self.assertEqual(self.machine_records(), self.records, "all were members all along")
@@ -61,8 +64,10 @@ class Hangs(ClusterTest):
             self.machine.exec("kill", "-HUP", str(self.daemon)).ok()  # so that it reports the reload
             let_pass(3 * self.cluster.ttl_s)
             self.assert_nothing_happened()
+            self.assertEqual(self.unhealthy(), "its systemd does not answer")
         finally:
             os.kill(init, signal.SIGCONT)
+        wait_for(lambda: not self.unhealthy(), what="it is healthy again")
         self.machine.exec("systemctl", "reload", "fleet.service").ok()
         self.assertEqual(self.machine.show("fleet.service", "ActiveState", "MainPID"), ["active", str(self.daemon)])
         self.assert_nothing_happened()

@@ -121,6 +121,8 @@ class Scarcity(OneMachine):
         rc, _, err = self.cluster.start({"late.service": service()})
         self.assertEqual(rc, 1)
         self.assertRegex(err, "late.service.*No space left on device")
+        wait_for(lambda: "is full" in self.cluster.record(f"machine/{self.machine.id}").get("unhealthy", ""), what="its record says so")
+        self.assertRegex(self.cluster.fleetctl("doctor").out, r"is\s+unhealthy")
         self.cluster.fleetctl("stop", "well.service").ok()
         self.cluster.fleetctl("start", "well.service").ok()
         self.assertNotEqual(self.machine.main_pid("well.service"), pid, "others go on")
@@ -136,6 +138,7 @@ class Scarcity(OneMachine):
         rc, _, err = self.cluster.start({"late.service": service()})
         self.assertEqual(rc, 1)
         self.assertRegex(err, "late.service.*Read-only file system")
+        wait_for(lambda: "read-only" in self.cluster.record(f"machine/{self.machine.id}").get("unhealthy", ""), what="its record says so")
         self.machine.exec("mount", "-o", "remount,rw", "/run/fleet/units").ok()
         wait_for(lambda: self.machine.is_active("late.service"), 40, "it starts by itself")
         self.assertEqual(self.machine.main_pid("well.service"), pid)
@@ -188,13 +191,13 @@ class SystemdAndUnits(OneMachine):
 
     def test_a_systemd_that_does_not_answer(self):
         pid, daemon = self.start_one(), self.machine.daemon_pid()
-        record = self.cluster.records()[f"machine/{self.machine.id}"]
+        record = self.cluster.records("create_revision")[f"machine/{self.machine.id}"]
         self.machine.put_unit("late.service", service())
         self.signal_init(signal.SIGSTOP)
         try:
             self.machine.fleetctl("start", "--no-block", "late.service").ok()
             let_pass(10)
-            self.assertEqual(self.cluster.records()[f"machine/{self.machine.id}"], record, "a member all along")
+            self.assertEqual(self.cluster.records("create_revision")[f"machine/{self.machine.id}"], record, "a member all along")
             self.assertEqual(self.cluster.api("GET", "/fleet/v1/units").status, 200)
         finally:
             self.signal_init(signal.SIGCONT)

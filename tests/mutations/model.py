@@ -11,7 +11,7 @@ MUTATIONS = [
      "if (r == 0 && !place && refusals->n_entries > REFUSALS_MAX)",
      "tests/unit/model/test-refusals", "the list of refused units exceeds its limit"),
     ("refusal-is-not-stored", "lib/model/record-cluster.c",
-     "        refusals_write(&record->refused, &out);\n",
+     "        refusals_write(&record->refused, \"refused\", &out);\n",
      "        (void)refusals_write;\n",
      "tests/unit/agent/test-refusal", "a unit whose name a machine uses itself does not go to another machine"),
     ("reload-overlooks-a-metadata-value", "lib/model/metadata.c",

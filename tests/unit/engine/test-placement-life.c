@@ -322,13 +322,46 @@ START_TEST(test_long_rounds) {
 }
 END_TEST
 
+/* It keeps what runs, and is the last resort for the rest. */
+START_TEST(test_an_unhealthy_machine) {
+        Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        view_machine(&cluster, "m1", "");
+        view_unit(&cluster, "a", "", JOB_STATE_LAUNCHED, 1);
+        view_unit(&cluster, "b", "", JOB_STATE_LAUNCHED, 1);
+        view_plan_all(&cluster);
+        (void)view_commit(&cluster);
+
+        view_machine_unhealthy(&cluster, "m1", "b");
+        view_plan(&cluster);
+        ck_assert_uint_eq(view_commit(&cluster), 0);
+        view_machine_unhealthy(&cluster, "m2", NULL);
+        EXPECT(&cluster, "a=m1 b=m1");
+        view_machine(&cluster, "m3", "");
+        EXPECT(&cluster, "a=m1 b=m3");
+
+        view_unit(&cluster, "c", "", JOB_STATE_LAUNCHED, 1);
+        view_unit(&cluster, "f", "MachineOf=a.service", JOB_STATE_LAUNCHED, 1);
+        view_unit(&cluster, "p", "MachineID=m1", JOB_STATE_LAUNCHED, 1);
+        EXPECT(&cluster, "a=m1 b=m3 c=m3 f=m1 p=m1");
+        view_machine_unhealthy(&cluster, "m1", "f");
+        EXPECT(&cluster, "a=m1 b=m3 c=m3 f=m1 p=m1");
+
+        view_machine(&cluster, "m2", "");
+        view_unit(&cluster, "q", "", JOB_STATE_LAUNCHED, 1);
+        EXPECT(&cluster, "a=m1 b=m3 c=m3 f=m1 p=m1 q=m2");
+        cluster_done(&cluster);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_staying_and_moving,  test_placement_through_the_life_of_a_unit,
                 test_a_machine_returns,   test_a_machine_leaves,
                 test_a_machine_joins,     test_bad_records_freeze,
                 test_bad_machine_records, test_repairs,
-                test_long_rounds,
+                test_long_rounds,         test_an_unhealthy_machine,
         };
 
         return tests_run("engine placement life", tests, ELEMENTSOF(tests));

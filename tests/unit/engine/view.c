@@ -47,6 +47,20 @@ void view_machine_refuses(Cluster *cluster, const char *id, const char *unit, ui
         machine_record_done(&record.machine);
 }
 
+void view_machine_unhealthy(Cluster *cluster, const char *id, const char *unit) {
+        Record record = { .key = { .kind = RECORD_MACHINE, .machine = id },
+                          .mod_revision = 1,
+                          .machine.unhealthy = "it is full" };
+        char name[64];
+
+        if (unit) {
+                (void)snprintf(name, sizeof(name), "%s.service", unit);
+                ck_assert_int_eq(refusals_set(&record.machine.unstarted, name, 1, "it is full"), 0);
+        }
+        apply(cluster, &record);
+        refusals_done(&record.machine.unstarted);
+}
+
 void view_machine_leaving(Cluster *cluster, const char *id) {
         apply(cluster, &(Record){ .key = { .kind = RECORD_MACHINE, .machine = id },
                                   .mod_revision = 1,

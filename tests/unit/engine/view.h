@@ -15,6 +15,9 @@ void view_machine_gone(Cluster *cluster, const char *id);
 /* A machine without metadata refuses this request for the unit. */
 void view_machine_refuses(Cluster *cluster, const char *id, const char *unit, uint64_t generation);
 
+/* A machine without metadata is unhealthy, and has not started generation 1 of `unit`, if not NULL. */
+void view_machine_unhealthy(Cluster *cluster, const char *id, const char *unit);
+
 /* A machine's record does not parse. `lease` 0: no machine wrote it. */
 void view_machine_bad(Cluster *cluster, const char *id, int64_t lease);
 

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The units that an unhealthy machine offers to others. It keeps trying to start them, because the
+ * leader takes away only those that fit elsewhere. If it recovers while one is being taken away, that
+ * is an ordinary move: the next machine waits until the unit has ended here (after.c). */
+
+#include "agent/agent.h"
+
+/* List the units that are scheduled here and that systemd has not got; none while the host is healthy.
+ * What exceeds REFUSALS_MAX, or the memory, is left for a later call. The caller frees the list. */
+Refusals agent_list_unstarted(const Agent *agent);

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A service manager that is not connected cannot be pinged, so that time is counted from the first
+ * check that finds it so. */
+
+#include "lib/host/health.h"
+
+#include <errno.h>
+
+#include "lib/host/backend.h"
+
+static HostHealth judge(Host *host, uint64_t limit_us) {
+        const uint64_t now_us = loop_now_us(host->loop);
+        int r;
+
+        if (host_is_ready(host))
+                host->unready_us = 0;
+        else if (host->unready_us == 0)
+                host->unready_us = host->pinged_us > 0 ? host->pinged_us : now_us;
+        if (host_silence_us(host) >= limit_us ||
+            (host->unready_us > 0 && now_us - host->unready_us >= limit_us))
+                return HOST_SILENT;
+        host_ping(host);
+
+        r = host->vtable->check_writable ? host->vtable->check_writable(host) : 0;
+        if (r == 0)
+                return HOST_HEALTHY;
+        return r == -ENOSPC ? HOST_FULL : HOST_UNWRITABLE;
+}
+
+bool host_check_health(Host *host, uint64_t limit_us) {
+        const HostHealth before = host->health;
+
+        host->was_ready |= host_is_ready(host);
+        host->health = judge(host, limit_us);
+        return host->health != before;
+}
+
+HostHealth host_health(const Host *host) {
+        return host->health;
+}
+
+bool host_was_ready(const Host *host) {
+        return host->was_ready;
+}
+
+const char *host_health_to_string(HostHealth health) {
+        static const char *const texts[] = {
+                [HOST_SILENT] = "its systemd does not answer",
+                [HOST_FULL] = "it cannot write unit files, because units_directory is full",
+                [HOST_UNWRITABLE] =
+                        "it cannot write unit files, because units_directory is read-only",
+        };
+
+        return texts[health];
+}

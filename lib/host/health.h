@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Can this machine start units? */
+
+#include "lib/host/host.h"
+
+/* What is wrong with a machine. */
+typedef enum HostHealth {
+        HOST_HEALTHY,
+        HOST_SILENT,     /* the service manager does not answer, or is not connected */
+        HOST_FULL,       /* there is no space for unit files */
+        HOST_UNWRITABLE, /* they cannot be written for another reason */
+} HostHealth;
+
+/* Judge the host, and ping its service manager, which may be silent for less than `limit_us`. Call it
+ * several times within that limit. Writes no file. Returns whether the result has changed. */
+bool host_check_health(Host *host, uint64_t limit_us);
+
+/* The result of the last check. */
+HostHealth host_health(const Host *host);
+
+/* Has a check found the host ready? If not, units may run that host_find() does not know. */
+bool host_was_ready(const Host *host);
+
+/* What is wrong, as static text for people; NULL for HOST_HEALTHY. */
+const char *host_health_to_string(HostHealth health);
