@@ -85,11 +85,13 @@ struct AgentUnit {
         uint64_t done_generation; /* last request that was completed, successfully or not */
         uint64_t restarted;       /* restarts up to this generation are done */
         uint64_t content_request; /* rows of earlier requests do not replace it (differing.c) */
-        uint64_t digest;          /* of the state in the store */
-        uint64_t sent_digest;     /* of the state being written */
-        uint64_t state_since_us;  /* when a change was first noticed; 0 = none pending */
-        uint64_t sent_since_us;   /* the same of the report in flight */
-        uint64_t generation;      /* of the state in the store */
+        uint64_t
+                content_written; /* nor those written before this revision, with the store's base */
+        uint64_t digest;         /* of the state in the store */
+        uint64_t sent_digest;    /* of the state being written */
+        uint64_t state_since_us; /* when a change was first noticed; 0 = none pending */
+        uint64_t sent_since_us;  /* the same of the report in flight */
+        uint64_t generation;     /* of the state in the store */
         uint64_t sent_generation; /* of the state being written */
         Pace pace;                /* of unsolicited reports */
         int64_t state_revision;   /* of the state record in the store; 0 = none */

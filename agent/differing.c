@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Each unit remembers the request for which it has its content. A row with other content that was written
- * before that request comes from a backup. The unit then remembers the row's request instead, and differs
+/* Each unit remembers the request for which it has its content, and the revision of that row. A row with other content
+ * that is older in both comes from a backup. The unit then remembers the row's request instead, and differs
  * until a later one: a restored etcd uses the lost generations again.
  *
  * The next run of the daemon must know all that, and cannot ask the store. It is kept as the target of a
- * symbolic link ("17", or "12 differs"), which takes no block of /run. Without the link, that run replaces the unit.
+ * symbolic link ("17 950", or "12 804 differs"), which takes no block of /run. Without the link, that run replaces the unit.
  */
 
 #include "agent/differing.h"
@@ -24,7 +24,7 @@
 #include "lib/base/log.h"
 #include "lib/model/health.h"
 
-enum { TARGET_BYTES = 32 };
+enum { TARGET_BYTES = 56 };
 
 static const char differs_mark[] = " differs";
 
@@ -40,18 +40,21 @@ static void recall(AgentUnit *unit) {
         if (!link_path(unit, path) || readlink(path, target, sizeof(target) - 1) <= 0)
                 return;
         unit->content_request = strtoull(target, &rest, 10);
+        unit->content_written = strtoull(rest, &rest, 10);
         unit->is_differing = streq(rest, differs_mark);
 }
 
 /* A request of 0 forgets the unit. */
-static void remember(AgentUnit *unit, uint64_t request, bool is_differing) {
+static void remember(AgentUnit *unit, uint64_t request, uint64_t written, bool is_differing) {
         char path[PATH_MAX], target[TARGET_BYTES];
 
-        if (unit->content_request == request && unit->is_differing == is_differing)
+        if (unit->content_request == request && unit->content_written == written &&
+            unit->is_differing == is_differing)
                 return;
         if (unit->is_differing != is_differing)
                 agent_mark_state(unit);
         unit->content_request = request;
+        unit->content_written = written;
         unit->is_differing = is_differing;
         if (!link_path(unit, path))
                 return;
@@ -59,7 +62,7 @@ static void remember(AgentUnit *unit, uint64_t request, bool is_differing) {
         (void)unlink(path);
         if (request == 0)
                 return;
-        (void)snprintf(target, sizeof(target), "%" PRIu64 "%s", request,
+        (void)snprintf(target, sizeof(target), "%" PRIu64 " %" PRIu64 "%s", request, written,
                        is_differing ? differs_mark : "");
         (void)mkdir(unit->agent->requests_path, 0700);
         if (symlink(target, path) < 0)
@@ -67,38 +70,37 @@ static void remember(AgentUnit *unit, uint64_t request, bool is_differing) {
 }
 
 /* The generation alone does not tell: a global unit gets its former one back with its former content. */
-static bool row_is_restored(const AgentUnit *unit, uint64_t request) {
-        const uint64_t written = registry_base(unit->agent->registry) + unit->row_revision;
-
+static bool row_is_restored(const AgentUnit *unit, uint64_t request, uint64_t written) {
         if (unit->is_differing)
                 return request <= unit->content_request;
-        return request < unit->content_request && written <= unit->content_request;
+        return request < unit->content_request && written < unit->content_written;
 }
 
 void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
         const ScheduleRecord *row = agent_row(unit);
         const bool was_differing = unit->is_differing;
-        uint64_t request;
+        uint64_t request, written;
 
         if (unit->content_request == 0)
                 recall(unit);
         if (!host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active))) {
-                remember(unit, 0, false);
+                remember(unit, 0, 0, false);
                 return;
         }
         if (!row) {
-                remember(unit, unit->content_request, false);
+                remember(unit, unit->content_request, unit->content_written, false);
                 return;
         }
 
         request = row->restart > row->generation ? row->restart : row->generation;
+        written = (uint64_t)(registry_base(unit->agent->registry) + unit->row_revision);
         if (streq(host_unit->hash, row->file))
-                remember(unit, request, false);
-        else if (row_is_restored(unit, request) && agent_is_running(host_unit->active) &&
+                remember(unit, request, written, false);
+        else if (row_is_restored(unit, request, written) && agent_is_running(host_unit->active) &&
                  unit->bar == AGENT_BAR_NONE && !agent_lacks_lock(unit))
-                remember(unit, request, true);
+                remember(unit, request, written, true);
         else
-                remember(unit, unit->content_request, false);
+                remember(unit, unit->content_request, unit->content_written, false);
         if (!unit->is_differing || (was_differing && unit->done_generation == row->generation))
                 return;
 

@@ -185,6 +185,7 @@ START_TEST(test_later_content_runs_until_the_next_request) {
         static const char old[] = "[Service]\nExecStart=/old\n",
                           new[] = "[Service]\nExecStart=/new\n";
         char folder[160], link[192];
+        int64_t snapshot;
         Sim sim;
 
         sim_init(&sim, 1, 1, true);
@@ -192,26 +193,31 @@ START_TEST(test_later_content_runs_until_the_next_request) {
         (void)snprintf(link, sizeof(link), "%s/web.service", folder);
         sim.machines[0].requests_path = folder;
         restart_daemon(&sim);
-        set_content(&sim, new, 2000);
+        /* In a cluster that has a past, revisions are far ahead of a unit's generations. */
+        while (rig_revision(&sim.rig) < 100)
+                sim_submit(&sim, "other.service", on_1, JOB_STATE_INACTIVE);
+        set_content(&sim, old, 10);
+        snapshot = rig_revision(&sim.rig);
+        set_content(&sim, new, 20);
 
         sim_stop(&sim, 0);
-        set_content(&sim, old, 1000);
+        ck_assert_int_eq(memory_store_roll_back(sim.rig.memory, snapshot), 0);
         sim_start(&sim, 0);
         for (int i = 0; i < 2; i++) {
                 rig_run_ms(&sim.rig, 5000);
                 ck_assert_ptr_nonnull(strstr(sim_state(&sim, 0, "web.service"), "content differs"));
-                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 1);
+                ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 2);
                 restart_daemon(&sim);
         }
 
-        set_content(&sim, old, 1001);
+        set_content(&sim, old, 11);
         ck_assert_ptr_null(strstr(sim_state(&sim, 0, "web.service"), "content differs"));
-        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 2);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 3);
 
         /* An earlier generation in a row that was written later is no restore. */
         set_content(&sim, old, 2);
         set_content(&sim, new, 1);
-        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 3);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 4);
 
         sim_remove_row(&sim, 0, "web.service");
         rig_run_ms(&sim.rig, 60000);
