@@ -29,6 +29,7 @@ typedef struct ClientWaiter ClientWaiter;
 typedef enum ListKind {
         LIST_UNITS,
         LIST_UNITS_AND_SETS, /* the units, with the sets that they belong to; older servers know none */
+        LIST_UNITS_TO_CHANGE, /* the same, and the generations of their last requests */
         LIST_STATES,
         LIST_MACHINES,
         LIST_MACHINES_AND_FACTS, /* with the metadata that they have by themselves */

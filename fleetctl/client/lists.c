@@ -19,7 +19,8 @@ enum {
 
 static const char *const collections[] = {
         [LIST_UNITS] = "units?pages=large",
-        [LIST_UNITS_AND_SETS] = "units?pages=large&sets=true&generations=true",
+        [LIST_UNITS_AND_SETS] = "units?pages=large&sets=true",
+        [LIST_UNITS_TO_CHANGE] = "units?pages=large&sets=true&generations=true",
         [LIST_STATES] = "state?order=machine&terse=true",
         [LIST_MACHINES] = "machines?pages=large",
         [LIST_MACHINES_AND_FACTS] = "machines?pages=large&facts=true",
@@ -272,7 +273,9 @@ int api_read_list(Http *http, ListKind kind, const ListScope *scope, Page *ret_p
                 query.value = prefixes.items[i];
                 if (kind == LIST_STATES && !is_by_machine && *query.value)
                         r = read_states_of_units(&query, &part, diag);
-                else if ((kind == LIST_UNITS || kind == LIST_UNITS_AND_SETS) && !is_by_machine)
+                else if ((kind == LIST_UNITS || kind == LIST_UNITS_AND_SETS ||
+                          kind == LIST_UNITS_TO_CHANGE) &&
+                         !is_by_machine)
                         r = read_units(&query, &part, diag);
                 else
                         r = read_pages(&query, &part, diag);

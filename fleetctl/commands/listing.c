@@ -109,6 +109,7 @@ static void row_done(ListKind kind, void *row) {
         switch (kind) {
         case LIST_UNITS:
         case LIST_UNITS_AND_SETS:
+        case LIST_UNITS_TO_CHANGE:
                 unit_done(row);
                 break;
         case LIST_STATES:

@@ -13,7 +13,7 @@ int snapshot_read(Client *client, const StrList *prefixes, Snapshot *ret_snapsho
         Page *units = &ret_snapshot->units;
         int r;
 
-        r = client_list(client, LIST_UNITS_AND_SETS, scope, units, diag);
+        r = client_list(client, LIST_UNITS_TO_CHANGE, scope, units, diag);
         if (r == 0)
                 r = client_list(client, LIST_STATES, scope, &ret_snapshot->states, diag);
         if (r < 0)
