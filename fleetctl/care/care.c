@@ -12,6 +12,7 @@
 enum {
         ANSWER_FACTOR = 10, /* times --request-timeout: enough for a restart, or an election */
         LINE_MAX_BYTES = 4096,
+        PROBE_MS = 2000, /* between two questions whether the store is full */
 };
 
 void care_done(Care *care) {
@@ -88,6 +89,7 @@ int care_begin(Care *care, Cli *cli, const char *route) {
                 return EXIT_FAILED;
 
         care->options = &cli->options;
+        care->next_probe = patience_begin(PROBE_MS);
         care->orders.patience_ms = care->answer_ms = ANSWER_FACTOR *
                                                      cli->options.request_timeout_ms;
         r = read_machines(care, route);
@@ -120,8 +122,51 @@ void care_say(FILE *stream, const char *format, ...) {
         (void)fflush(stream);
 }
 
+/* Reads the mark with which every reply of GET events begins. */
+typedef struct Probe {
+        ClientListener listener;
+        bool is_store_full;
+} Probe;
+
+static int on_probe_event(ClientListener *listener, Event *event) {
+        container_of(listener, Probe, listener)->is_store_full = event->is_store_full;
+        return 1;
+}
+
+static int on_probe_tick(ClientListener *listener) {
+        (void)listener;
+        return 0;
+}
+
+/* The records of an order just stop changing in a full store. If the server cannot say, what is known stays. */
+static void probe_store(Care *care) {
+        Probe probe = { { on_probe_event, on_probe_tick }, care->is_store_full };
+
+        (void)client_read_events(care->orders.client, &(EventsQuery){ 0 }, &probe.listener,
+                                 &(Diag){ 0 });
+        if (probe.is_store_full && !care->is_store_full)
+                care_say(stderr, "Waiting: the store is full, so nothing is moved or reported; "
+                                 "see: fleetctl doctor");
+        care->is_store_full = probe.is_store_full;
+        care->next_probe = patience_begin(PROBE_MS);
+}
+
+bool care_pause(Care *care, const Patience *patience) {
+        if (patience_is_over(&care->next_probe))
+                probe_store(care);
+        return patience_pause(patience);
+}
+
+int care_unanswered(Care *care, const char *guess) {
+        return diag_set(&care->diag, -ENOMSG, "%s",
+                        care->is_store_full ? "the order cannot be answered, because the store is "
+                                              "full; see: fleetctl doctor"
+                                            : guess);
+}
+
 int care_fail(const Care *care, const char *doing, const char *id, int error) {
-        care_say(stderr, "Error %s%s%s: %s", doing, id ? " " : "", id ? care_name(care, id) : "",
-                 error != -ENOMEM && *care->diag.message ? care->diag.message : strerror(-error));
+        care_say(stderr, "Error %s%s%s: %s%s", doing, id ? " " : "", id ? care_name(care, id) : "",
+                 error != -ENOMEM && *care->diag.message ? care->diag.message : strerror(-error),
+                 error == -ETIMEDOUT && care->is_store_full ? "; the store is full" : "");
         return EXIT_FAILED;
 }

@@ -8,6 +8,7 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/client/orders.h"
+#include "fleetctl/client/patience.h"
 
 /* The row of --parallel. */
 #define CARE_PARALLEL_FLAG                                                    \
@@ -21,11 +22,13 @@
 typedef struct Care {
         const Options *options; /* borrowed */
         Orders orders;
-        uint64_t answer_ms; /* how long the leader or another daemon may take to answer an order */
-        Page machines;      /* all that can be named */
-        StrList chosen;     /* IDs of those that the arguments mean */
-        StrList named;      /* of these, the ones that were not just matched by a pattern */
-        Diag diag;          /* the message of the last error */
+        uint64_t answer_ms;  /* how long the leader or another daemon may take to answer an order */
+        Page machines;       /* all that can be named */
+        StrList chosen;      /* IDs of those that the arguments mean */
+        StrList named;       /* of these, the ones that were not just matched by a pattern */
+        Patience next_probe; /* until the server is asked again whether the store is full */
+        bool is_store_full;  /* as it last said */
+        Diag diag;           /* the message of the last error */
 } Care;
 
 /* Free the members. */
@@ -40,6 +43,12 @@ const char *care_name(const Care *care, const char *id);
 
 /* Print a line at once; what it quotes cannot steer a terminal. */
 void care_say(FILE *stream, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* As patience_pause(), for every wait on the cluster. Says on stderr when the store has become full. */
+bool care_pause(Care *care, const Patience *patience);
+
+/* Write the message for an order that has no answer: a full store, or else `guess`. Returns -ENOMSG. */
+int care_unanswered(Care *care, const char *guess);
 
 /* Print "Error <doing> <machine>: <cause>"; `id` may be NULL. Returns EXIT_FAILED. */
 int care_fail(const Care *care, const char *doing, const char *id, int error);

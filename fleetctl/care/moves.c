@@ -13,12 +13,12 @@ static int read_answer(Care *care, const Order *order, ProgressRecord *ret_progr
 
         do
                 r = orders_progress(&care->orders, order, ret_progress, &care->diag);
-        while (r == ORDERS_E_UNANSWERED && patience_pause(&patience));
+        while (r == ORDERS_E_UNANSWERED && care_pause(care, &patience));
 
         if (r == ORDERS_E_UNANSWERED)
-                return diag_set(&care->diag, -ENOMSG,
-                                "no leader answers the order: there is none, or its fleetd is of "
-                                "an earlier version; see: fleetctl doctor");
+                return care_unanswered(
+                        care, "no leader answers the order: there is none, or its fleetd is of "
+                              "an earlier version; see: fleetctl doctor");
         if (r == ORDERS_E_NONE)
                 return diag_set(&care->diag, -ECANCELED, "somebody has withdrawn the order");
         return r;
@@ -114,7 +114,7 @@ int moves_follow(Care *care, const Order *order, Patience deadline, Moves *ret_m
                         }
                 progress_record_done(&last);
                 last = now;
-        } while (!last.is_done && patience_pause(&deadline));
+        } while (!last.is_done && care_pause(care, &deadline));
         if (!last.is_done)
                 return diag_set(&care->diag, -ETIMEDOUT,
                                 "its units have not all moved within %g s (--timeout), %" PRIu64

@@ -54,12 +54,11 @@ int reboot_ask(Care *care, RebootTurn *turn) {
 
         do
                 r = urge(care, turn, &(RebootRecord){ .stage = REBOOT_ASKED }, &pause);
-        while (r == 0 && turn->order.stage == REBOOT_ASKED && patience_pause(&patience));
+        while (r == 0 && turn->order.stage == REBOOT_ASKED && care_pause(care, &patience));
 
         if (r == 0 && turn->order.stage == REBOOT_ASKED)
-                return diag_set(
-                        &care->diag, -ENOMSG,
-                        "its fleetd does not answer: it is of an earlier version, or hangs");
+                return care_unanswered(
+                        care, "its fleetd does not answer: it is of an earlier version, or hangs");
         turn->is_here = is_this_machine(turn->id);
         return r;
 }
@@ -78,8 +77,8 @@ static int await_presence(Care *care, RebootTurn *turn) {
         if (r == 0 && turn->order.stage == REBOOT_DOWN)
                 care_say(stdout, "Machine %s is away; waiting for it", turn->name);
         while (r == 0 && turn->order.stage == REBOOT_DOWN)
-                r = patience_pause(&patience) ? read_order(care, turn)
-                                              : fail_as_overdue(care, turn);
+                r = care_pause(care, &patience) ? read_order(care, turn)
+                                                : fail_as_overdue(care, turn);
         return r == 0 && turn->order.stage == REBOOT_ASKED ? reboot_ask(care, turn) : r;
 }
 
@@ -132,7 +131,7 @@ static int end_boot(Care *care, RebootTurn *turn) {
                                 : "");
         do
                 r = urge(care, turn, &due, &pause);
-        while (r == 0 && turn->order.stage != REBOOT_BACK && patience_pause(&patience));
+        while (r == 0 && turn->order.stage != REBOOT_BACK && care_pause(care, &patience));
         return r == 0 && turn->order.stage != REBOOT_BACK ? fail_as_overdue(care, turn) : r;
 }
 

@@ -91,8 +91,8 @@ int well_await(Care *care, const char *machine, const StrList *names) {
 
                 do
                         r = look(care, machine, names);
-                while (r == 0 && patience_pause(&proof));
-        } while (r > 0 && patience_pause(&patience));
+                while (r == 0 && care_pause(care, &proof));
+        } while (r > 0 && care_pause(care, &patience));
         return r > 0 ? -ETIMEDOUT : r;
 }
 
@@ -121,6 +121,6 @@ int well_await_surplus(Care *care, const char *machine, StrList *names) {
         do {
                 strlist_done(names);
                 r = list_surplus(care, machine, names);
-        } while (r == 0 && names->n_items > 0 && patience_pause(&patience));
+        } while (r == 0 && names->n_items > 0 && care_pause(care, &patience));
         return r;
 }

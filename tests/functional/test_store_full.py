@@ -54,7 +54,8 @@ class StoreFull(ClusterTest):
         self.cluster.put_unit("late.service", service())
         refused = self.cluster.fleetctl("start", "late.service")
         self.assertNotEqual(refused.rc, 0)
-        self.assertRegex(refused.err, "full")
+        self.assertIn("the store refuses the request: it is full; see", refused.err)
+        self.assertIn("it is full; see", self.cluster.fleetctl("rebalance").err)
         for each in self.machines:
             wait_for(lambda each=each: "The store is full" in each.exec("fleetctl", "top").out, 10, "top says so")
             self.assertIn("The store is full", each.exec("systemctl", "show", "--property=StatusText", "fleet").ok())

@@ -210,7 +210,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return "client"
 
     def reply(self, status, body=None, headers=None):
-        data = b"" if body is None else json.dumps(body, sort_keys=True, separators=(",", ":")).encode()
+        data = b"" if body is None else body if isinstance(body, bytes) else json.dumps(body, sort_keys=True, separators=(",", ":")).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(data)))

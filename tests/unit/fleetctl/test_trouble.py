@@ -13,6 +13,21 @@ LOST, ALSO_LOST = "9a8b7c6d" + "0" * 24, "9a8b0000" + "0" * 24
 WELL = {"name": "store", "problems": 0, "summary": "etcd 3.5.9"}
 
 
+class StoreFull(CommandTest):
+    def test_commands_that_wait_for_an_order_say_so(self):
+        machine = self.cluster.machines[0]["id"]
+        orders = {"drains": {}, "reboots": {}, f"drains/{machine}": {"left": 1}, f"reboots/{machine}": {"bootID": "b1", "stage": "asked"}}
+        for path, body in orders.items():
+            self.cluster.replies.update({("GET", "/fleet/v1/" + path): body, ("PUT", "/fleet/v1/" + path): None})
+        self.cluster.replies["GET", "/fleet/v1/events"] = b'{"event":"mark","revision":7,"storeFull":true}\n'
+        for line, end in (("drain --wait --timeout=2.2", "the drain continues; the store is full\n"),
+                          ("--request-timeout=0.25 reboot", "the order cannot be answered, because the store is full; see: fleetctl doctor\n")):
+            done = self.run_raw(*line.split(), machine)
+            self.assertEqual(done.returncode, 1)
+            self.assertEqual(done.stderr.count("Waiting: the store is full"), 1, done.stderr)
+            self.assertIn(end, done.stderr)
+
+
 class Doctor(CommandTest):
     def test_nothing_is_wrong(self):
         self.cluster.replies[DOCTOR] = {"checks": [WELL], "findings": [], "machine": "m"}
