@@ -42,6 +42,8 @@ static const char *stray_remedy(const CheckupStray *stray) {
                 { "versions/",
                   "remove it with etcdctl del: the unit loses its history, its set and, after an "
                   "hour or two, its File= contents, so change and apply it again" },
+                { "kept/", "remove it with etcdctl del; a version with this content cannot be "
+                           "rolled back to, and a File= with it must be applied again" },
                 { "hold/", "when the unit runs on no machine, remove it with etcdctl del" },
                 { "held/", "run 'systemctl restart fleet' on that machine; if it stays, remove it "
                            "with etcdctl del" },
@@ -151,7 +153,8 @@ static void judge_attached(Judge *judge, const CheckupView *view, const CheckupU
                 judge_find(judge, unit->name,
                            "change that file (a comment will do), then fleetctl apply, or start "
                            "--replace",
-                           "the content of its File=%s is missing in the store: no other machine "
+                           "the content of its File=%s is missing or damaged in the store: no "
+                           "other machine "
                            "can load the unit",
                            lacks);
 }
@@ -169,18 +172,23 @@ static void judge_unit(Judge *judge, const CheckupView *view, const CheckupUnit 
                 judge_place(judge, view, unit);
 }
 
-static Expectation expectation_of(const CheckupRow *row) {
+static Expectation expectation_of(const CheckupView *view, const CheckupRow *row) {
+        HashNode *file = hash_map_get(&view->files, row->row.file);
+
         if (row->row.desired != JOB_STATE_LAUNCHED)
                 return EXPECT_NOTHING;
+        /* The store has no record of the runs of a global job. */
+        if (!row->unit->has_placement && file && container_of(file, CheckupFile, node)->is_job)
+                return EXPECT_FINISH;
         return job_run_is_of(row->unit->ended, row->row.generation, row->row.keeps) ? EXPECT_FINISH
                                                                                     : EXPECT_START;
 }
 
 /* The agent has carried out the last request: is the unit still in the requested state? */
-static void judge_settled(Judge *judge, const CheckupRow *row) {
+static void judge_settled(Judge *judge, const CheckupView *view, const CheckupRow *row) {
         const StateRecord *state = &row->state;
         const char *name = row->unit->name, *id = row->machine->id;
-        Expectation expectation = expectation_of(row);
+        Expectation expectation = expectation_of(view, row);
         Health health = health_judge(state, expectation).health;
 
         if (strcmp(state->hash, row->row.file) != 0)
@@ -211,7 +219,7 @@ static void judge_settled(Judge *judge, const CheckupRow *row) {
                            state->fell);
 }
 
-static void judge_row(Judge *judge, const CheckupRow *row) {
+static void judge_row(Judge *judge, const CheckupView *view, const CheckupRow *row) {
         const StateRecord *state = &row->state;
         const char *name = row->unit->name, *id = row->machine->id;
 
@@ -233,7 +241,7 @@ static void judge_row(Judge *judge, const CheckupRow *row) {
         else if (state->generation != row->row.generation)
                 judge_find(judge, name, NULL, "machine %s is at work on the last request", id);
         else
-                judge_settled(judge, row);
+                judge_settled(judge, view, row);
 }
 
 static void judge_units(Judge *judge, const CheckupView *view, HashNode *const *units) {
@@ -248,7 +256,7 @@ static void judge_units(Judge *judge, const CheckupView *view, HashNode *const *
         }
         for (size_t i = 0; i < view->n_rows; i++) {
                 (void)file_is_there(view, view->rows[i].row.file);
-                judge_row(judge, &view->rows[i]);
+                judge_row(judge, view, &view->rows[i]);
         }
         judge_end(judge, "%zu units, %zu of them to be loaded or launched", view->units.n_nodes,
                   n_meant);

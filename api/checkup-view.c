@@ -11,6 +11,7 @@
 #include "api/checkup.h"
 #include "api/order-call.h"
 #include "lib/unit/attached.h"
+#include "lib/unit/once.h"
 
 void checkup_view_init(CheckupView *view, const char *machine, uint64_t seed) {
         *view = (CheckupView){ .machine = machine,
@@ -290,7 +291,10 @@ static CheckupFile *view_add_file(HashMap *map, const char *hash) {
         return file;
 }
 
+/* A damaged content is as good as missing for the units that need it. */
 static int apply_kept(CheckupView *view, const Record *record) {
+        if (record->is_bad)
+                return view_bad(view, record);
         return view_add_file(&view->kept, record->key.unit) ? 0 : -ENOMEM;
 }
 
@@ -311,6 +315,7 @@ static int apply_file(CheckupView *view, const Record *record) {
         r = unit_file_parse(record->text, record->n_text_bytes, &parsed, NULL);
         if (r < 0)
                 return r == -ENOMEM ? r : view_stray(view, record, "it is no unit file", false);
+        file->is_job = unit_runs_once(parsed);
         for (size_t i = 0; i < parsed->n_options; i++) {
                 AttachedFile attached;
 

@@ -210,8 +210,8 @@ static void checkup_read(CheckupCall *checkup) {
                 .key = { .kind = kind },
                 .after = checkup->after,
                 .revision = checkup->revision,
-                .limit = kind == RECORD_FILE ? CONTENTS_PAGE_KEYS : STORE_PAGE_KEYS,
-                .keys_only = kind == RECORD_KEPT,
+                .limit = kind == RECORD_FILE || kind == RECORD_KEPT ? CONTENTS_PAGE_KEYS
+                                                                    : STORE_PAGE_KEYS,
         };
 
         api_call_read(&checkup->call, &range, on_page);

@@ -68,6 +68,7 @@ typedef struct CheckupFile {
         char hash[UNIT_HASH_BYTES];
         char *lacks; /* owned: the name of its first File= whose content is not kept; or NULL */
         bool is_used;
+        bool is_job; /* a launched unit with this content runs once */
 } CheckupFile;
 
 /* A unit on a machine. */

@@ -109,6 +109,26 @@ static void expect_part(Fixture *f, const char *part) {
         free(body);
 }
 
+/* The store has no record of its run. */
+START_TEST(test_finished_global_job) {
+        static const char text[] = "[Service]\nType=oneshot\n[X-Fleet]\nGlobal=true\n";
+        char hash[UNIT_HASH_BYTES], key[128], value[256];
+        Fixture *f = healthy();
+
+        unit_text_hash(text, strlen(text), hash);
+        (void)snprintf(key, sizeof(key), "/fleet/file/%s", hash);
+        put(f, key, text);
+        (void)snprintf(value, sizeof(value),
+                       "{\"desired\":\"launched\",\"file\":\"%s\",\"generation\":4}", hash);
+        put(f, "/fleet/unit/g.service", value);
+        put(f, "/fleet/schedule/m1/g.service", value);
+        (void)snprintf(value, sizeof(value), STATE("inactive", "%s", 4, ""), hash);
+        put(f, "/fleet/state/m1/g.service", value);
+        expect_part(f, "\"findings\":[]");
+        fixture_free(f);
+}
+END_TEST
+
 /* As with the service of a timer. */
 START_TEST(test_failed_run_of_a_loaded_unit) {
         Fixture *f = healthy();
@@ -136,6 +156,9 @@ START_TEST(test_missing_attached_file) {
         expect_part(f, "\"findings\":[]");
         put(f, "/fleet/unit/b.service", unit);
         expect_part(f, "\"b.service\",\"what\":\"the content of its File=shop.env is missing");
+        put(f, "/fleet/kept/" HASH, "not what the hash says");
+        expect_part(f, "\"b.service\",\"what\":\"the content of its File=shop.env is missing");
+        expect_part(f, "\"kept/" HASH "\",\"what\":\"it does not parse: the content has the hash");
         put(f, "/fleet/kept/" HASH, "");
         expect_part(f, "\"findings\":[]");
         fixture_free(f);
@@ -594,6 +617,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_healthy,
                 test_finished_job,
+                test_finished_global_job,
                 test_checkup_findings,
                 test_destroyed,
                 test_holds,
