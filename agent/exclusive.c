@@ -96,6 +96,14 @@ static bool agent_is_alone(const Agent *agent) {
         return now_us(agent) >= agent->alone_us;
 }
 
+/* Until when may another machine that had our ID still run or be stopping the unit? */
+static uint64_t hold_free_us(const AgentHold *hold) {
+        uint64_t alone_us = hold->unit->agent->alone_us;
+        bool is_ours = hold->revision == 0 || hold->revision == hold->own_revision;
+
+        return alone_us == 0 || is_ours ? alone_us : alone_us + hold->stop_s * US_PER_S;
+}
+
 static bool row_is_exclusive(const AgentUnit *unit) {
         return agent_row(unit) && unit->row.exclusive_s > 0;
 }
@@ -157,10 +165,17 @@ const char *agent_hold_text(const AgentUnit *unit) {
                        "(Exclusive=)";
         if (!row_is_exclusive(unit) || is_there(unit))
                 return NULL;
-        if (!agent_may_run_exclusive(unit->agent) || !agent_is_alone(unit->agent))
-                return "is Exclusive, and this machine cannot be sure to be a member of the "
-                       "cluster";
-        return unit->hold && unit->hold->is_others ? unit->hold->text : NULL;
+        if (!agent_may_run_exclusive(unit->agent))
+                return "is Exclusive, and waits until this machine has renewed its lease";
+        if (unit->hold && unit->hold->is_others)
+                return unit->hold->text;
+        if (!agent_is_alone(unit->agent) ||
+            (unit->hold && now_us(unit->agent) < hold_free_us(unit->hold)))
+                return "is Exclusive, and waits until it cannot still run under an earlier lease "
+                       "of this machine's ID: for about agent_ttl and its stop time";
+        return unit->agent->n_ending > 0 ? "is Exclusive, and waits until the Exclusive units that "
+                                           "must leave this machine have stopped"
+                                         : NULL;
 }
 
 /* The hold's object */
@@ -535,14 +550,6 @@ static void hold_write(AgentHold *hold, HoldWrite what) {
 }
 
 /* Deciding */
-
-/* Until when may another machine that had our ID still run or be stopping the unit? */
-static uint64_t hold_free_us(const AgentHold *hold) {
-        uint64_t alone_us = hold->unit->agent->alone_us;
-        bool is_ours = hold->revision == 0 || hold->revision == hold->own_revision;
-
-        return alone_us == 0 || is_ours ? alone_us : alone_us + hold->stop_s * US_PER_S;
-}
 
 static bool hold_can_write(const AgentHold *hold) {
         return hold->writing == HOLD_IDLE && !timer_is_set(&hold->retry) &&

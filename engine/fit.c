@@ -290,8 +290,6 @@ static Misfit explain_alone(const ClusterUnit *unit, const ClusterMachine *machi
                 return (Misfit){ .kind = MISFIT_LEVEL };
         if (why_refused(unit, machine))
                 return (Misfit){ .kind = MISFIT_REFUSED, .why = why_refused(unit, machine) };
-        if (fit_avoids(unit, machine))
-                return (Misfit){ .kind = MISFIT_UNHEALTHY };
         return (Misfit){ .kind = MISFIT_NONE };
 }
 
@@ -337,6 +335,9 @@ Misfit fit_together(Cluster *cluster, ClusterUnit *const *units, size_t n_units,
 
                 cluster->n_looked++;
                 *ret_unit = units[i];
+                /* Not in fit_explain(): a unit that must have a machine takes an unhealthy one. */
+                if (misfit.kind == MISFIT_NONE && fit_avoids(units[i], machine))
+                        misfit.kind = MISFIT_UNHEALTHY;
                 if (misfit.kind == MISFIT_NONE)
                         misfit = explain_guest(cluster, units[i], machine);
                 if (misfit.kind != MISFIT_NONE)

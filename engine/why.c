@@ -264,26 +264,39 @@ static int append_count(Buf *out, size_t n, size_t n_rest, const char *what) {
         return buf_printf(out, "%s%zu %s", out->n_bytes > 0 ? ", " : "", n, what);
 }
 
-/* The unnamed machines of the pool that are too old, and neither drained nor full. */
-static size_t count_too_old(const Why *why, const CandidatesPool *pool) {
-        size_t n = 0;
+static bool is_refused_on(const ClusterUnit *unit, const ClusterMachine *machine) {
+        return refusals_get(&machine->refused, unit->name, unit->record.generation);
+}
 
-        if (level_needed_by_unit(why->unit->name) == LEVEL_BASE)
-                return 0;
-        for (size_t i = why->n_close; i < pool->n_machines; i++) {
+/* Counts the unnamed machines of the pool that are neither drained nor full, but too old or refuse the
+ * unit. That takes a look at each, so refusals are counted only if a named machine refuses. */
+static void count_unable(const Why *why, const CandidatesPool *pool, size_t *ret_n_old,
+                         size_t *ret_n_refusing) {
+        const ClusterUnit *unit = why->unit;
+        bool may_be_any = level_needed_by_unit(unit->name) != LEVEL_BASE;
+
+        *ret_n_old = *ret_n_refusing = 0;
+        for (size_t i = 0; i < why->n_machines; i++)
+                may_be_any |= is_refused_on(unit, why->machines[i]);
+        for (size_t i = why->n_close; may_be_any && i < pool->n_machines; i++) {
                 const ClusterMachine *machine = why->candidates->cluster->by_id[pool->ranks[i]];
 
-                n += fit_lacks_level(why->unit, machine) && !machine->is_drained &&
-                     why->unit->requirements->memory_mib <= room_left_mib(machine, 0);
+                if (machine->is_drained ||
+                    unit->requirements->memory_mib > room_left_mib(machine, 0))
+                        continue;
+                if (fit_lacks_level(unit, machine))
+                        ++*ret_n_old;
+                else if (is_refused_on(unit, machine))
+                        ++*ret_n_refusing;
         }
-        return n;
 }
 
 /* What is in the way on the unnamed machines of the pool. The named ones are its first. */
 static int append_taken(const Why *why, const CandidatesPool *pool, size_t n_rest, Buf *out) {
-        size_t n_drained = pool->n_drained, n_full = pool->n_full, n_old = count_too_old(why, pool);
+        size_t n_drained = pool->n_drained, n_full = pool->n_full, n_old, n_refusing;
         int r;
 
+        count_unable(why, pool, &n_old, &n_refusing);
         for (size_t i = 0; i < why->n_close; i++) {
                 const ClusterMachine *machine = why->candidates->cluster->by_id[pool->ranks[i]];
 
@@ -297,9 +310,12 @@ static int append_taken(const Why *why, const CandidatesPool *pool, size_t n_res
                 r = append_count(out, n_full, n_rest, "with too little memory left");
         if (r == 0)
                 r = append_count(out, n_old, n_rest, "with too old a fleetd");
+        if (r == 0)
+                r = append_count(out, n_refusing, n_rest, "unable to run it");
         return r < 0 ? r
                      : append_count(out,
-                                    pool->n_machines - why->n_close - n_drained - n_full - n_old,
+                                    pool->n_machines - why->n_close - n_drained - n_full - n_old -
+                                            n_refusing,
                                     n_rest, "conflicts");
 }
 

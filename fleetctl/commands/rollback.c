@@ -289,7 +289,8 @@ static int run(Cli *cli) {
         int r;
 
         if (!cli->options.set && cli->args.n_items == 0)
-                return cli_fail("No units given");
+                return cli_fail("No units given: name the units to roll back, or their set with "
+                                "--set=NAME");
         r = check_flags(cli, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);

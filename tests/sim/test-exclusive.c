@@ -352,6 +352,24 @@ START_TEST(test_a_foreign_hold) {
 }
 END_TEST
 
+/* After a quick boot the machine is a member, and the state says what the unit waits for instead. */
+START_TEST(test_the_wait_after_a_boot_has_its_reason) {
+        Sim sim;
+
+        sim_init(&sim, 1, 1, false);
+        rig_run_ms(&sim.rig, 1000);
+        sim_submit(&sim, unit, exclusive, JOB_STATE_LAUNCHED);
+        run_until_active(&sim, 1000);
+        sim_power_off(&sim, 0);
+        sim_start(&sim, 0);
+        sim_wait_state(&sim, 0, unit, "under an earlier lease", TTL_MS);
+        run_until_active(&sim, 2 * TTL_MS + STOP_MS);
+        rig_run_ms(&sim.rig, 2000);
+        ck_assert_ptr_null(strstr(sim_state(&sim, 0, unit), "waits"));
+        sim_done(&sim);
+}
+END_TEST
+
 /* If someone removes the hold of a running unit, the daemon makes it again when it is restarted;
  * the unit keeps running. */
 START_TEST(test_a_hold_removed_by_hand) {
@@ -445,6 +463,7 @@ int main(void) {
                                        test_a_new_leader_counts_anew,
                                        test_an_exclusive_unit_moves,
                                        test_a_foreign_hold,
+                                       test_the_wait_after_a_boot_has_its_reason,
                                        test_a_hold_removed_by_hand,
                                        test_a_hold_that_changes_counts_anew };
 

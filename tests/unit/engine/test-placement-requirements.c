@@ -171,8 +171,22 @@ START_TEST(test_placement_requirements_refused) {
 }
 END_TEST
 
+START_TEST(test_refusals_are_not_counted_as_conflicts) {
+        Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        for (char id[] = "m0"; id[1] <= '9'; id[1]++)
+                view_machine_refuses(&cluster, id, "a", 3);
+        view_unit(&cluster, "a", "", L, 3);
+        view_plan_all(&cluster);
+        ck_assert_ptr_nonnull(strstr(view_why(&cluster, "a"), "and 2 more: unable to run it"));
+        cluster_done(&cluster);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
+                test_refusals_are_not_counted_as_conflicts,
                 test_placement_by_load,
                 test_machine_id,
                 test_machine_metadata,

@@ -1364,6 +1364,7 @@ class Usage(CommandTest):
     def test_no_units(self):
         for command in ("submit", "load", "start", "stop", "unload", "destroy"):
             self.check(command, err="No units given\n")
+        self.check("rollback", code=1, err="No units given: name the units to roll back, or their set with --set=NAME\n")
 
     def test_usage_unknown_command(self):
         self.check("strat x", code=2,
