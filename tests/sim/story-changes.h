@@ -63,6 +63,9 @@ bool story_is_doubted(const Story *story, size_t machine);
 void story_check_clone(Story *story, StoryUnit *unit, bool is_active);
 void story_check_former(Story *story, const MirrorKey *key, const StoreKv *kv);
 
+/* As an operator, give up the abandoned IDs if they alone keep the leader from moving units. */
+void story_evict_former(Story *story);
+
 /* Does the store still say that the unit is on a machine whose ID is abandoned? */
 bool story_has_former_word(const Story *story, const StoryUnit *unit);
 

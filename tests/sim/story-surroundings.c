@@ -11,6 +11,7 @@
 #include <check.h>
 #include <string.h>
 
+#include "engine/evict.h"
 #include "tests/sim/story.h"
 
 enum {
@@ -34,8 +35,8 @@ static const uint64_t both_us = 5 * US_PER_S;
 static const uint64_t late_us = 17 * US_PER_S;
 /* A lease that is not renewed has expired after this time, and its records are gone. */
 static const uint64_t gone_us = (SIM_TTL_S + 5) * US_PER_S;
-/* The units of an abandoned ID have moved after this time. If there are too many at once, they stay
- * (engine/evict.h). */
+/* The units of an abandoned ID have moved after this time, unless too many machines are missing
+ * (story_evict_former()). */
 static const uint64_t moved_us = 60 * US_PER_S;
 
 static uint64_t now_us(const Story *story) {
@@ -251,6 +252,30 @@ bool story_has_former_word(const Story *story, const StoryUnit *unit) {
                 if (has_record(story, "state", story->changes.former[f].id, unit->name))
                         return true;
         return false;
+}
+
+/* To the leader an abandoned ID is a missing machine, and it never returns. */
+void story_evict_former(Story *story) {
+        const char *missing[STORY_FORMER_MAX];
+        size_t n_missing = 0;
+        StoreBytes brake;
+
+        if (!memory_store_read(story->sim.rig.memory, "/fleet/engine/brake", &brake))
+                return;
+        for (size_t f = 0; f < story->changes.n_former; f++)
+                if (memmem(brake.data, brake.n_bytes, story->changes.former[f].id, 32))
+                        missing[n_missing++] = story->changes.former[f].id;
+        if (n_missing < evict_limit((EvictRule){ .percent = SIM_EVICTION_PERCENT },
+                                    story->options.n_machines + n_missing))
+                return;
+
+        for (size_t i = 0; i < n_missing; i++) {
+                char key[64];
+
+                (void)snprintf(key, sizeof(key), "evict/%s", missing[i]);
+                story_tell(story, "an operator gives up %s", missing[i]);
+                rig_set(&story->sim.rig, key, "{}");
+        }
 }
 
 /* Checks that the records on the lease of an abandoned ID are gone. */

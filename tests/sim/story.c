@@ -384,6 +384,7 @@ static void play_calm(Story *story) {
         if (story->orders.is_on)
                 story_orders_settle(story);
         for (; !story->is_violated && what && waited_us < CALM_US; waited_us += LOOK_US) {
+                story_evict_former(story);
                 run_for_us(story, LOOK_US);
                 story_look(story);
                 what = story_check_end(story);
