@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "agent/takeover.h"
 #include "tests/sim/cluster.h"
 #include "tests/unit/fault.h"
 
@@ -381,6 +382,92 @@ START_TEST(test_killed_while_it_stops_units) {
 }
 END_TEST
 
+/* What the daemon that serves the store knows: it asks only when it is told of a change. */
+typedef struct Serving {
+        Takeover *takeover;
+        bool is_done;
+} Serving;
+
+static void on_takeover(void *userdata) {
+        Serving *serving = userdata;
+
+        serving->is_done = takeover_is_done(serving->takeover);
+}
+
+static bool is_taken_over(void *userdata) {
+        return ((Serving *)userdata)->is_done;
+}
+
+/* A shutdown stops the unit at once, so that the agent has no successor to wait for. */
+static void shut_down_serving(Sim *sim, size_t i, Serving *serving) {
+        *serving = (Serving){ 0 };
+        ck_assert_int_eq(takeover_new(&serving->takeover,
+                                      sim->rig.registries[sim->machines[i].client],
+                                      sim->machines[i].id, on_takeover, serving),
+                         0);
+        ck_assert(!takeover_is_ready(serving->takeover) && !takeover_is_done(serving->takeover));
+        rig_run_ms(&sim->rig, 100);
+        ck_assert(takeover_is_ready(serving->takeover) && !serving->is_done);
+
+        fake_machine_unit_stop(sim->machines[i].fake, "a.service");
+        agent_expect_shutdown(sim->machines[i].agent);
+        sim_leave(sim, i);
+}
+
+#define QUEUED "[X-Fake]\nQueueMs=3000\n"
+
+START_TEST(test_store_is_served_until_successors_have_started) {
+        static const struct {
+                const char *text;
+                bool fails;        /* on the other machine */
+                unsigned n_starts; /* there */
+        } cases[] = {
+                { QUEUED, false, 1 },
+                { QUEUED "[X-Fleet]\nExclusive=true\n", false, 1 },
+                { QUEUED "StartDelayMs=600000\n[Service]\nType=oneshot\n", false, 1 },
+                { QUEUED, true, 1 },
+                { QUEUED "[X-Fleet]\nMachineID=00000000\n", false, 0 },
+                { QUEUED "[X-Fleet]\nGlobal=true\n", false, 1 },
+        };
+
+        for (size_t k = 0; k < ELEMENTSOF(cases); k++) {
+                Serving serving;
+                Sim sim;
+
+                set_up(&sim, 1, 2);
+                sim_submit(&sim, "a.service", cases[k].text, JOB_STATE_LAUNCHED);
+                rig_run_ms(&sim.rig, 5000);
+                ck_assert(fake_machine_unit_is_running(sim.machines[0].fake, "a.service"));
+                fake_machine_fail_starts(sim.machines[1].fake, cases[k].fails);
+                shut_down_serving(&sim, 0, &serving);
+                rig_wait(&sim.rig, 10000, is_taken_over, &serving);
+                ck_assert_msg(fake_machine_unit_starts(sim.machines[1].fake, "a.service") ==
+                                      cases[k].n_starts,
+                              "case %zu", k);
+                takeover_free(serving.takeover);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+/* The successor's machine leaves, too, before it has started the unit. */
+START_TEST(test_store_is_served_for_the_next_successor) {
+        Serving serving;
+        size_t next;
+        Sim sim;
+
+        set_up(&sim, 1, 3);
+        shut_down_serving(&sim, run_unit(&sim, "a.service", QUEUED), &serving);
+        rig_run_ms(&sim.rig, 1000);
+        next = *sim_state(&sim, 1, "a.service") ? 1 : 2;
+        sim_leave(&sim, next);
+        rig_wait(&sim.rig, 10000, is_taken_over, &serving);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[3 - next].fake, "a.service"), 1);
+        takeover_free(serving.takeover);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_handing_over,
@@ -396,6 +483,8 @@ int main(void) {
                 test_crash_meanwhile,
                 test_killed_while_it_stops_units,
                 test_unloaded_meanwhile,
+                test_store_is_served_until_successors_have_started,
+                test_store_is_served_for_the_next_successor,
         };
 
         return tests_run("leave", tests, ELEMENTSOF(tests));
