@@ -59,12 +59,24 @@ static int is_exclusive(const UnitFile *file, const char *name, bool *ret_is_exc
         return r;
 }
 
-static int write_drop_in(const char *path, const UnitFile *file) {
+/* By default a socket or path comes before basic.target, and the guard after it. In a shutdown that
+ * is a cycle, and the unit's stop waits for that of fleetd, which waits to give up the unit's hold. */
+static const char *ordering_of(const char *name) {
+        const char *suffix = strrchr(name, '.');
+
+        return streq_optional(suffix, ".socket") || streq_optional(suffix, ".path")
+                       ? "DefaultDependencies=no\nConflicts=shutdown.target\nBefore=shutdown."
+                         "target\n"
+                       : "";
+}
+
+static int write_drop_in(const char *path, const char *name, const UnitFile *file) {
         const char *section = exclusive_section_without_timeout(file);
         char text[512];
         int n = snprintf(text, sizeof(text),
                          "# Written by fleet: the unit is Exclusive (fleet.unit(5)).\n"
-                         "[Unit]\nBindsTo=fleet-guard.service\nAfter=fleet-guard.service\n");
+                         "[Unit]\nBindsTo=fleet-guard.service\nAfter=fleet-guard.service\n%s",
+                         ordering_of(name));
 
         if (section)
                 (void)snprintf(text + n, sizeof(text) - (size_t)n, "\n[%s]\n%s=%d\n", section,
@@ -101,5 +113,5 @@ int guard_bind(const char *link_directory, const char *name, const UnitFile *fil
         (void)mkdir(link_directory, 0755);
         if (mkdir(folder, 0755) < 0 && errno != EEXIST)
                 return -errno;
-        return write_drop_in(path, file);
+        return write_drop_in(path, name, file);
 }

@@ -185,6 +185,10 @@ class Leaving(ClusterTest):
         others, goes_id = self.others(goes), goes.id
         # systemd stops this one only after fleetd.
         self.cluster.start({"late.socket": "[Socket]\nListenStream=7777\nAccept=yes\n[X-Fleet]\nGlobal=true\n"}).ok()
+        # These must stop before it, because it keeps their holds until then.
+        pinned = f"[X-Fleet]\nExclusive=true\nMachineID={goes_id}\n"
+        self.cluster.start({"only.socket": f"[Socket]\nListenStream=7778\nAccept=yes\n{pinned}",
+                            "only.path": f"[Path]\nPathExists=/run/never\nUnit={here[0]}\n{pinned}"}).ok()
         goes.exec("systemctl", "poweroff")
         wait_for(lambda: not goes.is_on(), 20, "the machine is off")
         elsewhere = {s["name"] for s in self.cluster.states(others[0]) if s["systemdActiveState"] == "active" and s["machineID"] != goes_id}
