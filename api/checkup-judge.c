@@ -233,8 +233,11 @@ static void judge_row(Judge *judge, const CheckupView *view, const CheckupRow *r
                            "on machine %s: %s", id, state->why);
         else if (streq_optional(state->waits, health_why_differs))
                 judge_find(judge, name,
-                           "fleetctl apply the content that you want, or fleetctl restart it to "
-                           "get the store's",
+                           /* A restart would launch a unit that is only loaded. */
+                           row->row.desired == JOB_STATE_LAUNCHED
+                                   ? "fleetctl apply the content that you want, or fleetctl "
+                                     "restart it to get the store's"
+                                   : "fleetctl apply the content that you want",
                            "on machine %s: %s", id, state->waits);
         else if (state->waits)
                 judge_find(judge, name, NULL, "machine %s waits: %s", id, state->waits);

@@ -144,6 +144,11 @@ static bool machine_id_is_sound(const char *id) {
         return strlen(id) <= UNIT_NAME_MAX_BYTES && !strchr(id, '/');
 }
 
+/* Is one copy of a loaded unit, such as the service of a socket, to be started again without launching the unit? */
+static bool restarts_once(const Unit *asked) {
+        return asked->restart && asked->machine_id && asked->starts_once && !asked->desired_state;
+}
+
 /* May the stored unit be restarted as requested? Returns 0 or an HTTP status. */
 static int check_restart(const Unit *asked, const UnitRecord *record, Diag *diag) {
         if (asked->desired_state && !streq(asked->desired_state, "launched")) {
@@ -161,7 +166,7 @@ static int check_restart(const Unit *asked, const UnitRecord *record, Diag *diag
                 diag_set(diag, 0, "unable to restart a unit in state inactive");
                 return 409;
         }
-        if (asked->machine_id && record->desired != JOB_STATE_LAUNCHED) {
+        if (asked->machine_id && record->desired != JOB_STATE_LAUNCHED && !restarts_once(asked)) {
                 diag_set(diag, 0, "a unit that is not launched can be restarted only as a whole");
                 return 409;
         }
@@ -264,7 +269,9 @@ static int decide_update(UnitChange *change, const UnitRecord *stored, Diag *dia
         bool has_content = change->text.n_bytes > 0;
         bool is_only_set = change->asked.set && !change->asked.desired_state &&
                            !change->asked.restart && !unit_rollout_is_asked(&change->asked);
-        JobState otherwise = change->asked.restart ? JOB_STATE_LAUNCHED : stored->desired;
+        JobState otherwise = change->asked.restart && !restarts_once(&change->asked)
+                                     ? JOB_STATE_LAUNCHED
+                                     : stored->desired;
 
         if (has_content && !streq(change->hash, stored->file)) {
                 memcpy(change->former, stored->file, sizeof(change->former));

@@ -98,16 +98,22 @@ static bool is_down(const Change *change, const ChangesOptions *options) {
                  (change->health == HEALTH_RECOVERED && change->workload == WORKLOAD_SERVICE)));
 }
 
+/* A restart would launch a unit that is only loaded, unless it is for one machine and starts it once. */
+static bool takes_restart(const Change *change) {
+        if (change->workload == WORKLOAD_ON_DEMAND)
+                return change->is_global;
+        return change->workload == WORKLOAD_SERVICE && change->desired == JOB_STATE_LAUNCHED;
+}
+
 /* What has to happen to a unit whose content is right. */
 static ChangeKind judge_state(const Comparison *comparison, const Change *change) {
-        if (unit_desired(change->current) != change->desired ||
-            is_down(change, comparison->options))
+        if (unit_desired(change->current) != change->desired)
                 return CHANGE_STATE;
-        /* A restart would launch a unit that is only loaded. */
-        if (change->differs)
-                return change->desired == JOB_STATE_LAUNCHED && change->workload == WORKLOAD_SERVICE
-                               ? CHANGE_RESTART
-                               : CHANGE_STATE;
+        /* Even if it has failed somewhere: a start would replace all copies of a global unit at once. */
+        if (change->differs && takes_restart(change))
+                return CHANGE_RESTART;
+        if (change->differs || is_down(change, comparison->options))
+                return CHANGE_STATE;
         if (is_on_its_way(change, comparison->cluster))
                 return CHANGE_AWAIT;
         return change->changes_set ? CHANGE_SET : CHANGE_NONE;
@@ -149,7 +155,7 @@ static int judge_states(const Comparison *comparison) {
         return r;
 }
 
-/* Makes a restart of a global unit one for each machine where it differs, so that they take turns. */
+/* Makes a restart of a global unit one for each machine where it differs or has failed, so that they take turns. */
 static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         size_t n_states;
         const UnitState *states = states_of_unit(&cluster->states, changes->items[i].name,
@@ -158,7 +164,7 @@ static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         for (const UnitState *state = states; state < states + n_states; state++) {
                 Change *change = &changes->items[i];
 
-                if (!unit_state_differs(state))
+                if (!unit_state_differs(state) && !health_is_failing(change_health(change, state)))
                         continue;
                 if (change->machine) {
                         Change *items = reallocarray(changes->items, changes->n_items + 2,

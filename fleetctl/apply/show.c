@@ -181,6 +181,14 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                        : "changed, takes effect without a restart";
 }
 
+static const char *describe_differing(const Change *change) {
+        if (change->workload == WORKLOAD_JOB || change->workload == WORKLOAD_TRIGGERED)
+                return "runs other content than the restored store has: this run may finish";
+        return change->workload == WORKLOAD_ON_DEMAND
+                       ? "runs other content than the restored store has: restarted in turn"
+                       : "runs other content than the restored store has: stopped";
+}
+
 static const char *describe_state(const Change *change) {
         if (change->desired == JOB_STATE_INACTIVE)
                 return "to be unloaded";
@@ -189,9 +197,8 @@ static const char *describe_state(const Change *change) {
                 return change->runs && !change_keeps_running(change, true)
                                ? "stopped: another unit starts it"
                                : "loaded";
-        if (change->differs && !change->has_failed &&
-            unit_desired(change->current) == change->desired)
-                return "runs other content than the restored store has: replaced";
+        if (change_only_differs(change))
+                return describe_differing(change);
         return unit_desired(change->current) == change->desired ? "has failed, started again"
                                                                 : "does not run, started";
 }

@@ -4,9 +4,11 @@
  * machine. */
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/output.h"
+#include "fleetctl/rollout/snapshot.h"
 #include "fleetctl/units/found.h"
 #include "lib/model/job-state.h"
 
@@ -153,6 +155,47 @@ static const char *tell(const void *row, const char **ret_name) {
         return ((const Unit *)row)->why;
 }
 
+static int explain_copies(Unit *unit, const Page *page) {
+        size_t n_states, n_differing = 0;
+        const UnitState *states = states_of_unit(page, unit->name, &n_states);
+        char *why;
+
+        for (size_t i = 0; i < n_states; i++)
+                n_differing += unit_state_differs(&states[i]);
+        if (n_differing == 0)
+                return 0;
+        if (asprintf(&why, "on %zu of %zu machines, %s", n_differing, n_states,
+                     health_why_differs) < 0)
+                return -ENOMEM;
+        unit->why = why;
+        return 0;
+}
+
+/* The server's reason comes from the state on the unit's machine, and a global unit names none. */
+static int explain_globals(Client *client, Page *page, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < page->n_units; i++) {
+                const Unit *unit = &page->units[i];
+                bool is_global = false;
+
+                if (!unit->why && !unit->machine_id && unit_desired(unit) != JOB_STATE_INACTIVE)
+                        r = found_is_global(unit, &is_global);
+                if (r == 0 && is_global)
+                        r = strlist_add(&names, unit->name);
+        }
+        if (r < 0 || names.n_items == 0)
+                return r;
+
+        r = client_list(client, LIST_STATES, (ListScope){ .units = &names }, &states, diag);
+        for (size_t i = 0; r == 0 && i < page->n_units; i++)
+                if (!page->units[i].why && !page->units[i].machine_id)
+                        r = explain_copies(&page->units[i], &states);
+        return r;
+}
+
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_UNITS,
@@ -162,6 +205,7 @@ static int run(Cli *cli) {
                 .machine_columns = { "target", "tmachine" },
                 .states_column = "active",
                 .init_filter = init_filter,
+                .explain = explain_globals,
                 .keeps = keeps,
                 .tell = tell,
                 .complain = listing_complain_units,

@@ -156,6 +156,7 @@ typedef struct Run {
         Filter filter;
         bool is_json;
         bool is_complete; /* also show rows that the server's list lacks */
+        bool has_reasons; /* they are shown: in JSON, in a column, or after the table */
         ListKind fetched; /* what to ask for: the listing's kind, or that with sets or facts */
 } Run;
 
@@ -188,6 +189,8 @@ static int fetch(const Run *run, Page *page, Diag *diag) {
                 r = run->listing->complete(run->client, page, diag);
         if (r == 0)
                 page_select(run->listing, &run->filter, page);
+        if (r == 0 && run->has_reasons && run->listing->explain)
+                r = run->listing->explain(run->client, page, diag);
         return r;
 }
 
@@ -302,8 +305,7 @@ static int print_table(const Run *run, Table *table, Diag *diag) {
                 return r;
 
         table_print(table, legend, stdout);
-        if (run->listing->tell && legend && isatty(STDOUT_FILENO) &&
-            !table_has_column(table, "why"))
+        if (run->listing->tell && run->has_reasons && !table_has_column(table, "why"))
                 tell_reasons(run, &page);
         if (run->listing->remark && legend && !run->is_complete)
                 run->listing->remark(&page, run->cli->options.full);
@@ -330,6 +332,8 @@ int listing_run(Cli *cli, const Listing *listing) {
         if (r < 0)
                 return EXIT_FAILED;
         run.is_complete = run.is_json || table_has_column(&table, "state");
+        run.has_reasons = run.is_json || table_has_column(&table, "why") ||
+                          (!cli->options.no_legend && isatty(STDOUT_FILENO));
         run.fetched = kind_to_fetch(&run, &table);
 
         r = machines_look_up(run.client, &run.filter.machines, &diag);

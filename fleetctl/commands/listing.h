@@ -48,6 +48,8 @@ typedef struct Listing {
         /* Add rows that the server's list lacks. Called only where the user can tell them apart: in
          * JSON, and if the column "state" is shown. May be NULL. */
         int (*complete)(Client *client, Page *page, Diag *diag);
+        /* Add reasons that the server's rows lack. Called only if reasons are shown. May be NULL. */
+        int (*explain)(Client *client, Page *page, Diag *diag);
         bool (*keeps)(const Filter *filter, const void *row);        /* show this row? */
         const char *(*tell)(const void *row, const char **ret_name); /* why the row is not where it
                                                                      should be, or NULL; may be

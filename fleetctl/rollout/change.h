@@ -103,6 +103,12 @@ static inline bool change_brings_content(const Change *change) {
         return change->kind == CHANGE_CREATE || change->kind == CHANGE_CONTENT;
 }
 
+/* Is all that is wrong with it that it runs other content than the restored store has? */
+static inline bool change_only_differs(const Change *change) {
+        return change->kind == CHANGE_STATE && change->differs && !change->has_failed &&
+               unit_desired(change->current) == change->desired;
+}
+
 /* Has an interrupted swap stopped it? Only a swap unloads a unit with a request that awaits a verdict. */
 static inline bool change_is_swapped_out(const Change *change) {
         return change->kind == CHANGE_PRUNE && change->is_unconfirmed &&

@@ -75,7 +75,7 @@ static int note_service(Rollout *rollout, const Change *change) {
 static bool raises_stakes(const Change *change) {
         if (change->kind == CHANGE_PRUNE)
                 return unit_desired(change->current) != JOB_STATE_INACTIVE;
-        if (change->kind == CHANGE_CONTENT && change->runs)
+        if ((change->kind == CHANGE_CONTENT && change->runs) || change->differs)
                 return true;
         /* What has failed must not pass the next time just because nobody watches. */
         return change->kind > CHANGE_SET &&

@@ -45,7 +45,8 @@ bool step_is_at_stake(const Step *step, const RolloutPolicy *policy) {
 
         if (change->predecessors.n_items > 0)
                 return true;
-        if (change->kind == CHANGE_RESTART)
+        if (change->kind == CHANGE_RESTART ||
+            (change_only_differs(change) && change->workload == WORKLOAD_ON_DEMAND))
                 return health_is_up(step->health);
         if (change->kind != CHANGE_CONTENT ||
             (change->difference == UNIT_CHANGE_NOTHING && !change->may_move))
@@ -87,7 +88,7 @@ static bool would_end_run(const Step *step, const RolloutPolicy *policy) {
                (change->former_workload == WORKLOAD_JOB ||
                 change->former_workload == WORKLOAD_TRIGGERED) &&
                (!step->keeps_running || change->may_move ||
-                (change->difference == UNIT_CHANGE_RESTART &&
+                ((change->differs || change->difference == UNIT_CHANGE_RESTART) &&
                  has_several_commands(change->current->options)));
 }
 
@@ -291,6 +292,10 @@ static int advance_preparing(Step *step, const RolloutPolicy *policy, const Chan
         /* Somebody else has run the failed job again, and it has succeeded. */
         if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
             step->change->workload == WORKLOAD_JOB && step->change->current->machine_id)
+                step->state = STEP_DONE;
+        /* A job is not run again just for the content of a restored store, which its machine installs by itself. */
+        else if (run->wait.end != WAIT_END_TIMEOUT && change_only_differs(step->change) &&
+                 step->change->is_global && step->change->workload == WORKLOAD_JOB)
                 step->state = STEP_DONE;
         else if (run->wait.end == WAIT_END_TIMEOUT) {
                 step->failure = WAIT_END_TIMEOUT;

@@ -306,6 +306,61 @@ class OldStore(PromiseTest):
             machine.exec("systemctl", "restart", "fleet.service").ok()
         self.wait_whole()
 
+    def test_later_content_runs_on_and_is_replaced_in_turns(self):
+        def put(version):
+            def unit(command, *fleet_lines, kind="simple"):
+                return service(f"/bin/sh -c 'echo %n {version} $$(date +%%s.%%N) >>/run/starts; {command}'",
+                               service_lines=[f"Type={kind}"], fleet_lines=fleet_lines)
+
+            for name, text in {"web@.service": unit("exec sleep infinity", "Instances=2"),
+                               "glob.service": unit("exec sleep infinity", "Global=true"),
+                               "echo.service": unit("exec sleep infinity", "Global=true"),
+                               "echo.socket": "[Socket]\nListenStream=/run/echo.sock\n[X-Fleet]\nGlobal=true\n"}.items():
+                home.exec("sh", "-c", f"mkdir -p /root/app && cat >/root/app/{name}", stdin=text).ok()
+
+        def take_starts():
+            """Return the starts since the last call: unit, version, time."""
+            return [line.split() for m in self.machines for line in m.exec("sh", "-c", "touch /run/starts; cat /run/starts; rm /run/starts").ok().splitlines()]
+
+        def assert_in_turns(starts, counts):
+            for prefix, count in counts.items():
+                times = sorted(float(at) for name, version, at in starts if name.startswith(prefix) and version == "1")
+                self.assertEqual(len(times), count, starts)
+                self.assertGreater(min(b - a for a, b in zip(times, times[1:])), 0.9, starts)
+            self.assertEqual(len(starts), sum(counts.values()), starts)
+
+        home, n = self.machines[0], len(self.machines)
+        put(1)
+        home.fleetctl("apply", "/root/app").ok()
+        snapshot = f"{self.enterContext(tempfile.TemporaryDirectory())}/etcd.snapshot"
+        self.cluster.lab.call("etcd-snapshot", snapshot).ok()
+        put(2)
+        home.fleetctl("apply", "--healthy-for=0", "/root/app").ok()
+        for machine in self.machines:
+            machine.exec("systemctl", "start", "echo.service").ok()
+            wait_for(lambda machine=machine: "echo.service" in (machine.root / "run/starts").read_text(), what="it has started")
+        take_starts()
+
+        self.cluster.lab.call("etcd-restore", snapshot).ok()
+        self.cluster.wait_for_etcd()
+        self.restart_all()
+        put(1)
+        wait_for(lambda: home.fleetctl("doctor").out.count("content differs") == 2 + 2 * n, what="doctor names each copy")
+        self.assertEqual(home.fleetctl("doctor").rc, 1)
+        listed = home.fleetctl("list-unit-files", "--fields=unit,why").ok()
+        self.assertRegex(listed, rf"glob.service\s+on {n} of {n} machines, its running content differs")
+        self.assertRegex(listed, r"web@2.service\s+its running content differs")
+        plan = home.fleetctl("plan", "--exit-code", "/root/app")
+        self.assertEqual((plan.rc, plan.out.count("restarted in turn")), (3, 3), str(plan))
+        self.assertEqual(take_starts(), [])
+
+        home.fleetctl("restart", "--healthy-for=1", "web@1.service", "web@2.service").ok()
+        assert_in_turns(take_starts(), {"web@": 2})
+        home.fleetctl("apply", "--healthy-for=1", "/root/app").ok()
+        assert_in_turns(take_starts(), {"glob": n, "echo": n})
+        self.assertIn("Nothing to do", home.fleetctl("plan", "/root/app").ok())
+        self.assertNotIn("differs", home.fleetctl("doctor").out)
+
     def test_restored_and_gone_on_with_while_a_machine_was_away(self):
         """When the machine is back, all revisions that it knew have been used again. Its running units are not in the store, but its ended ones are."""
         away, others = self.machines[-1], self.machines[:-1]

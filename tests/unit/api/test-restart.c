@@ -36,6 +36,9 @@ static const Row rows[] = {
         { STORED("launched", "3,\"restart\":2,\"restarts\":{\"m1\":7}"),
           "{\"machineID\":\"m0\",\"restart\":true}", 204,
           STORED("launched", "3,\"restart\":2,\"restarts\":{\"m0\":8,\"m1\":7}"), NULL },
+        /* With `startOnce` it launches nothing. */
+        { STORED("loaded", "3"), "{\"machineID\":\"m1\",\"restart\":true,\"startOnce\":true}", 204,
+          STORED("loaded", "3,\"restarts\":{\"m1\":4},\"startOnce\":true"), NULL },
         /* Later requests get a higher generation than any restart; a restart of the whole unit
          * replaces those on single machines. */
         { STORED("launched", "3,\"restarts\":{\"m1\":7}"), "{\"desiredState\":\"loaded\"}", 204,

@@ -19,6 +19,7 @@
         { name, content, JOB_STATE_LAUNCHED }
 #define JOB(version) "[Service]\nType=oneshot\nExecStart=/bin/app " version
 #define AFTER_JOB    "[Unit]\nAfter=migrate.service\n[Service]\nExecStart=/bin/app 2"
+#define SOCKET       "[Socket]\nListenStream=/run/%i"
 #define FINISHED(name, content) \
         { name, content, JOB_STATE_LAUNCHED, JOB_STATE_LAUNCHED, NULL, "inactive" }
 
@@ -52,6 +53,20 @@ static const Story stories[] = {
             UP("web@2.service", "1"),
             UP("web@3.service", "1") },
           { "web@1.service", "web@2.service", "web@3.service", "web@.service" },
+          "" },
+        { "after a restore, the services of sockets take turns, too",
+          1,
+          { { "s@1.service", "1", JOB_STATE_LOADED },
+            RUN("s@1.socket", SOCKET),
+            { "s@2.service", "1", JOB_STATE_LOADED },
+            RUN("s@2.socket", SOCKET) },
+          { { "s@1.service", "1", JOB_STATE_LOADED, JOB_STATE_LOADED, NULL, "active",
+              .differs = true },
+            UP("s@1.socket", SOCKET),
+            { "s@2.service", "1", JOB_STATE_LOADED, JOB_STATE_LOADED, NULL, "active",
+              .differs = true },
+            UP("s@2.socket", SOCKET) },
+          { "s@1.service", "s@2.service" },
           "" },
         { "or two at a time, and other services beside them",
           2,

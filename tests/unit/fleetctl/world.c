@@ -49,7 +49,9 @@ void world_make(World *world, const Wanted *wanted, const Present *present) {
                                 .set = copy(present->set) };
                 if (present->active)
                         states->states[states->n_states++] = (UnitState){
-                                .name = copy(present->name), .active = copy(present->active)
+                                .name = copy(present->name),
+                                .active = copy(present->active),
+                                .why = copy(present->differs ? health_why_differs : NULL)
                         };
         }
 }

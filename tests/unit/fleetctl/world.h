@@ -21,6 +21,7 @@ typedef struct Present {
         JobState current;
         const char *set;
         const char *active;
+        bool differs; /* that machine runs other content, since the store was restored */
 } Present;
 
 /* Both, and what differs. A zeroed one is empty. */
