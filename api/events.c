@@ -10,7 +10,8 @@
  * page, or resume the watch: what a slow client has not read yet stays in the store.
  *
  * Any trouble with the store ends the reply. The client knows its revision, and asks again, here or
- * on another machine. */
+ * on another machine. That fails if the revision has been compacted, so marks keep it close to the
+ * store's, which in a shared etcd also rises without any event. */
 
 #include "api/events.h"
 
@@ -29,6 +30,8 @@ enum {
         /* The same unless the client is behind: the store would have to send the rest of its report again. */
         EVENTS_BURST_BYTES = 8 * 1024 * 1024,
         EVENTS_LINES_MAX_BYTES = 16 * 1024 * 1024, /* that, and more than a commit makes */
+        EVENTS_SETTLE_US = 100 * US_PER_MS, /* of silence, until a mark completes the last event */
+        EVENTS_QUIET_US = 4 * US_PER_S,     /* within which a watch reports a change */
 };
 
 static const RecordKind listed_kinds[] = { RECORD_MACHINE, RECORD_LEADER, RECORD_BRAKE,
@@ -49,7 +52,11 @@ typedef struct EventsCall {
         int64_t revision; /* the lines reach up to this one; SEEKING: the oldest known to exist */
         int64_t too_old;  /* SEEKING: the newest revision that is compacted or not wanted */
         int64_t probed;   /* SEEKING: the revision being read */
-        bool is_present;  /* EVENT_PRESENT has been told */
+        int64_t marked;   /* the revision of the last mark */
+        int64_t quiet_at; /* the store's revision at the last heartbeat; 0 = a commit came since */
+        uint64_t
+                quiet_us; /* when the store confirmed that no record was written since; 0 = it has not */
+        bool is_present;        /* EVENT_PRESENT has been told */
         uint64_t n_connections; /* that the store had made when the request came */
         size_t i_kind;          /* LISTING: in listed_kinds */
         Buf last_key;           /* LISTING: of the page before */
@@ -84,6 +91,7 @@ static void events_add(EventsCall *events, const Event *event) {
 static void events_mark(EventsCall *events, EventKind kind) {
         const StoreSpace space = store_space(registry_store(events->call.api->registry));
 
+        events->marked = events->revision;
         events_add(events, &(Event){ .kind = kind,
                                      .revision = (uint64_t)events->revision,
                                      .is_store_full = space.is_full });
@@ -117,6 +125,7 @@ static void on_commit(RegistryChanges *changes, int64_t revision) {
         size_t max_bytes = events->is_sending ? EVENTS_PAUSE_BYTES : EVENTS_BURST_BYTES;
 
         events->revision = revision;
+        events->quiet_at = 0;
         if (revision >= events->asked_at)
                 events_reach_present(events);
         if (events->state == EVENTS_WATCHING && events->lines.n_bytes > max_bytes)
@@ -146,8 +155,12 @@ static uint64_t count_connections(const Api *api) {
 }
 
 static void on_compared(ApiCall *call, int status) {
-        if (status == 0)
-                events_reach_present(container_of(call, EventsCall, call));
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        if (status != 0)
+                return;
+        events->quiet_us = loop_now_us(events_loop(events));
+        events_reach_present(events);
 }
 
 /* The watch is silent short of the present. Either etcd is slow with a long history, or the last
@@ -164,6 +177,25 @@ static void events_compare(EventsCall *events) {
         api_call_write(call, on_compared);
 }
 
+/* Reads any one key at this revision; 0 = now. */
+static void events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
+        const RegistryRange range = { .key = { .kind = RECORD_LEADER },
+                                      .revision = revision,
+                                      .keys_only = true };
+
+        events->probed = revision;
+        api_call_read(&events->call, &range, then);
+}
+
+static void on_quiet(ApiCall *call, const RegistryPage *page) {
+        EventsCall *events = container_of(call, EventsCall, call);
+
+        events->quiet_at = page->revision;
+        events->quiet_us = 0;
+        if (events->quiet_at > events->revision && !registry_write_is_pending(&call->write))
+                events_compare(events);
+}
+
 /* Nothing was sent for a while. Tells the client that nothing has happened, if that is known: a watch
  * may stay silent after a reconnection (REGISTRY_REFRESH_US). */
 static void on_heartbeat(LoopTimer *timer) {
@@ -172,11 +204,23 @@ static void on_heartbeat(LoopTimer *timer) {
 
         if (!api->is_available || count_connections(api) != events->n_connections) {
                 events_end(events);
-        } else if (events->state == EVENTS_WATCHING) {
-                events_mark(events, EVENT_MARK);
-                if (!events->is_present && !registry_write_is_pending(&events->call.write))
-                        events_compare(events);
+                return;
         }
+        if (events->state != EVENTS_WATCHING)
+                return;
+
+        /* The comparison does not see deletions, but the watch would have reported them by now. */
+        if (events->quiet_at > events->revision && events->quiet_us > 0 &&
+            loop_now_us(events_loop(events)) - events->quiet_us > EVENTS_QUIET_US)
+                events->revision = events->quiet_at;
+        events_mark(events, EVENT_MARK);
+        if (registry_write_is_pending(&events->call.write) ||
+            registry_read_is_pending(&events->call.read))
+                return;
+        if (events->is_present)
+                events_probe(events, 0, on_quiet);
+        else
+                events_compare(events);
 }
 
 /* Listing */
@@ -237,13 +281,16 @@ static void events_send(EventsCall *events) {
                 events->n_sent_bytes = 0;
         }
         timer_set_in(events_loop(events), &events->heartbeat,
-                     (uint64_t)EVENTS_HEARTBEAT_S * US_PER_S);
+                     events->is_present && events->marked < events->revision
+                             ? EVENTS_SETTLE_US
+                             : (uint64_t)EVENTS_HEARTBEAT_S * US_PER_S);
 }
 
 static void on_turn(LoopDeferred *deferred) {
         EventsCall *events = container_of(deferred, EventsCall, turn);
 
-        if (events->is_sending || registry_read_is_pending(&events->call.read))
+        if (events->is_sending ||
+            (events->state == EVENTS_LISTING && registry_read_is_pending(&events->call.read)))
                 return;
         if (events->lines.n_bytes > 0)
                 events_send(events);
@@ -280,16 +327,6 @@ static void events_begin(EventsCall *events) {
         http_reply_when_taken(call->exchange, &events->taken);
         events->state = events->query.lists ? EVENTS_LISTING : EVENTS_PAUSED;
         loop_defer(events_loop(events), &events->turn);
-}
-
-/* Reads any one key at this revision; 0 = now. */
-static void events_probe(EventsCall *events, int64_t revision, ApiReadStep then) {
-        const RegistryRange range = { .key = { .kind = RECORD_LEADER },
-                                      .revision = revision,
-                                      .keys_only = true };
-
-        events->probed = revision;
-        api_call_read(&events->call, &range, then);
 }
 
 static void on_probed(ApiCall *call, const RegistryPage *page);

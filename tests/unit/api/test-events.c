@@ -134,6 +134,29 @@ START_TEST(test_events_end_in_a_store_that_others_use) {
 }
 END_TEST
 
+/* A client continues after its last mark, which a compaction must not have passed. */
+START_TEST(test_marks_keep_up_with_the_store) {
+        Fixture *f = start();
+        _cleanup_(client_close) Client client = events_open(f, "follow=true");
+
+        put(f, "/fleet/machine/m1", NULL);
+        fixture_settle(f, &client);
+        fixture_advance(f, &client, US_PER_S / 5);
+        expect_line(&client, "{\"event\":\"mark\",\"revision\":4}\n");
+
+        put(f, "/other/key", "x");
+        fixture_advance(f, &client, HEARTBEAT_US);
+        ck_assert(!strstr(client.text, "\"revision\":5"));
+        fixture_advance(f, &client, HEARTBEAT_US);
+        expect_line(&client, "{\"event\":\"mark\",\"revision\":5}\n");
+
+        memory_store_compact(f->memory, 5);
+        expect_events(f, "after=5",
+                      "{'event':'mark','revision':5}\n{'event':'present','revision':5}\n");
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_events_await_a_slow_history) {
         static const char text[] = "GET /fleet/v1/events?back=2 HTTP/1.0\r\n\r\n";
         Fixture *f = start();
@@ -218,6 +241,7 @@ int main(void) {
                 test_events_follow_until_the_store_is_lost,
                 test_events_end_in_a_store_that_others_use,
                 test_events_wait_in_the_store_for_a_slow_client,
+                test_marks_keep_up_with_the_store,
                 test_events_await_a_slow_history,
                 test_too_many_read_events,
         };
