@@ -55,6 +55,7 @@ typedef struct Slot {
         HttpStream *stream;   /* borrowed; NULL unless the reply is a stream */
         Batch *batch;         /* borrowed */
         curl_off_t n_moved;   /* bytes of bodies transferred, both ways */
+        TlsCheck tls;
         unsigned n_tries;
         unsigned n_rotations;        /* Http.n_rotations when it was last sent... */
         unsigned n_first_rotations;  /* ...and first */
@@ -68,11 +69,12 @@ typedef struct Slot {
 
 struct Http {
         Endpoint endpoint;
-        EndpointQueue spares;       /* further ones of fleetctl.conf */
-        unsigned n_rotations;       /* how often a spare has taken over */
-        HttpRelay *relay;           /* borrowed; NULL = connect directly */
-        const Options *options;     /* borrowed */
-        uint64_t patience_us;       /* longest silence allowed */
+        EndpointQueue spares;   /* further ones of fleetctl.conf */
+        unsigned n_rotations;   /* how often a spare has taken over */
+        HttpRelay *relay;       /* borrowed; NULL = connect directly */
+        const Options *options; /* borrowed */
+        uint64_t patience_us;   /* longest silence allowed */
+        Crls crls;
         CURLM *multi;               /* owned */
         struct curl_slist *headers; /* owned; for requests with a body */
         Slot slots[HTTP_PARALLEL_MAX];
@@ -86,6 +88,7 @@ Http *http_free(Http *http) {
                 curl_easy_cleanup(http->slots[i].easy);
         (void)curl_multi_cleanup(http->multi);
         curl_slist_free_all(http->headers);
+        crls_done(&http->crls);
         endpoint_done(&http->endpoint);
         endpoint_queue_done(&http->spares);
         free(http);
@@ -108,12 +111,17 @@ static int http_take_endpoints(Http *http, const Options *options, const HttpRel
                         ? endpoint_parse_list(options->endpoint, &http->endpoint, &http->spares,
                                               diag)
                         : endpoint_parse(options->endpoint, &http->endpoint, diag);
+        bool has_tls = http->endpoint.is_tls;
 
         if (relay)
                 endpoint_queue_done(&http->spares);
-        for (size_t i = 0; r == 0 && i < http->spares.n_items; i++)
+        for (size_t i = 0; r == 0 && i < http->spares.n_items; i++) {
+                has_tls |= http->spares.items[i].is_tls;
                 r = http_tls_check(options, &http->spares.items[i], diag);
-        return r < 0 ? r : http_tls_check(options, &http->endpoint, diag);
+        }
+        if (r == 0)
+                r = http_tls_check(options, &http->endpoint, diag);
+        return r == 0 && has_tls ? http_tls_read_crls(options, &http->crls, diag) : r;
 }
 
 int http_new(const Options *options, HttpRelay *relay, Http **ret_http, Diag *diag) {
@@ -225,8 +233,9 @@ static void slot_set_basics(Slot *slot, const char *url) {
                                        slot->http->relay->socket_path);
         else if (endpoint->socket_path)
                 (void)curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, endpoint->socket_path);
+        slot->tls = (TlsCheck){ easy, &slot->http->crls };
         if (endpoint->is_tls)
-                http_tls_apply(easy, slot->http->options);
+                http_tls_apply(&slot->tls, slot->http->options);
 }
 
 static void slot_set_body(Slot *slot) {
@@ -332,6 +341,7 @@ static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
                 .is_connected = connect_us > 0 || n_sent > 0 || port > 0,
                 .is_sent = n_sent > 0,
                 .is_change = !slot->stream && !streq(slot->request->method, "GET"),
+                .is_streaming = slot->stream && slot_status(slot) == HTTP_STATUS_OK,
         };
 }
 

@@ -90,6 +90,10 @@ static const Explanation explanations[] = {
         { .code = CURLE_URL_MALFORMAT, .remedy = "check --endpoint or FLEETCTL_ENDPOINT" },
 
         /* The server's certificate. */
+        { .code = CURLE_ABORTED_BY_CALLBACK,
+          .kind = KIND_TLS,
+          .cause = "its certificate is revoked by a CRL in the CA file",
+          .remedy = "have it replaced" },
         { .verify_result = CERTIFICATE_EXPIRED,
           .cause = "its certificate has expired",
           .remedy = "have it renewed, and check the clock of this machine" },
@@ -203,6 +207,8 @@ const char http_in_doubt[] =
         "again";
 
 static const char *silence_cause(const HttpFailure *failure) {
+        if (failure->is_streaming)
+                return "it has sent nothing more";
         if (!failure->is_connected)
                 return "there was no connection";
         return failure->is_sent ? "it accepted the request and did not answer"
@@ -225,6 +231,8 @@ void http_cause(const HttpFailure *failure, Diag *ret_cause) {
 static const char *remedy_of(const HttpFailure *failure) {
         if (http_failure_is_of_connection(failure) && failure->is_sent && failure->is_change)
                 return http_in_doubt;
+        if (failure->code == CURLE_OPERATION_TIMEDOUT && failure->is_streaming)
+                return "check that its machine is running and can be reached";
         if (failure->code == CURLE_OPERATION_TIMEDOUT)
                 return failure->is_connected ? look_there : check_there;
         return explanation_find(failure)->remedy;

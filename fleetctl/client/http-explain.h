@@ -21,6 +21,7 @@ typedef struct HttpFailure {
         bool is_connected;        /* the connection was established */
         bool is_sent;             /* and the request was being sent */
         bool is_change;           /* the request asked for a change */
+        bool is_streaming;        /* the reply had begun, and is never silent for long */
 } HttpFailure;
 
 /* Could the same request succeed a moment later, for example because fleetd is restarting? */

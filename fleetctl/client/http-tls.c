@@ -10,9 +10,12 @@
 #include <fcntl.h>
 #include <stdbool.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/env.h"
+#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 
@@ -93,7 +96,74 @@ int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag)
         return r;
 }
 
-void http_tls_apply(CURL *easy, const Options *options) {
+int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
+        static bool has_warned; /* a command may talk to many machines */
+        _cleanup_(freep) char *text = NULL;
+        char date[32] = "";
+        struct tm utc;
+        int r;
+
+        if (!is_given(options->ca_file))
+                return 0;
+        r = file_read(options->ca_file, FILE_MAX_BYTES, &text, NULL);
+        if (r == 0)
+                r = crls_parse(text, crls);
+        if (r < 0)
+                return diag_set(diag, -EINVAL,
+                                "unable to read the CRLs in %s: %s; check --ca-file or "
+                                "FLEETCTL_CA_FILE",
+                                options->ca_file,
+                                r == -EBADMSG ? "the file is damaged" : strerror(-r));
+
+        if (has_warned || crls->until_s >= (int64_t)(env_wall_us(env_system()) / US_PER_S))
+                return 0;
+        has_warned = true;
+        if (gmtime_r(&(time_t){ (time_t)crls->until_s }, &utc))
+                (void)strftime(date, sizeof(date), "%F", &utc);
+        log_line(LOG_WARNING,
+                 "A CRL in the CA file %s expired on %s. It still applies; replace it with a "
+                 "current one",
+                 options->ca_file, date);
+        return 0;
+}
+
+static int check_certificate(const Crls *crls, const struct curl_slist *fields) {
+        for (; fields; fields = fields->next)
+                if (begins_with(fields->data, "Cert:"))
+                        return crls_check(crls, fields->data);
+        return -ENODATA;
+}
+
+/* libcurl calls this after the handshake, and before it sends the request. It shows certificates only
+ * for a new connection, and closes one that is refused here. */
+static int on_connected(void *userdata, char *peer, char *own, int peer_port, int own_port) {
+        const TlsCheck *check = userdata;
+        struct curl_certinfo *chain = NULL;
+        long n_connects = 1;
+        int r;
+
+        (void)peer;
+        (void)own;
+        (void)peer_port;
+        (void)own_port;
+        (void)curl_easy_getinfo(check->easy, CURLINFO_NUM_CONNECTS, &n_connects);
+        if (n_connects == 0)
+                return CURL_PREREQFUNC_OK;
+
+        (void)curl_easy_getinfo(check->easy, CURLINFO_CERTINFO, &chain);
+        r = chain && chain->num_of_certs > 0 ? 0 : -ENODATA;
+        for (int i = 0; r == 0 && i < chain->num_of_certs; i++)
+                r = check_certificate(check->crls, chain->certinfo[i]);
+        if (r < 0 && r != -EKEYREVOKED)
+                log_line(LOG_WARNING,
+                         "Unable to read the server's certificate, so it counts as revoked: %s",
+                         strerror(-r));
+        return r == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+
+void http_tls_apply(TlsCheck *check, const Options *options) {
+        CURL *easy = check->easy;
+
         (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L);
         (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2L);
         (void)curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
@@ -101,6 +171,13 @@ void http_tls_apply(CURL *easy, const Options *options) {
         if (is_given(options->ca_file)) {
                 (void)curl_easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
                 (void)curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+        }
+        if (check->crls->lists.n_bytes > 0) {
+                (void)curl_easy_setopt(easy, CURLOPT_CERTINFO, 1L);
+                (void)curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
+                (void)curl_easy_setopt(easy, CURLOPT_PREREQDATA, check);
+                /* A resumed session may not show its certificates. */
+                (void)curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
         }
         if (is_given(options->cert_file)) {
                 (void)curl_easy_setopt(easy, CURLOPT_SSLCERT, options->cert_file);

@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 
+#include "fleetctl/client/crl.h"
 #include "fleetctl/client/endpoint.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
@@ -14,5 +15,16 @@
  * 0, or a negative errno with a message. */
 int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag);
 
-/* Configure libcurl to use these files and always to verify the server. */
-void http_tls_apply(CURL *easy, const Options *options);
+/* Read the CRLs of --ca-file into a zeroed `crls`, and warn if one has expired. Returns 0, or a
+ * negative errno with a message. */
+int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag);
+
+/* The check of one transfer against CRLs. Both members are borrowed. */
+typedef struct TlsCheck {
+        CURL *easy;
+        const Crls *crls;
+} TlsCheck;
+
+/* Configure `check->easy` to use these files and always to verify the server. `check` must outlive the
+ * transfer, which ends with CURLE_ABORTED_BY_CALLBACK, unsent, if the server is revoked. */
+void http_tls_apply(TlsCheck *check, const Options *options);

@@ -12,6 +12,7 @@ fuzz_targets = {
   'arguments': [fleetctl_parts, model, unit, base],
   'content-type': api_libraries,
   'config': [fleetd_parts, serve, etcd, store, model, unit, loop, base],
+  'crl': [fleetctl_parts, base],
   'entity': [model, unit, base],
   'events': [fleetctl_parts, model, unit, base],
   'events-query': api_libraries,

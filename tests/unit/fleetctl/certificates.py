@@ -3,15 +3,18 @@
 
 import os
 import subprocess
+import tempfile
+from pathlib import Path
 
 
 class Authority:
     """An authority that signs certificates. All files go into `directory`, with names that begin with `name`."""
 
-    def __init__(self, directory, name="authority"):
+    def __init__(self, directory, name="authority", parent=None):
         self.directory, self.name = directory, name
         self.pem, key = self.path(name, "pem"), self.path(name, "key")
-        self.openssl("req", "-x509", *self.new_key(key), "-out", self.pem, "-subj", "/CN=" + name, "-days", "2")
+        self.openssl("req", "-x509", *self.new_key(key), "-out", self.pem, "-subj", "/CN=" + name, "-days", "2",
+                     *(("-CA", parent.pem, "-CAkey", parent.path(parent.name, "key")) if parent else ()))
 
     def path(self, name, ending):
         return os.path.join(self.directory, "%s.%s" % (name, ending))
@@ -31,3 +34,16 @@ class Authority:
         self.openssl("x509", "-req", "-in", request, "-CA", self.pem, "-CAkey", self.path(self.name, "key"), "-CAcreateserial",
                      "-days", str(days), "-copy_extensions", "copy", "-out", pem)
         return pem, key
+
+    def crl(self, *revoked, until="20600101000000Z"):
+        """Returns the path of a new CRL that lists these certificates."""
+        folder = tempfile.mkdtemp(dir=self.directory)
+        config, index, pem = (os.path.join(folder, name) for name in ("config", "index", "crl.pem"))
+        Path(index).touch()
+        Path(config).write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=%s\ndefault_md=sha256\ncrl_extensions=more\n"
+                                "[more]\nauthorityKeyIdentifier=keyid\n" % index)
+        ca = ("ca", "-config", config, "-cert", self.pem, "-keyfile", self.path(self.name, "key"))
+        for certificate in revoked:
+            self.openssl(*ca, "-revoke", certificate)
+        self.openssl(*ca, "-gencrl", "-crl_lastupdate", "20200101000000Z", "-crl_nextupdate", until, "-out", pem)
+        return pem

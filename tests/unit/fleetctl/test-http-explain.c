@@ -101,7 +101,10 @@ START_TEST(test_http_explain_silence) {
         static const struct {
                 bool is_connected, is_sent, is_change;
                 const char *cause, *remedy;
+                bool is_streaming;
         } cases[] = {
+                { true, true, false, "sent nothing more within 2.7 s; ", "machine is running",
+                  true },
                 { false, false, true, "there was no connection within 2.7 s; ", "listens there" },
                 { true, false, true, "accepted the connection and said nothing within 2.7 s; ",
                   "--request-timeout" },
@@ -120,6 +123,7 @@ START_TEST(test_http_explain_silence) {
                         .is_connected = cases[i].is_connected,
                         .is_sent = cases[i].is_sent,
                         .is_change = cases[i].is_change,
+                        .is_streaming = cases[i].is_streaming,
                 };
                 Diag diag = { 0 };
 

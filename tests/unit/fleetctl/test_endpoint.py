@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 import unittest
+from pathlib import Path
 
 import stub_api
 import test_commands
@@ -20,6 +21,7 @@ from certificates import Authority
 from test_commands import M1, PLAIN, CommandTest
 
 LIST = "Error retrieving list of units from repository: "
+REVOKED = "its certificate is revoked by a CRL in the CA file; have it replaced\n"
 TALK = LIST + "unable to talk to fleet at %s: "
 UNAVAILABLE = "googleapi: Error 503: fleet server unable to communicate with etcd; see: fleetctl doctor"
 IN_DOUBT = "what was asked for may have been done: look with 'fleetctl list-unit-files' before trying again\n"
@@ -215,6 +217,7 @@ class Tls(EndpointTest):
             context.verify_mode = ssl.CERT_REQUIRED
             context.load_verify_locations(self.authority.pem)
         stub = stub_api.Stub(self.directory, tls=context)
+        self.served = stub
         self.addCleanup(stub.stop)
         return stub.endpoint
 
@@ -236,6 +239,44 @@ class Tls(EndpointTest):
             self.check("list-units --no-legend --endpoint=%s %s=%s" % (endpoint, flag, self.authority.pem))
         for name in ("FLEETCTL_CA_FILE", "FLEETCTL_ETCD_CAFILE"):
             self.check("list-units --no-legend --endpoint=" + endpoint, **{name: self.authority.pem})
+
+    def joined(self, *paths):
+        """Returns the path of a new file with the contents of these."""
+        with tempfile.NamedTemporaryFile("w", dir=self.files, delete=False) as file:
+            file.write("".join(Path(path).read_text() for path in paths))
+        return file.name
+
+    def test_crls(self):
+        """As for the daemon: no authority needs a CRL or a root, and a CRL speaks only for its own."""
+        root, issuing = self.authority, Authority(self.files, "issuing", self.authority)
+        leaf, key = issuing.sign("leaf")
+        alone, with_chain = self.serve((leaf, key)), self.serve((self.joined(leaf, issuing.pem), key))
+        for endpoint, *files in ((alone, issuing.pem), (alone, issuing.pem, issuing.crl()), (with_chain, root.pem, root.crl(leaf, self.server[0]))):
+            self.check("list-units --no-legend --endpoint=%s --ca-file=%s" % (endpoint, self.joined(*files)))
+        for endpoint, *files in ((alone, issuing.pem, root.crl(), issuing.crl(self.server[0], leaf)), (with_chain, root.pem, issuing.crl(leaf)),
+                                 (with_chain, root.pem, root.crl(issuing.pem)), (alone, root.crl(issuing.pem), root.pem, issuing.pem)):
+            self.assert_complaint(endpoint, REVOKED, "--ca-file=" + self.joined(*files))
+
+    def test_a_revoked_server_gets_no_request(self):
+        endpoint = self.serve()
+        self.assert_complaint(endpoint, REVOKED, "--ca-file=" + self.joined(self.authority.pem, self.authority.crl(self.server[0])))
+        self.assertEqual(self.served.cluster.requests, [])
+
+    def test_an_expired_crl_warns_and_applies(self):
+        endpoint = self.serve()
+        for number in range(5):  # several pages, on one connection
+            self.served.cluster.add("u%d.service" % number, "[Service]\nExecStart=/bin/true\n")
+        for revoked, code in ((self.client, 0), (self.server, 1)):
+            path = self.joined(self.authority.pem, self.authority.crl(revoked[0], until="20210304000000Z"))
+            done = self.run_raw("list-unit-files", "--endpoint=" + endpoint, "--ca-file=" + path, "--request-timeout=30")
+            self.assertEqual((done.returncode, done.stderr.count("expired on 2021-03-04. It still applies"), REVOKED in done.stderr), (code, 1, code == 1))
+
+    def test_a_damaged_crl(self):
+        lines = Path(self.authority.crl(self.client[0])).read_text().splitlines(keepends=True)
+        for damaged in (lines[:2] + lines[3:], lines[:-1], lines[:1] + lines[-1:], lines[:2] + ["?"] + lines[2:]):
+            path = self.joined(self.authority.pem)
+            Path(path).write_text(Path(path).read_text() + "".join(damaged))
+            self.assertIn("unable to read the CRLs in %s: the file is damaged" % path, self.complaint("https://127.0.0.1:1", "--ca-file=" + path))
 
     def test_unknown_authority(self):
         """The system's authorities count or, with --ca-file, only those in the file. Verification cannot be turned off."""

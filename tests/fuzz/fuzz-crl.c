@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A CA file with CRLs, whose first certificate is checked against them: without a CRL, nothing is
+ * revoked. */
+
+#include <errno.h>
+
+#include "fleetctl/client/crl.h"
+#include "tests/fuzz/fuzz.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
+        _cleanup_(freep) char *text = fuzz_string(data, n_bytes);
+        _cleanup_(crls_done) Crls crls = { 0 };
+
+        fuzz_require(text, "there is memory");
+        if (crls_parse(text, &crls) == 0)
+                fuzz_require(crls_check(&crls, text) != -EKEYREVOKED || crls.lists.n_bytes > 0,
+                             "only a CRL revokes");
+        return 0;
+}
