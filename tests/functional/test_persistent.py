@@ -18,10 +18,10 @@ class PersistentTimers(ClusterTest):
     n_machines = 2
     store_apart = True
 
-    def start(self, *names):
+    def start(self, *names, lines=()):
         """Start timers on one machine that are not due for a year. Return that machine and the other."""
         for name in names:
-            self.cluster.put_unit(f"{name}.service", service(RUN, service_lines=["Type=oneshot"], fleet_lines=["MachineOf=anchor.service"]))
+            self.cluster.put_unit(f"{name}.service", service(RUN, service_lines=["Type=oneshot", *lines], fleet_lines=["MachineOf=anchor.service"]))
         self.cluster.start({"anchor.service": service()}).ok()
         self.cluster.fleetctl("load", *names).ok()
         self.make_due(365 * 86400, *names)
@@ -75,3 +75,13 @@ class PersistentTimers(ClusterTest):
         first.power_on()
         self.wait_elapsed(first, "again")
         self.assertEqual(runs(first, "again"), ["begins", *ONCE])
+
+    def test_a_run_that_an_orderly_reboot_cut_short_begins_again(self):
+        """The service takes a while to stop, so fleetd sees it end."""
+        first, second = self.start("orderly", lines=["ExecStopPost=/bin/sleep 1"])
+        (first.root / "run/slow-orderly").touch()
+        self.make_due(1, "orderly")
+        wait_for(lambda: runs(first, "orderly"), what="it runs")
+        second.exec("systemctl", "stop", "fleet.socket", "fleet.service").ok()
+        first.exec("systemctl", "reboot")
+        wait_for(lambda: runs(first, "orderly") == ["begins", *ONCE], 30, "it has run again")

@@ -95,6 +95,8 @@ class StoreFile(unittest.TestCase):
         told = self.cluster.fleetctl("doctor")
         self.assertEqual(told.rc, 1, str(told))
         self.assertRegex(told.out, "full")
+        wait_for(lambda: refused() and "The store is full" in self.machine.fleetctl("top").out, 10, "top says so")
+        wait_for(lambda: refused() and "full" in self.machine.show("fleet.service", "StatusText"), 10, "systemctl status says so")
         let_pass(TTL_S + 1)
         self.assertEqual(len(self.cluster.machine_ids()), 1)
 
