@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+/* A followed journal outlasts a restart of fleetd if it is read as JSON, the only format in which
+ * each line has its cursor: only whole entries are passed on, and another request continues after
+ * the last one. */
+
 #include "fleetctl/client/readout.h"
 
 #include <errno.h>
@@ -8,21 +12,41 @@
 
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/lines.h"
+#include "fleetctl/client/patience.h"
 #include "fleetctl/print/text.h"
+#include "lib/model/journal-entry.h"
 
 enum {
         LINE_MAX_BYTES = 1024 * 1024,
+        ENTRY_MAX_BYTES = HTTP_REPLY_MAX_BYTES,
+        RESUME_FACTOR = 10, /* times --request-timeout, as for a wait */
         STATUS_FORBIDDEN = 403,
         FETCH_ENDED = 1, /* ends the stream */
 };
 
 typedef struct Fetch {
         HttpStream stream;
-        Buf line;
-        bool has_begun;
+        Http *http;          /* owned */
+        const char *machine; /* borrowed */
+        Readout readout;     /* of the current request */
+        long status;         /* of its reply */
+        Buf line;            /* of its reply */
+        bool has_begun;      /* some reply has */
         int exit_code;
-        Diag *diag; /* borrowed */
+        bool has_entries;   /* the output is taken entry by entry... */
+        bool is_seeking;    /* ...and not shown */
+        bool is_broken;     /* the user has been told of a break, and not yet of its end */
+        Buf entry;          /* the part received so far */
+        const char *cursor; /* owned: of the last entry, or NULL */
+        Diag *diag;         /* borrowed */
 } Fetch;
+
+static void fetch_done(Fetch *fetch) {
+        http_free(fetch->http);
+        buf_done(&fetch->line);
+        buf_done(&fetch->entry);
+        free_text(fetch->cursor);
+}
 
 static int make_path(const char *machine, const Readout *readout, Buf *path) {
         const char *const parameters[][2] = {
@@ -58,6 +82,21 @@ static int pass_on(const char *text, FILE *file) {
         return fputs(plain.data ? plain.data : text, file) < 0 || fflush(file) != 0 ? -errno : 0;
 }
 
+static int on_entry(Buf *text) {
+        _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
+        Fetch *fetch = container_of(text, Fetch, entry);
+        int r = journal_entry_decode(text->data, text->n_bytes, fetch->readout.units, &entry, NULL);
+
+        if (r == -ENOMEM)
+                return r;
+        if (r == 0) {
+                free_text(fetch->cursor);
+                fetch->cursor = TAKE(entry.cursor);
+        }
+        r = buf_append_string(text, "\n");
+        return r < 0 || fetch->is_seeking ? r : pass_on(text->data, stdout);
+}
+
 static int on_line(Buf *line) {
         _cleanup_(readout_piece_done) ReadoutPiece piece = { 0 };
         Fetch *fetch = container_of(line, Fetch, line);
@@ -67,9 +106,14 @@ static int on_line(Buf *line) {
         if (r < 0)
                 return diag_wrap(fetch->diag, r, "the reply is not what the fleet API sends");
 
+        if (fetch->is_broken)
+                (void)fputs("Resumed after the last line.\n", stderr);
+        fetch->is_broken = false;
         fetch->has_begun = true;
         fetch->exit_code = piece.exit_code;
-        r = pass_on(piece.out, stdout);
+        r = fetch->has_entries && piece.out
+                    ? lines_split(&fetch->entry, piece.out, strlen(piece.out), on_entry)
+                    : pass_on(piece.out, stdout);
         if (r == 0)
                 r = pass_on(piece.err, stderr);
         return r == 0 && piece.is_end ? FETCH_ENDED : r;
@@ -86,39 +130,101 @@ static int on_tick(HttpStream *stream) {
         return 0;
 }
 
-static int ask(Http *http, const char *path, Diag *diag) {
-        Fetch fetch = { .stream = { on_bytes, on_tick },
-                        .line = buf_make(LINE_MAX_BYTES),
-                        .diag = diag };
-        HttpRequest request = { .method = "GET", .path = path };
+/* Returns FETCH_ENDED, or a negative errno with a message. */
+static int ask(Fetch *fetch) {
+        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
+        HttpRequest request = { .method = "GET" };
         int r;
 
-        r = http_stream(http, &request, &fetch.stream, diag);
-        if (r == 0)
-                r = api_reply_check(&request, diag);
-        if (r == 0)
-                r = diag_set(diag, -EPIPE, "fleet ended its answer before the output ended");
-        buf_done(&request.reply);
-        buf_done(&fetch.line);
+        r = make_path(fetch->machine, &fetch->readout, &path);
+        if (r == -ENOBUFS)
+                return diag_set(fetch->diag, r, "the request is longer than %d bytes",
+                                PATH_MAX_BYTES);
+        if (r < 0)
+                return r;
 
-        if (r == FETCH_ENDED)
-                return fetch.exit_code;
-        if (!fetch.has_begun && request.status != HTTP_STATUS_OK &&
-            request.status != STATUS_FORBIDDEN)
-                return -EHOSTUNREACH;
-        return r == -EHOSTUNREACH ? -EPIPE : r;
+        request.path = path.data;
+        buf_clear(&fetch->line);
+        buf_clear(&fetch->entry);
+        r = http_stream(fetch->http, &request, &fetch->stream, fetch->diag);
+        if (r == 0)
+                r = api_reply_check(&request, fetch->diag);
+        if (r == 0)
+                r = diag_set(fetch->diag, -EPIPE, "fleet ended its answer before the output ended");
+        fetch->status = request.status;
+        buf_done(&request.reply);
+        return r;
+}
+
+/* Finds where the journal ends, in case that the reply breaks off before it has had an entry. */
+static int seek_end(Fetch *fetch) {
+        const Readout wanted = fetch->readout;
+        int r;
+
+        fetch->readout.lines = "1";
+        fetch->readout.since = NULL;
+        fetch->readout.follows = false;
+        fetch->is_seeking = true;
+        r = ask(fetch);
+        fetch->is_seeking = false;
+        fetch->readout = wanted;
+        return r;
+}
+
+/* A reply that went silent has no status: its machine is taken for dead. */
+static bool may_resume(const Fetch *fetch, int r) {
+        return (fetch->is_broken || fetch->status == HTTP_STATUS_OK) &&
+               (r == -EHOSTUNREACH || r == -EPIPE || r == -EPROTO || r == -EAGAIN);
+}
+
+/* Returns as ask(). */
+static int follow(Fetch *fetch, uint64_t resume_ms) {
+        Patience patience = { 0 };
+        int r;
+
+        fetch->has_entries = true;
+        r = fetch->readout.after ? 0 : seek_end(fetch);
+        if (r < 0)
+                return r;
+
+        while (may_resume(fetch, r = ask(fetch))) {
+                if (fetch->status == HTTP_STATUS_OK)
+                        patience = patience_begin(resume_ms);
+                if (!fetch->is_broken)
+                        (void)fprintf(stderr, "Interrupted, trying again for %g s: %s\n",
+                                      (double)resume_ms / 1000, fetch->diag->message);
+                fetch->is_broken = true;
+                if (!patience_pause(&patience))
+                        break;
+                fetch->readout.lines = "all";
+                if (fetch->cursor) {
+                        fetch->readout.after = fetch->cursor;
+                        fetch->readout.since = NULL;
+                }
+        }
+        return r;
 }
 
 int readout_fetch(const Options *options, const char *machine, const Readout *readout, Diag *diag) {
-        _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
-        _cleanup_(http_freep) Http *http = NULL;
+        _cleanup_(fetch_done) Fetch fetch = { .stream = { on_bytes, on_tick },
+                                              .machine = machine,
+                                              .readout = *readout,
+                                              .line = buf_make(LINE_MAX_BYTES),
+                                              .entry = buf_make(ENTRY_MAX_BYTES),
+                                              .diag = diag };
         int r;
 
-        r = make_path(machine, readout, &path);
-        if (r == -ENOBUFS)
-                return diag_set(diag, -EHOSTUNREACH, "the request is longer than %d bytes",
-                                PATH_MAX_BYTES);
-        if (r == 0)
-                r = http_new(options, NULL, &http, diag);
-        return r < 0 ? r : ask(http, path.data, diag);
+        r = http_new(options, NULL, &fetch.http, diag);
+        if (r < 0)
+                return r;
+
+        r = readout->follows && streq_optional(readout->output, "json")
+                    ? follow(&fetch, RESUME_FACTOR * options->request_timeout_ms)
+                    : ask(&fetch);
+        if (r == FETCH_ENDED)
+                return fetch.exit_code;
+        if (!fetch.has_begun && !fetch.is_broken && fetch.status != HTTP_STATUS_OK &&
+            fetch.status != STATUS_FORBIDDEN)
+                return -EHOSTUNREACH;
+        return r == -EHOSTUNREACH ? -EPIPE : r;
 }

@@ -8,5 +8,6 @@
 
 /* Ask the endpoint of `options`, which must be the machine with this ID, and pass the output on to
  * stdout and stderr as it arrives. Returns the program's exit code, or a negative errno with a
- * message. After -EHOSTUNREACH nothing was printed or forbidden, so another way may be tried. */
+ * message. After -EHOSTUNREACH nothing was printed or forbidden, so another way may be tried.
+ * A journal that is followed as JSON continues if the reply breaks off and the API is soon back. */
 int readout_fetch(const Options *options, const char *machine, const Readout *readout, Diag *diag);

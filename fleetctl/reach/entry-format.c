@@ -2,8 +2,10 @@
 
 #include "fleetctl/reach/entry-format.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
@@ -74,4 +76,38 @@ int entry_format_append(const EntryFormat *format, const JournalEntry *entry, co
         if (r == 0 && format->has_origin)
                 r = append_origin(format, entry, out);
         return r < 0 || !entry->message ? r : append_message(entry->message, heading, out);
+}
+
+/* Removes the sequences that select colours (ECMA-48, SGR), and the carriage returns of line ends. */
+static void strip_colours(char *text) {
+        char *to = text;
+
+        while (*text) {
+                size_t n = begins_with(text, "\x1b[") ? 2 + strspn(text + 2, "0123456789;:") : 0;
+
+                if (n > 0 && text[n] == 'm')
+                        text += n + 1;
+                else if (text[0] == '\r' && (text[1] == '\n' || text[1] == '\0'))
+                        text++;
+                else
+                        *to++ = *text++;
+        }
+        *to = '\0';
+}
+
+int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out) {
+        _cleanup_(freep) char *message = strdup(entry->message ?: "");
+        _cleanup_(buf_done) Buf indent = buf_make(out->max_bytes);
+        int r;
+
+        if (!message)
+                return -ENOMEM;
+        if (!format->has_origin && !isatty(STDOUT_FILENO))
+                return buf_append_string(out, message);
+
+        strip_colours(message);
+        r = format->has_origin ? append_origin(format, entry, out) : buf_append_string(out, "");
+        if (r == 0)
+                r = buf_printf(&indent, "%*s", (int)out->n_bytes, "");
+        return r < 0 ? r : append_message(message, indent.data, out);
 }

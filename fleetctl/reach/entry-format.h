@@ -25,3 +25,7 @@ const EntryFormat *entry_format_find(const char *name);
  * final newline. Errors as buf_append(). */
 int entry_format_append(const EntryFormat *format, const JournalEntry *entry, const char *heading,
                         Buf *out);
+
+/* The same for a journal that is not merged, as journalctl prints it: without heading, with further
+ * lines indented, and without colours; `cat` unchanged, unless stdout is a terminal. */
+int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out);

@@ -42,6 +42,7 @@ typedef struct Journals {
         Source sources[FAN_PARALLEL_MAX];
         MergeQueue queues[FAN_PARALLEL_MAX];
         bool has_copies; /* a unit is on several machines, so headings name the machine */
+        bool is_single;  /* one unit on one machine: no headings */
         int unit_width, label_width;
 } Journals;
 
@@ -95,6 +96,7 @@ static int add_units(Journals *journals, const Unit *units, size_t n_units, Plac
                 for (size_t k = 0; r == 0 && k < places->n_items; k++)
                         r = add_unit(journals, units[i].name, &places->items[k], diag);
         }
+        journals->is_single = n_units == 1 && !journals->has_copies;
         if (r == 0 && journals->fan.n_jobs == 0)
                 return diag_set(diag, -ENOENT, "none of the units is on %s",
                                 journals->cli->options.machine ? "that machine" : "a machine");
@@ -124,6 +126,8 @@ static int append_entry(const Journals *journals, const Source *source, const Jo
                         Buf *out) {
         char heading[HEADING_MAX_BYTES];
 
+        if (journals->is_single)
+                return entry_format_append_alone(journals->format, entry, out);
         (void)snprintf(heading, sizeof(heading), "%-*s %-*s| ", journals->unit_width,
                        entry->unit ? entry->unit : "-",
                        journals->has_copies ? journals->label_width + 1 : 0,

@@ -47,6 +47,12 @@ static void print_health(Cli *cli, const Place *place, Readout readout) {
                 (void)puts("unknown");
 }
 
+/* A restart of fleetd ends what is read through it. To continue, entries must come with their
+ * cursors, and be formatted here. */
+static bool needs_cursors(const Cli *cli, const Place *place, const Readout *readout) {
+        return readout->follows && entry_format_find(readout->output) && way_is_api(cli, place);
+}
+
 /* Prints the readout from each place of the unit. Returns the first exit code that is not 0. */
 static int run_unit(Cli *cli, const Readout *readout, const Unit *unit, bool is_first,
                     Places *places) {
@@ -70,7 +76,9 @@ static int run_unit(Cli *cli, const Readout *readout, const Unit *unit, bool is_
 
                 if (is_global)
                         print_heading(&places->items[i], i == 0);
-                r = way_read(cli, &places->items[i], &own);
+                r = needs_cursors(cli, &places->items[i], readout)
+                            ? journals_print(cli, readout, unit, 1, places)
+                            : way_read(cli, &places->items[i], &own);
                 if (r == 0 && own.kind == READOUT_STATUS && unit->options &&
                     quadlet_checks_health(unit->options))
                         print_health(cli, &places->items[i], own);

@@ -103,6 +103,10 @@ static const char *choose_endpoint(const Options *options, const Place *place) {
         return is_here ? options->endpoint : NULL;
 }
 
+bool way_is_api(const Cli *cli, const Place *place) {
+        return choose_endpoint(&cli->options, place);
+}
+
 /* Returns as readout_fetch(). An API that has failed is not waited for a second time. */
 static int ask_api(Cli *cli, const Place *place, const Readout *readout, Diag *diag) {
         Options options = cli->options;

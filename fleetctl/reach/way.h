@@ -9,5 +9,8 @@
 
 enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (compatibility.md 2.3) */
 
+/* Is the machine's API the first way to try? */
+bool way_is_api(const Cli *cli, const Place *place);
+
 /* Print the readout, and any errors. Returns the exit code. */
 int way_read(Cli *cli, const Place *place, const Readout *readout);

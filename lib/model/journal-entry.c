@@ -11,7 +11,9 @@
 
 const char journal_entry_fields[] = "MESSAGE,SYSLOG_IDENTIFIER,_COMM,_HOSTNAME,_PID,"
                                     "_SYSTEMD_UNIT,_SYSTEMD_USER_UNIT,UNIT,USER_UNIT,"
-                                    "OBJECT_SYSTEMD_UNIT,COREDUMP_UNIT";
+                                    "OBJECT_SYSTEMD_UNIT,COREDUMP_UNIT,"
+                                    "OBJECT_SYSTEMD_USER_UNIT,COREDUMP_USER_UNIT,"
+                                    "_SYSTEMD_SLICE,_SYSTEMD_USER_SLICE";
 
 void journal_entry_done(JournalEntry *entry) {
         free_text(entry->cursor);
@@ -65,12 +67,19 @@ static int read_fields(const json_t *root, JournalEntry *entry) {
         return r;
 }
 
-/* The fields that a unit cannot set come first, so that none can write in the name of another. */
+/* The fields that a unit cannot set come first, so that none can write in the name of another. A
+ * slice gets what none of its units claims. */
 static const char *find_unit(const json_t *root, const StrList *units) {
-        static const char *const fields[] = {
-                "_SYSTEMD_UNIT", "_SYSTEMD_USER_UNIT",  "UNIT",
-                "USER_UNIT",     "OBJECT_SYSTEMD_UNIT", "COREDUMP_UNIT"
-        };
+        static const char *const fields[] = { "_SYSTEMD_UNIT",
+                                              "_SYSTEMD_USER_UNIT",
+                                              "UNIT",
+                                              "USER_UNIT",
+                                              "OBJECT_SYSTEMD_UNIT",
+                                              "COREDUMP_UNIT",
+                                              "OBJECT_SYSTEMD_USER_UNIT",
+                                              "COREDUMP_USER_UNIT",
+                                              "_SYSTEMD_SLICE",
+                                              "_SYSTEMD_USER_SLICE" };
 
         for (size_t i = 0; i < ELEMENTSOF(fields); i++) {
                 const char *name = json_string_value(json_object_get(root, fields[i]));

@@ -20,6 +20,8 @@ static int add_flag(StrList *words, const char *flag, const char *value) {
 
 static int journal_words(const Readout *readout, StrList *words) {
         const char *const flags[][2] = {
+                /* `systemctl status` also shows the journal that LogNamespace= names. */
+                { "--namespace=", "*" },
                 { "--no-pager", "" },
                 { "--lines=", readout->lines },
                 { "--since=", readout->since },

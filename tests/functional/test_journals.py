@@ -2,6 +2,7 @@
 """Journals and status through the machines' own APIs; no machine runs sshd."""
 
 import json
+import re
 import socket
 
 from harness import let_pass, service, wait_for
@@ -86,6 +87,35 @@ class Journals(LockedTest):
         done = self.fleetctl_as("vera", "journal", "db@m2")
         self.assertEqual(done.rc, 255)
         self.assertRegex(done.err, f"(?s)^Using SSH instead of the machine's API: .*{url(m2)}.*Unable to SSH")
+
+    def test_following_outlasts_a_restart(self):
+        """No line is lost or repeated, also if none was shown before."""
+        def seen(name):
+            return (self.desk.root / "root" / name).read_text()
+
+        m1 = self.machines[0]
+        self.start_talkers("r")
+        self.say(m1, "word 0")
+        for name, words in (("one", ["r@m1"]), ("none", ["-n", "0", "r@m1"]), ("all", ["r@*"])):
+            self.addCleanup(self.desk.exec, "systemctl", "stop", name)
+            self.desk.exec("systemd-run", f"--unit={name}", "-p", f"StandardOutput=file:/root/{name}", "fleetctl", *self.flags("vera"),
+                           "journal", "-f", *words).ok()
+        wait_for(lambda: len(m1.exec("pgrep", "-f", "journalctl.*--follow").out.split()) == 3)
+        m1.end_daemon()
+        self.say(m1, "word 1")
+        m1.begin_daemon()
+        self.say(m1, "\x1b[32mword\x1b[0m 2 is green, but shown plain")
+        for name, numbers in (("one", "012"), ("none", "12"), ("all", "012")):
+            wait_for(lambda: "shown plain" in seen(name))
+            self.assertEqual(re.findall(r"word\S* (\d)", seen(name)), list(numbers))
+        self.assertEqual(seen("one").splitlines()[-1], self.fleetctl_as("vera", "journal", "-n", "1", "r@m1").ok().rstrip("\n"))
+
+    def test_the_journal_of_a_namespace(self):
+        self.cluster.start({"apart.service": service("/bin/sh -c 'echo said apart; exec sleep infinity'", service_lines=["LogNamespace=app"])}).ok()
+        machine = self.cluster.placed_on("apart.service")
+        wait_for(lambda: "]: said apart" in machine.fleetctl("status", "apart").ok())
+        for done in (machine.fleetctl("journal", "apart"), self.fleetctl_as("vera", "journal", "apart")):
+            self.assertRegex(done.ok(), "(?s)(?=.*Started)(?=.*]: said apart)")
 
     def test_only_units_of_that_machine_can_be_read(self):
         self.start_talkers("a")

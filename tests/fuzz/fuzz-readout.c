@@ -18,7 +18,8 @@ static bool is_harmless(const char *word) {
         for (size_t i = 0; i < ELEMENTSOF(flags); i++)
                 if (begins_with(word, flags[i]))
                         return true;
-        return begins_with(word, "--unit=") && !strpbrk(word, "*?[/ ");
+        return streq(word, "--namespace=*") ||
+               (begins_with(word, "--unit=") && !strpbrk(word, "*?[/ "));
 }
 
 static void try_query(const char *text) {

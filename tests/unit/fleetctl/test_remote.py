@@ -272,10 +272,10 @@ class Journal(RemoteTest):
             ("--follow", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
             ("--output=$(id)", "[--no-pager] [--lines=10] [--output=$(id)]"),
         ):
-            self.check("journal %s a" % flags, out="journalctl [--unit=a.service] %s\n" % words)
+            self.check("journal %s a" % flags, out="journalctl [--unit=a.service] [--namespace=*] %s\n" % words)
 
     def test_journal_sudo(self):
-        self.check("journal --sudo a", out="sudo journalctl [--unit=a.service] [--no-pager] [--lines=10] [--output=short]\n")
+        self.check("journal --sudo a", out="sudo journalctl [--unit=a.service] [--namespace=*] [--no-pager] [--lines=10] [--output=short]\n")
 
     def test_journal_one_unit(self):
         for words in ("journal", "journal a b"):
@@ -298,7 +298,7 @@ class Journal(RemoteTest):
     def test_journal_global(self):
         self.cluster.add("g.service", GLOBAL, "launched")
         self.report("g.service", M1, M2)
-        line = "journalctl [--unit=g.service] [--no-pager] [--lines=10] [--output=short]\n"
+        line = "journalctl [--unit=g.service] [--namespace=*] [--no-pager] [--lines=10] [--output=short]\n"
         self.check("journal g", out="==> 0c1f1a2b.../10.77.0.11 <==\n%s\n==> 1d2e3f4a.../10.77.0.12 <==\n%s" % (line, line))
         self.check("journal --machine=1d g", out="==> 1d2e3f4a.../10.77.0.12 <==\n" + line)
 
