@@ -28,7 +28,12 @@ enum {
 };
 
 /* The kind of endpoint that a row applies to. */
-typedef enum Kind { KIND_ANY, KIND_UNIX, KIND_TLS } Kind;
+typedef enum Kind {
+        KIND_ANY,
+        KIND_UNIX,
+        KIND_FLEET_SOCKET, /* the unix socket of fleet.socket */
+        KIND_TLS,
+} Kind;
 
 /* A row. Members that are zero match anything. */
 typedef struct Explanation {
@@ -49,6 +54,8 @@ static const char look_there[] =
         "wait longer with --request-timeout";
 static const char check_api[] =
         "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd";
+static const char check_running[] =
+        "fleetd there may have stopped or restarted: look at it with 'systemctl status fleet'";
 static const char start_here[] =
         "start it with 'systemctl start fleet.socket', or name the API of another machine with "
         "--endpoint or FLEETCTL_ENDPOINT";
@@ -65,16 +72,27 @@ static const char give_if_wanted[] = "check that --endpoint or FLEETCTL_ENDPOINT
 static const Explanation explanations[] = {
         /* Connecting. */
         { .code = CURLE_COULDNT_CONNECT,
-          .kind = KIND_UNIX,
+          .kind = KIND_FLEET_SOCKET,
           .error = ENOENT,
           .cause = "there is no such socket, so fleet.socket does not run on this machine",
           .remedy = start_here },
         { .code = CURLE_COULDNT_CONNECT,
-          .kind = KIND_UNIX,
+          .kind = KIND_FLEET_SOCKET,
           .error = ECONNREFUSED,
           .passes = true,
           .cause = "nobody listens on the socket, so fleet.socket does not run on this machine",
           .remedy = start_here },
+        { .code = CURLE_COULDNT_CONNECT,
+          .kind = KIND_UNIX,
+          .error = ENOENT,
+          .cause = "there is no such socket",
+          .remedy = check_there },
+        { .code = CURLE_COULDNT_CONNECT,
+          .kind = KIND_UNIX,
+          .error = ECONNREFUSED,
+          .passes = true,
+          .cause = "nobody listens on the socket",
+          .remedy = check_there },
         { .code = CURLE_COULDNT_CONNECT,
           .kind = KIND_UNIX,
           .error = EACCES,
@@ -86,7 +104,8 @@ static const Explanation explanations[] = {
           .passes = true,
           .remedy = check_there },
         { .code = CURLE_COULDNT_CONNECT, .remedy = check_there },
-        { .code = CURLE_COULDNT_RESOLVE_HOST, .remedy = check_there },
+        { .code = CURLE_COULDNT_RESOLVE_HOST,
+          .remedy = "check the host name in --endpoint or FLEETCTL_ENDPOINT" },
         { .code = CURLE_URL_MALFORMAT, .remedy = "check --endpoint or FLEETCTL_ENDPOINT" },
 
         /* The server's certificate. */
@@ -178,13 +197,23 @@ static const Explanation explanations[] = {
 
 static const Explanation explanation_else = { .remedy = check_api };
 
-static bool explanation_matches(const Explanation *explanation, const HttpFailure *failure) {
-        Kind kind = failure->endpoint->socket_path ? KIND_UNIX
-                    : failure->endpoint->is_tls    ? KIND_TLS
-                                                   : KIND_ANY;
+static bool endpoint_is(const Endpoint *endpoint, Kind kind) {
+        switch (kind) {
+        case KIND_UNIX:
+                return endpoint->socket_path;
+        case KIND_FLEET_SOCKET:
+                return streq_optional(endpoint->socket_path, "/run/fleet.sock") ||
+                       streq_optional(endpoint->socket_path, "/var/run/fleet.sock");
+        case KIND_TLS:
+                return endpoint->is_tls;
+        default:
+                return true;
+        }
+}
 
+static bool explanation_matches(const Explanation *explanation, const HttpFailure *failure) {
         return (explanation->code == CURLE_OK || (int)explanation->code == failure->code) &&
-               (explanation->kind == KIND_ANY || explanation->kind == kind) &&
+               endpoint_is(failure->endpoint, explanation->kind) &&
                (explanation->error == 0 || explanation->error == failure->error) &&
                (explanation->verify_result == 0 ||
                 explanation->verify_result == failure->verify_result) &&
@@ -235,6 +264,10 @@ static const char *remedy_of(const HttpFailure *failure) {
                 return "check that its machine is running and can be reached";
         if (failure->code == CURLE_OPERATION_TIMEDOUT)
                 return failure->is_connected ? look_there : check_there;
+        /* The endpoint is right, and so is the certificate. */
+        if (http_failure_is_passing(failure) && failure->code != CURLE_COULDNT_CONNECT &&
+            (failure->is_streaming || endpoint_is(failure->endpoint, KIND_FLEET_SOCKET)))
+                return check_running;
         return explanation_find(failure)->remedy;
 }
 

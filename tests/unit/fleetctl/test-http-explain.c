@@ -9,8 +9,9 @@
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
-static char socket_path[] = "/s", text[] = "URL";
+static char socket_path[] = "/var/run/fleet.sock", other_path[] = "/s", text[] = "URL";
 static const Endpoint on_unix = { .text = text, .socket_path = socket_path };
+static const Endpoint on_other = { .text = text, .socket_path = other_path };
 static const Endpoint on_tcp = { .text = text };
 static const Endpoint on_tls = { .text = text, .is_tls = true };
 
@@ -27,6 +28,11 @@ static const struct {
           "systemctl start fleet.socket" },
         { &on_unix, CURLE_COULDNT_CONNECT, ECONNREFUSED, 0, "?", true, "nobody listens",
           "systemctl start fleet.socket" },
+        { &on_other, CURLE_COULDNT_CONNECT, ENOENT, 0, "?", false, "there is no such socket;",
+          "check --endpoint" },
+        { &on_unix, CURLE_GOT_NOTHING, 0, 0, "words", true, "words", "systemctl status fleet" },
+        { &on_tcp, CURLE_COULDNT_RESOLVE_HOST, 0, 0, "words", false, "words",
+          "check the host name" },
         { &on_unix, CURLE_COULDNT_CONNECT, EACCES, 0, "?", false, "Permission denied",
           "run fleetctl as root" },
         { &on_unix, CURLE_COULDNT_CONNECT, 0, 0, "words", true, "words",

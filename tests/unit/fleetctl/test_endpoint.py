@@ -73,16 +73,14 @@ class Unreachable(EndpointTest):
 
     def test_no_socket(self):
         endpoint = "unix://%s/none.sock" % self.directory
-        self.assertEqual(self.complaint(endpoint), TALK % endpoint + (
-            "there is no such socket, so fleet.socket does not run on this machine; start it with 'systemctl start fleet.socket', or "
-            "name the API of another machine with --endpoint or FLEETCTL_ENDPOINT\n"))
+        self.assertEqual(self.complaint(endpoint), TALK % endpoint + "there is no such socket; " + CHECK)
 
     def test_forsaken_socket(self):
         """The socket file exists, but nothing listens."""
         path = os.path.join(self.directory, "left.sock")
         with socket.socket(socket.AF_UNIX) as left:
             left.bind(path)
-        self.assertIn("nobody listens on the socket, so fleet.socket does not run on this machine; start it with",
+        self.assertIn("nobody listens on the socket; " + CHECK,
                       self.complaint("unix://" + path, "--request-timeout=0.2"))
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can become somebody else")
@@ -103,7 +101,7 @@ class Unreachable(EndpointTest):
 
     def test_unknown_host(self):
         endpoint = "http://nowhere.invalid:80"
-        self.assertRegex(self.complaint(endpoint), "nowhere.invalid; " + CHECK)
+        self.assertRegex(self.complaint(endpoint), "nowhere.invalid; check the host name in --endpoint")
 
     def test_no_answer_to_connect(self):
         """A host that drops packets, simulated with a full backlog."""
