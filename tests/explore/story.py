@@ -1,0 +1,142 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A story on a lab: the machines, the oracle, and the steps that belong to no command or accident."""
+
+import contextlib
+import shutil
+import time
+
+import harness
+from apps import App
+from oracle import Broken, History, Scene
+from witness import Witness
+from world import MACHINES, METADATA, STORE_MACHINE, TTL_S, Condition, World
+
+DEADLINE_S = 45  # for anything that fleet has to do: the longest is two ttl and the stop time of an Exclusive unit, on a busy host
+QUOTA_BYTES = 8 << 20
+
+
+class Story:
+    def __init__(self, root, store):
+        if store not in ("etcd", "served"):
+            raise ValueError("the store is etcd or served")
+        options = {name: [f"metadata={metadata},memory=1000", "leave_timeout=8s"] for name, metadata in METADATA.items()}
+        self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=TTL_S, store=store,
+                                       etcd_env={"LAB_ETCD_QUOTA": str(QUOTA_BYTES)})
+        self.machines = {machine.name: machine for machine in self.cluster.machines}
+        self.world = World(store == "served")
+        self.witness = Witness(self.cluster)
+        self.history = History(self.world, self.witness)
+        self.repairs = []  # functions that undo the accidents in force
+        self.requests = []  # functions that undo commands, once the cluster works
+        self.background = []  # threads of commands that still run
+        self.ids = {}  # machine -> its ID
+        self.backup = {}  # app -> its version in the last backup
+        self.steps = []  # with their times, for the log
+
+    def form_cluster(self):
+        for machine in self.cluster.machines:
+            machine.share_boot_id()
+            self.cluster.configure(machine)
+            self.ids[machine.name] = machine.id
+        self.cluster.wait_for_machines(self.cluster.machines)
+
+    def add(self, name, kind, *options):
+        self.world.apps[name] = App(name, kind, *options)
+
+    def fleetctl(self, *arguments, avoid=None, timeout_s=None):
+        """Run it on a machine that works, if there is one."""
+        names = self.world.machines(Condition.WELL) or self.world.members or self.world.machines(Condition.SILENT)
+        name = min(names, key=lambda name: (name == avoid, name))
+        return self.machines[name].exec("timeout", timeout_s or DEADLINE_S * 2, "fleetctl", *arguments, timeout_s=DEADLINE_S * 4)
+
+    def write_folder(self, app, version):
+        """Return its path on the machines."""
+        folder = self.witness.folder / "units" / app.name
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir()
+        for name, text in app.files(version, self.ids).items():
+            (folder / name).write_text(text)
+        return f"/lab/units/{app.name}"
+
+    def machine_of(self, app):
+        """The name of a member that has a copy of the app; None if there is none."""
+        rows = [*self.witness.copies(), *self.witness.active(app.units, self.world.machines(Condition.HUNG, Condition.FROZEN))]
+        return min((row.machine for row in rows if self.world.app_of(row.unit) is app and row.machine in self.world.members), default=None)
+
+    def find_machine(self, word):
+        """A script names a machine as m2; as @APP, one that has this app; as -APP, one that has not; or as leader.
+        If an accident has struck that one already, another takes its place. Return None if none is left."""
+        if word == "leader":
+            leader = self.cluster.leader() if self.world.has_store and self.world.is_well else None
+            wanted = [leader.name] if leader else []
+        elif word[0] in "@-":
+            machine = self.machine_of(self.world.apps[word[1:]])
+            wanted = [name for name in reversed(MACHINES) if (name == machine) == (word[0] == "@")]
+        else:
+            wanted = [self.machines[word].name]
+        spared = [name for name in self.world.machines(Condition.WELL) if name not in self.world.drained]
+        return next((name for name in (*wanted, *reversed(MACHINES)) if name in spared), None)
+
+    def serves(self, name):
+        return self.world.is_served and name == STORE_MACHINE
+
+    def await_(self, judge):
+        """Call `judge` with the log until it raises no Broken. What breaks History ends the wait at once."""
+        deadline = max(time.time(), self.world.quiet_until) + DEADLINE_S
+        while True:
+            events = self.history.judge()
+            try:
+                return judge(events)
+            except Broken:
+                if time.time() > deadline:
+                    raise
+            time.sleep(0.3)
+
+    def join_background(self):
+        while self.background:
+            self.background.pop().join()
+
+    def check(self):
+        """Wait until the machines are as promised."""
+        self.join_background()
+        while time.time() < self.world.quiet_until:
+            self.history.judge()
+            harness.let_pass(0.3)
+        self.await_(self._judge_scene)
+        if self.world.is_well and not self.requests:
+            self.history.forget_permits()
+
+    def _judge_scene(self, events):
+        n_events = len(events)
+        scene = Scene(self.world, self.witness, events, self.fleetctl)
+        scene.judge()
+        if len(self.witness.events()) != n_events or self.witness.copies() != scene.copies:
+            raise Broken("the cluster comes to rest", self.witness.events()[-1].unit, "keeps starting and ending")
+
+    def repair(self):
+        """End all accidents."""
+        self.join_background()
+        self.history.judge()
+        while self.repairs:
+            self.repairs.pop()()
+        self.world.quiet_until = 0
+
+    def resume(self):
+        """Take back what commands have stopped, and repeat those that have failed."""
+        while self.requests:
+            self.requests.pop(0)()
+
+    def end(self, keep_in=None):
+        if keep_in:
+            with contextlib.suppress(AssertionError, OSError):
+                self._save(keep_in)
+        self.cluster.down()
+        self.join_background()
+
+    def _save(self, folder):
+        (folder / "log").write_text("".join(f"{line}\n" for line in sorted([*self.steps, *(self.witness.folder / "log").read_text().splitlines()])))
+        lists = [self.fleetctl("list-units", "--fields=unit,machine,active,sub,why"), self.fleetctl("list-unit-files", "--fields=unit,dstate,target,why")]
+        (folder / "lists").write_text("".join(result.out + result.err for result in lists) + f"{self.ids}\n")
+        self.cluster.lab.give_back()
+        (folder / "store").write_text(self.cluster.lab.call("etcdctl", "get", harness.PREFIX, "--prefix").out)
+        self.cluster.save_journals(folder)
