@@ -23,11 +23,33 @@
 
 static const char drop_in_name[] = "50-fleet-exclusive.conf";
 
-int guard_write(const char *path, uint64_t until_us) {
-        char text[32];
+/* Overwrites the spare file, and lets the two change places. What is left of a longer line does not
+ * matter to guard_read(). */
+static bool exchange(const char *path, const char *spare, const char *text) {
+        int fd = open(spare, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+        bool is_written;
 
+        if (fd < 0)
+                return false;
+        is_written = write(fd, text, strlen(text)) == (ssize_t)strlen(text);
+        (void)close(fd);
+        return is_written && renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) == 0;
+}
+
+int guard_write(const char *path, uint64_t until_us) {
+        char text[32], spare[PATH_MAX];
+        int n = snprintf(spare, sizeof(spare), "%s.spare", path), r;
+
+        if (n < 0 || (size_t)n >= sizeof(spare))
+                return -ENAMETOOLONG;
         (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", until_us);
-        return file_write(path, text, strlen(text), 0644);
+        if (exchange(path, spare, text))
+                return 0;
+
+        r = file_write(path, text, strlen(text), 0644);
+        if (r == 0)
+                (void)file_write(spare, text, strlen(text), 0644);
+        return r;
 }
 
 int guard_read(const char *path, uint64_t *ret_until_us) {

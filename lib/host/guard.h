@@ -10,8 +10,9 @@
 
 #include "lib/unit/unit-file.h"
 
-/* Let Exclusive units run until then (CLOCK_BOOTTIME, microseconds). The write is atomic. Returns
- * 0, or a negative errno, in which case the old time remains. */
+/* Let Exclusive units run until then (CLOCK_BOOTTIME, microseconds). The write is atomic. Only the
+ * first one needs free space, for this file and a spare beside it, so a full /run stops no unit.
+ * Returns 0, or a negative errno, in which case the old time remains. */
 int guard_write(const char *path, uint64_t until_us);
 
 /* Read the time. Returns 0 or a negative errno; -ENOENT if none was written since boot. */

@@ -33,6 +33,15 @@ static void write_text(const char *path, const char *text) {
         ck_assert_int_eq(fclose(file), 0);
 }
 
+static void remove_guard(const char *path) {
+        char spare[72];
+
+        (void)snprintf(spare, sizeof(spare), "%s.spare", path);
+        ck_assert_int_eq(unlink(spare), 0);
+        ck_assert_int_eq(unlink(path), 0);
+        ck_assert_int_eq(rmdir(folder), 0);
+}
+
 /* A written time can be read back; anything else is refused. */
 START_TEST(test_time) {
         static const char *const broken[] = { "", "\n", "soon\n", "12", "12 s\n", "-\n" };
@@ -52,9 +61,30 @@ START_TEST(test_time) {
                 write_text(path, broken[i]);
                 ck_assert_int_eq(guard_read(path, &us), -EBADMSG);
         }
-        ck_assert_int_eq(unlink(path), 0);
-        ck_assert_int_eq(rmdir(folder), 0);
+        remove_guard(path);
         ck_assert_int_eq(guard_write(path, 1), -ENOENT);
+}
+END_TEST
+
+/* Later times need no new file, so they can be written when /run is full. */
+START_TEST(test_time_without_space) {
+        static const uint64_t times[] = { 123456789, 5, 0, UINT64_MAX, 6 };
+        char path[64], fresh[72];
+        uint64_t us;
+
+        open_folder();
+        (void)snprintf(path, sizeof(path), "%s/guard", folder);
+        ck_assert_int_eq(guard_write(path, 1), 0);
+        /* In place of a full file system: file_write() cannot create its file. */
+        (void)snprintf(fresh, sizeof(fresh), "%s.new", path);
+        ck_assert_int_eq(mkdir(fresh, 0700), 0);
+        for (size_t i = 0; i < ELEMENTSOF(times); i++) {
+                ck_assert_int_eq(guard_write(path, times[i]), 0);
+                ck_assert_int_eq(guard_read(path, &us), 0);
+                ck_assert_uint_eq(us, times[i]);
+        }
+        ck_assert_int_eq(rmdir(fresh), 0);
+        remove_guard(path);
 }
 END_TEST
 
@@ -121,7 +151,7 @@ START_TEST(test_bind) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_time, test_bind };
+        const TTest *const tests[] = { test_time, test_time_without_space, test_bind };
 
         return tests_run("guard", tests, ELEMENTSOF(tests));
 }
