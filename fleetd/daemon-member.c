@@ -47,7 +47,7 @@ static void on_health(LoopTimer *timer) {
         (void)daemon_update_member(container_of(timer, Daemon, health));
 }
 
-/* Runs with each renewal of the lease, so that it wakes the daemon only for systemd's answer. The record
+/* Runs with each renewal of the lease, so that it does not wake the daemon. The record
  * is updated outside the presence's callback; while unhealthy each time, for the unstarted units. */
 static void check_health(Daemon *daemon) {
         const bool has_changed = host_check_health(daemon->host, daemon->config->agent_ttl_us);

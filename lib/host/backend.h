@@ -95,10 +95,14 @@ typedef struct HostVtable {
         void (*ask_end)(Host *host);
 
         /* Could a unit file be written now? Returns 0 or a negative errno. May be NULL. */
-        int (*check_writable)(const Host *host);
+        int (*check_writable)(Host *host);
 
         /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
         void (*ping)(Host *host);
+
+        /* The same at regular intervals: at less cost, and Host.pinged_us may be set only by the
+         * next call. Only called while the host is ready and no ping is unanswered. */
+        void (*watch)(Host *host);
 
         /* Ask for a reboot, and call Host.reboot_refused later if it is refused. Returns as
          * host_reboot(). Only called with Host.owns_machine. */

@@ -11,7 +11,6 @@
 
 static HostHealth judge(Host *host, uint64_t limit_us) {
         const uint64_t now_us = loop_now_us(host->loop);
-        int r;
 
         if (host_is_ready(host))
                 host->unready_us = 0;
@@ -20,12 +19,21 @@ static HostHealth judge(Host *host, uint64_t limit_us) {
         if (host_silence_us(host) >= limit_us ||
             (host->unready_us > 0 && now_us - host->unready_us >= limit_us))
                 return HOST_SILENT;
-        host_ping(host);
+        if (host->unready_us == 0 && host->pinged_us == 0 && host->vtable->watch)
+                host->vtable->watch(host);
 
-        r = host->vtable->check_writable ? host->vtable->check_writable(host) : 0;
-        if (r == 0)
+        switch (host->vtable->check_writable ? host->vtable->check_writable(host) : 0) {
+        case 0:
                 return HOST_HEALTHY;
-        return r == -ENOSPC ? HOST_FULL : HOST_UNWRITABLE;
+        case -ENOSPC:
+                return HOST_FULL;
+        case -EDQUOT:
+                return HOST_OVER_QUOTA;
+        case -EROFS:
+                return HOST_READ_ONLY;
+        default:
+                return HOST_IO_ERROR;
+        }
 }
 
 bool host_check_health(Host *host, uint64_t limit_us) {
@@ -48,7 +56,11 @@ const char *host_health_to_string(HostHealth health) {
         static const char *const texts[] = {
                 [HOST_SILENT] = "its systemd does not answer",
                 [HOST_FULL] = "it cannot write unit files, because units_directory is full",
-                [HOST_UNWRITABLE] =
+                [HOST_OVER_QUOTA] =
+                        "it cannot write unit files, because units_directory is over its quota",
+                [HOST_IO_ERROR] =
+                        "it cannot write unit files, because of I/O errors in units_directory",
+                [HOST_READ_ONLY] =
                         "it cannot write unit files, because units_directory is read-only",
         };
 

@@ -8,13 +8,15 @@
 /* What is wrong with a machine. */
 typedef enum HostHealth {
         HOST_HEALTHY,
-        HOST_SILENT,     /* the service manager does not answer, or is not connected */
-        HOST_FULL,       /* there is no space for unit files */
-        HOST_UNWRITABLE, /* they cannot be written for another reason */
+        HOST_SILENT, /* the service manager does not answer, or is not connected */
+        HOST_FULL,   /* there is no space for unit files */
+        HOST_OVER_QUOTA,
+        HOST_READ_ONLY,
+        HOST_IO_ERROR,
 } HostHealth;
 
 /* Judge the host, and ping its service manager, which may be silent for less than `limit_us`. Call it
- * several times within that limit. Writes no file. Returns whether the result has changed. */
+ * several times within that limit. Returns whether the result has changed. */
 bool host_check_health(Host *host, uint64_t limit_us);
 
 /* The result of the last check. */

@@ -7,6 +7,7 @@
 
 /* See HostVtable. */
 void systemd_ping(Host *base);
+void systemd_watch(Host *base);
 
 /* Drop the ping in flight. */
 void systemd_ping_drop(HostSystemd *host);

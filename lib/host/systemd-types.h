@@ -172,6 +172,7 @@ struct HostSystemd {
         unsigned end_step;     /* which of the calls that is */
         bool is_end_asked;     /* a host_ask_end() waits for the answer */
 
+        uint64_t quiet_ping_us;   /* when the last one was sent; 0 = systemd has spoken since */
         sd_bus_slot *ping_slot;   /* owned; the call in flight of systemd-ping.c, or NULL */
         sd_bus_slot *reboot_slot; /* the same of systemd-reboot.c */
 

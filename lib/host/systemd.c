@@ -574,7 +574,7 @@ static int host_systemd_set_stamp(Host *base, const char *name, uint64_t wall_us
         return stamp_write(container_of(base, HostSystemd, base)->use_user_manager, name, wall_us);
 }
 
-static int systemd_check_writable(const Host *base) {
+static int systemd_check_writable(Host *base) {
         return unit_directory_check(&container_of(base, HostSystemd, base)->directory);
 }
 
@@ -595,6 +595,7 @@ static const HostVtable host_systemd_vtable = {
         .ask_end = systemd_end_begin,
         .check_writable = systemd_check_writable,
         .ping = systemd_ping,
+        .watch = systemd_watch,
         .reboot = systemd_reboot,
         .close = host_systemd_close,
         .free = host_systemd_free,

@@ -34,6 +34,7 @@ enum {
 };
 
 static const char stale_mark[] = ".reload";
+static const char trial_name[] = ".trial";
 static const char temporary_suffix[] = ".new";
 
 static void fd_closep(int *fd) {
@@ -56,6 +57,7 @@ int unit_directory_init(UnitDirectory *directory, const char *path) {
                 directory->path = NULL;
                 return -ENOMEM;
         }
+        directory->n_trial_bytes = 0;
         return 0;
 }
 
@@ -169,7 +171,7 @@ static int write_file(const char *path, const char *text, size_t n_bytes) {
         return r;
 }
 
-int unit_directory_write(const UnitDirectory *directory, const char *name, const char *text,
+int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
                          size_t n_bytes) {
         char path[PATH_MAX], temporary[PATH_MAX];
         int r;
@@ -188,22 +190,41 @@ int unit_directory_write(const UnitDirectory *directory, const char *name, const
         }
         if (r >= 0 && rename(temporary, path) < 0)
                 r = -errno;
-        if (r < 0)
+        if (r < 0) {
                 (void)unlink(temporary);
+                directory->n_trial_bytes = n_bytes + 1;
+        }
         return r;
 }
 
-int unit_directory_check(const UnitDirectory *directory) {
+/* Only a write shows a quota or a failing disk, and a smaller one may succeed. */
+static int try_writing(UnitDirectory *directory) {
+        const size_t n_bytes = directory->n_trial_bytes;
+        _cleanup_(freep) char *zeros = calloc(1, n_bytes);
+        int r = zeros ? unit_directory_write(directory, trial_name, zeros, n_bytes) : -ENOMEM;
+        const bool is_lasting = r == -ENOSPC || r == -EDQUOT || r == -EROFS || r == -EIO;
+
+        (void)unit_directory_remove(directory, trial_name);
+        directory->n_trial_bytes = is_lasting ? n_bytes : 0;
+        return is_lasting ? r : 0;
+}
+
+int unit_directory_check(UnitDirectory *directory) {
         enum { UNIT_FILES = 3 }; /* its file and its drop-ins take a block and an inode each */
         struct statvfs fs;
+        int r = directory->n_trial_bytes > 0 ? try_writing(directory) : 0;
 
+        if (r < 0)
+                return r;
         if (access(directory->path, W_OK) < 0 &&
             (errno == EROFS || errno == EACCES || errno == EPERM))
                 return -EROFS;
         if (statvfs(directory->path, &fs) < 0)
                 return 0;
-        /* A file system without a limit reports a total of 0. */
-        if (fs.f_blocks > 0 && (geteuid() == 0 ? fs.f_bfree : fs.f_bavail) < UNIT_FILES)
+        /* A file system without a limit reports a total of 0. geteuid() comes last, or an idle daemon
+         * would keep more pages of libc for it. */
+        if (fs.f_blocks > 0 && fs.f_bavail < UNIT_FILES &&
+            (fs.f_bfree < UNIT_FILES || geteuid() != 0))
                 return -ENOSPC;
         return fs.f_files > 0 && fs.f_ffree < UNIT_FILES ? -ENOSPC : 0;
 }
@@ -218,7 +239,7 @@ int unit_directory_remove(const UnitDirectory *directory, const char *name) {
         return unlink(path) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-int unit_directory_set_stale(const UnitDirectory *directory, bool is_stale) {
+int unit_directory_set_stale(UnitDirectory *directory, bool is_stale) {
         char path[PATH_MAX];
         int r;
 
@@ -228,7 +249,10 @@ int unit_directory_set_stale(const UnitDirectory *directory, bool is_stale) {
         r = file_path(directory, "", stale_mark, "", path);
         if (r < 0)
                 return r;
-        return write_file(path, "", 0);
+        r = write_file(path, "", 0);
+        if (r < 0)
+                directory->n_trial_bytes = 1;
+        return r;
 }
 
 bool unit_directory_is_stale(const UnitDirectory *directory) {

@@ -11,7 +11,8 @@
 
 /* The folder. */
 typedef struct UnitDirectory {
-        char *path; /* owned; ends with a slash */
+        char *path;           /* owned; ends with a slash */
+        size_t n_trial_bytes; /* after a failed write: what unit_directory_check() tries; else 0 */
 } UnitDirectory;
 
 /* Copy the path, without touching the file system. Returns 0, -ENOMEM, or -EINVAL if the path is
@@ -42,19 +43,19 @@ int unit_directory_read(const UnitDirectory *directory, const char *name, char *
 
 /* Write a file atomically, with mode 0644. Creates the folder if it was removed. Returns 0, or a
  * negative errno, in which case nothing has changed. */
-int unit_directory_write(const UnitDirectory *directory, const char *name, const char *text,
+int unit_directory_write(UnitDirectory *directory, const char *name, const char *text,
                          size_t n_bytes);
 
-/* Find out, without writing, whether a unit could be written. Returns 0 (also if that is unknown),
- * -ENOSPC or -EROFS. */
-int unit_directory_check(const UnitDirectory *directory);
+/* Find out whether a unit could be written. Writes a file only after a write has failed, until that
+ * succeeds. Returns 0 (also if that is unknown), -ENOSPC, -EDQUOT, -EROFS or -EIO. */
+int unit_directory_check(UnitDirectory *directory);
 
 /* Remove a file; a missing one is not an error. Returns 0 or a negative errno. */
 int unit_directory_remove(const UnitDirectory *directory, const char *name);
 
 /* Set or clear the mark that says "systemd may have other content loaded than the files". It
  * outlives the daemon. Returns 0 or a negative errno. */
-int unit_directory_set_stale(const UnitDirectory *directory, bool is_stale);
+int unit_directory_set_stale(UnitDirectory *directory, bool is_stale);
 
 /* Is the mark set? */
 bool unit_directory_is_stale(const UnitDirectory *directory);

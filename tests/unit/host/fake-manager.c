@@ -370,11 +370,18 @@ static void do_get_processes(FakeSystemd *systemd, sd_bus_message *call) {
                     42, unit->n_looks++ < n_late ? "(sleep)" : "/bin/sleep 1");
 }
 
+static void do_ping(FakeSystemd *systemd, sd_bus_message *call) {
+        ck_assert(sd_bus_message_is_method_call(call, "org.freedesktop.DBus.Peer", NULL));
+        if (sd_bus_message_get_expect_reply(call))
+                fake_answer(systemd, call, "");
+}
+
 static const struct {
         const char *member;
         void (*fn)(FakeSystemd *systemd, sd_bus_message *call);
 } members[] = {
         { "Hello", do_hello },
+        { "Ping", do_ping },
         { "AddMatch", do_subscribe },
         { "Subscribe", do_subscribe },
         { "GetUnit", do_get_unit },

@@ -28,7 +28,7 @@ static void place_done(Place *place) {
         harness_remove_directory(place->top);
 }
 
-static UnitLinks install(const Place *place, const char *name, const char *lines) {
+static UnitLinks install(Place *place, const char *name, const char *lines) {
         const UnitLinks links = { &place->directory, place->links, name };
         char text[1024];
 
