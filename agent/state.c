@@ -25,6 +25,7 @@
 #include "agent/provisional.h"
 #include "agent/socket.h"
 #include "agent/timer.h"
+#include "agent/unstarted.h"
 #include "agent/wait.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
@@ -187,7 +188,7 @@ static bool state_add(Agent *agent, AgentUnit *unit) {
         RecordKey key = { .kind = RECORD_STATE, .machine = agent->machine, .unit = unit->name };
         StateRecord state;
 
-        if (!unit_has_state(unit, host_unit)) {
+        if (!unit_has_state(unit, host_unit) || agent_is_left_behind(unit, host_unit)) {
                 unit->sent_digest = 0;
                 if (unit->state_revision == 0)
                         return false;

@@ -36,6 +36,7 @@ enum {
         STEP_CALM_US = 60 * US_PER_S,   /* after this time without a retry, the back-off starts
                                             over */
         STEP_REFUSED_US = 3 * US_PER_S, /* for the leader to find a refused unit another machine */
+        STEP_WITHHELD_US = US_PER_S,    /* between checks whether a silent systemd has answered */
 };
 
 /* The end of a step */
@@ -206,13 +207,37 @@ const Refusals *agent_refused(const Agent *agent) {
         return &agent->refused;
 }
 
-/* A start is sent only for a unit whose file is there. */
+/* The unit is down, and no start is on its way. An Exclusive unit is excepted: its hold is kept until
+ * systemd has unloaded it. */
+static bool is_at_rest(const AgentUnit *unit, const HostUnit *host_unit) {
+        return !agent_is_running(host_unit->active) && !unit->may_start && !unit->hold &&
+               unit->reached != JOB_STATE_LAUNCHED && !(unit->op && op_starts(unit->op));
+}
+
 static bool is_unstarted(const AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
 
         if (!agent_row(unit) || unit->may_start)
                 return false;
-        return !host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active));
+        /* A start is sent only for a unit whose file is there. */
+        if (!host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active)))
+                return true;
+        return agent_row_starts(&unit->row) && !unit->is_kept && is_at_rest(unit, host_unit) &&
+               (unit->lacks || unit->done_generation < unit->row.generation);
+}
+
+bool agent_is_left_behind(const AgentUnit *unit, const HostUnit *host_unit) {
+        return host_health(unit->agent->host) != HOST_HEALTHY &&
+               unit->row_state == AGENT_ROW_NONE && host_unit && is_at_rest(unit, host_unit);
+}
+
+bool agent_withholds_start(AgentUnit *unit) {
+        const Host *host = unit->agent->host;
+
+        if (host_health(host) != HOST_SILENT || host_silence_us(host) == 0)
+                return false;
+        timer_set_in(unit->agent->loop, &unit->retry, STEP_WITHHELD_US);
+        return true;
 }
 
 Refusals agent_list_unstarted(const Agent *agent) {
@@ -339,6 +364,8 @@ static void on_host_done(HostRequest *request, int status, const char *why) {
                         op_fail(op, why);
                 break;
         default:
+                if (status == -ETIMEDOUT)
+                        op_note_start(op, true);
                 op_try_again(op, why ? why : strerror(-status));
         }
 }
@@ -502,6 +529,8 @@ void agent_reconsider_op(AgentUnit *unit) {
 
         if (op && op->step == AGENT_STEP_PREPARE && !preparation_is_wanted(op))
                 host_cancel(&op->request);
+        if (agent_is_left_behind(unit, host_find(unit->agent->host, unit->name)))
+                agent_mark_state(unit);
         /* The load may never end, and the unit's next machine waits for our hold. */
         if (op && op->step == AGENT_STEP_LOAD && !agent_row(unit) &&
             host_health(unit->agent->host) != HOST_HEALTHY)

@@ -1,12 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The units that an unhealthy machine offers to others. It keeps trying to start them, because the
+/* The units that an unhealthy machine offers to others. It starts them as soon as it can, because the
  * leader takes away only those that fit elsewhere. If it recovers while one is being taken away, that
  * is an ordinary move: the next machine waits until the unit has ended here (after.c). */
 
 #include "agent/agent.h"
 
-/* List the units that are scheduled here and that systemd has not got; none while the host is healthy.
+typedef struct AgentUnit AgentUnit;
+
+/* List the units that are scheduled here and that systemd was not asked to start; none while the host is healthy.
  * What exceeds REFUSALS_MAX, or the memory, is left for a later call. The caller frees the list. */
 Refusals agent_list_unstarted(const Agent *agent);
+
+/* Call before a start. While systemd is silent, has the unit try again later and returns true: a start
+ * that was sent cannot be taken back, and would keep the unit here. */
+bool agent_withholds_start(AgentUnit *unit);
+
+/* Is only the file of a unit left, which this unhealthy machine may be unable to unload? Then it has no
+ * state, for whose end its next machine would wait. `host_unit` may be NULL. */
+bool agent_is_left_behind(const AgentUnit *unit, const HostUnit *host_unit);

@@ -32,6 +32,7 @@
 #include "agent/step.h"
 #include "agent/timer.h"
 #include "agent/tries.h"
+#include "agent/unstarted.h"
 #include "agent/wait.h"
 #include "lib/unit/quadlet.h"
 
@@ -203,7 +204,8 @@ static void unit_decide(AgentUnit *unit) {
                 return;
         }
         agent_wait_end(unit);
-        if (agent_needs_wait(unit, step == AGENT_STEP_START))
+        if (agent_needs_wait(unit, step == AGENT_STEP_START) ||
+            (step == AGENT_STEP_START && agent_withholds_start(unit)))
                 return;
         step = agent_job_step(unit, agent_timer_step(unit, agent_socket_step(unit, step)));
         if (step != AGENT_STEP_NONE)

@@ -3,7 +3,7 @@ engine_options = get_option('optimization') == 's' ? ['optimization=2'] : []
 
 # What decides where units run. It does no I/O, and fleetctl predicts placement with it.
 placement = static_library('placement', 'candidates.c', 'cluster.c', 'cluster-apply.c', 'cluster-present.c', 'cluster-wishes.c',
-  'fit.c', 'home.c', 'layout.c', 'placement.c', 'ranking.c', 'room.c', 'why.c',
+  'fit.c', 'home.c', 'layout.c', 'movable.c', 'placement.c', 'ranking.c', 'room.c', 'target.c', 'why.c',
   override_options: engine_options,
   link_with: [base, unit, model],
   include_directories: root)
@@ -13,7 +13,7 @@ if not get_option('daemon')
 endif
 
 engine = static_library('engine', 'balance.c', 'brake.c', 'catch-up.c', 'census.c', 'commit.c', 'compact.c', 'election.c', 'engine.c', 'evict.c', 'failover.c', 'gone.c',
-  'holds.c', 'kept.c', 'left.c', 'movable.c', 'moves.c', 'order.c', 'orders.c', 'pulse.c', 'roll.c', 'sweep.c', 'target.c',
+  'holds.c', 'kept.c', 'left.c', 'moves.c', 'order.c', 'orders.c', 'pulse.c', 'roll.c', 'sweep.c',
   override_options: engine_options,
   link_with: [placement, base, loop, unit, model, store, registry],
   include_directories: root)

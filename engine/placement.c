@@ -20,6 +20,7 @@
  * only after the verdict, or a delay (engine/failover.h).
  *
  * An unhealthy machine is the last resort: a unit waits there only while no other machine fits.
+ * Units that MachineOf ties together leave it as a group, and only if none of them was started there.
  *
  * Reasons are written at the end of the round, from its result.
  */
@@ -33,6 +34,7 @@
 #include "engine/cluster-wishes.h"
 #include "engine/fit.h"
 #include "engine/layout.h"
+#include "engine/target.h"
 #include "engine/why.h"
 
 /* One round. */
@@ -422,15 +424,47 @@ static ClusterMachine *last_resort(Cluster *cluster, const ClusterUnit *unit) {
         return best;
 }
 
+/* A unit that is only loaded, such as the service of a timer, goes along with the others. */
+static bool group_is_unstarted(const Group *group) {
+        for (size_t i = 0; i < group->n_units; i++)
+                if (group->units[i]->record.desired == JOB_STATE_LAUNCHED &&
+                    !fit_avoids(group->units[i], group->machine))
+                        return false;
+        return !group->why_broken;
+}
+
+/* Takes the unit's group off its unhealthy machine, or leaves the unit waiting there. */
+static int place_group(Round *round, ClusterUnit *unit, const Group *group) {
+        ClusterMachine *machine = NULL;
+        int r = 0;
+
+        if (group_is_unstarted(group))
+                r = target_find_away(&round->candidates, group, &(StrList){ 0 }, &machine);
+        if (r == 0 && !machine) {
+                r = place_on(round->cluster, unit, group->machine);
+                cluster_set_waiting(round->cluster, unit, true);
+        }
+        for (size_t i = 0; r == 0 && machine && i < group->n_units; i++)
+                r = place_on(round->cluster, group->units[i], machine);
+        return r;
+}
+
 static int place_single(Round *round, ClusterUnit *unit) {
         Cluster *cluster = round->cluster;
         ClusterMachine *machine;
         ClusterRow *current;
         int r = 0;
 
-        /* Already placed, together with another unit of its group. */
-        if (is_placed(unit) && !fit_avoids(unit, current_row(unit)->machine))
-                return 0;
+        if (is_placed(unit)) {
+                Group group;
+
+                /* Already placed, together with another unit of its group. */
+                if (!fit_avoids(unit, current_row(unit)->machine))
+                        return 0;
+                group_gather(&group, cluster, current_row(unit));
+                if (group.n_units > 1 || group.why_broken)
+                        return place_group(round, unit, &group);
+        }
 
         machine = place_to_stay(cluster, unit);
         if (!machine)

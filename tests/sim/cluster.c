@@ -9,7 +9,9 @@
 #include <unistd.h>
 
 #include "agent/lease-file.h"
+#include "agent/unstarted.h"
 #include "lib/base/log.h"
+#include "lib/host/health.h"
 
 static void on_up(int64_t lease, int64_t revision, void *userdata) {
         SimMachine *machine = userdata;
@@ -65,6 +67,7 @@ static MachineRecord machine_record(SimMachine *machine) {
                                  .version = version,
                                  .level = LEVEL_CURRENT,
                                  .refused = *agent_refused(machine->agent),
+                                 .unhealthy = host_health_to_string(host_health(machine->host)),
                                  .is_leaving = machine->is_leaving };
 
         if (machine->metadata)
@@ -95,12 +98,21 @@ static void machine_join(SimMachine *machine, Registry *registry) {
 static void machine_update(SimMachine *machine) {
         MachineRecord record = machine_record(machine);
 
+        record.unstarted = agent_list_unstarted(machine->agent);
         ck_assert_int_eq(presence_update(machine->presence, &record, machine->ttl_s * US_PER_S), 0);
+        refusals_done(&record.unstarted);
         metadata_done(&record.metadata);
 }
 
 static void on_refused(void *userdata) {
         machine_update(userdata);
+}
+
+void sim_check_health(Sim *sim, size_t i) {
+        SimMachine *machine = &sim->machines[i];
+
+        (void)host_check_health(machine->host, machine->ttl_s * US_PER_S);
+        machine_update(machine);
 }
 
 void sim_start(Sim *sim, size_t i) {

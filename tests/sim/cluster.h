@@ -84,6 +84,9 @@ void sim_leave(Sim *sim, size_t i);
 /* Have the daemon, if it runs, read its configuration again (SIGHUP). */
 void sim_reload(Sim *sim, size_t i);
 
+/* Have the daemon judge its host and update its record, as the real one does with each renewal. */
+void sim_check_health(Sim *sim, size_t i);
+
 /* Change the address that the daemon reports to the cluster, at once or when it next starts. */
 void sim_set_address(Sim *sim, size_t i, const char *address);
 
