@@ -46,7 +46,8 @@ static Event of_value(const Record *record) {
         case RECORD_MACHINE:
                 return (Event){ .kind = record->machine.is_leaving ? EVENT_LEAVING : EVENT_MEMBER,
                                 .hostname = record->machine.hostname,
-                                .address = record->machine.address };
+                                .address = record->machine.address,
+                                .why = record->machine.unhealthy };
         case RECORD_REBOOT:
                 return (Event){ .kind = record->reboot.stage == REBOOT_DUE ? EVENT_REBOOTING
                                                                            : EVENT_UNKNOWN,

@@ -113,7 +113,10 @@ static int machines_add(MachinesCall *machines, const Record *record) {
         machine->is_leaving = record->machine.is_leaving;
         if (record->machine.address)
                 machine->primary_ip = strdup(record->machine.address);
+        if (record->machine.unhealthy)
+                machine->unhealthy = strdup(record->machine.unhealthy);
         if (!machine->id || (record->machine.address && !machine->primary_ip) ||
+            (record->machine.unhealthy && !machine->unhealthy) ||
             metadata_copy(&record->machine.metadata, &machine->metadata) < 0)
                 return -ENOMEM;
         return machines->wants_facts ? add_facts(machine, &record->machine) : 0;

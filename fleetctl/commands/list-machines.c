@@ -12,6 +12,7 @@
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/output.h"
+#include "fleetctl/print/text.h"
 
 enum { REMARK_MAX_BYTES = 1024 * 1024 };
 
@@ -102,7 +103,7 @@ static int append_metadata(Buf *cell, const void *row, const void *context) {
         return append_pairs(cell, &((const Machine *)row)->metadata);
 }
 
-/* "leaving", "drained", or since when the machine is missing; empty for any other machine. */
+/* Since when the machine is missing, or the first of "leaving", "drained" and "unhealthy" that applies. */
 static int append_state(Buf *cell, const void *row, const void *context) {
         const Machine *machine = row;
 
@@ -111,7 +112,9 @@ static int append_state(Buf *cell, const void *row, const void *context) {
                 return append_since(cell, machine->missing_since_s);
         if (machine->is_leaving)
                 return listing_append_text(cell, "leaving");
-        return listing_append_text(cell, machine->is_drained ? "drained" : NULL);
+        if (machine->is_drained)
+                return listing_append_text(cell, "drained");
+        return listing_append_text(cell, machine->unhealthy ? "unhealthy" : NULL);
 }
 
 static const char *tell(const void *row, const char **ret_name) {
@@ -174,6 +177,24 @@ static void tell_drained(const Page *page, bool full) {
         (void)fprintf(stderr, "\nDrained, until fleetctl undrain:%s\n", ids.data);
 }
 
+static void remark(const Page *page, bool full) {
+        const char *gap = "\n";
+
+        tell_drained(page, full);
+        (void)fflush(stdout);
+        for (size_t i = 0; i < page->n_machines; i++) {
+                const Machine *machine = &page->machines[i];
+                _cleanup_(buf_done) Buf line = buf_make(REMARK_MAX_BYTES);
+
+                if (!machine->unhealthy || label_append_id(&line, machine->id, full) < 0 ||
+                    buf_append_string(&line, " is unhealthy: ") < 0 ||
+                    text_append_flat(&line, machine->unhealthy) < 0)
+                        continue;
+                (void)fprintf(stderr, "%s%s\n", gap, line.data);
+                gap = "";
+        }
+}
+
 static bool keeps(const Filter *filter, const void *row) {
         return filter_keeps_machine(filter, row);
 }
@@ -197,7 +218,7 @@ static int run(Cli *cli) {
                 .states_column = "units",
                 .keeps = keeps,
                 .tell = tell,
-                .remark = tell_drained,
+                .remark = remark,
                 .complain = complain,
         };
 
@@ -242,7 +263,7 @@ const Command cmd_list_machines = {
                        "that keep their units (see evict) are not in the table but\n"
                        "reported on stderr. They are in the list with -o json, marked by\n"
                        "missingSince, and with the column state, which also shows\n"
-                       "\"leaving\" and \"drained\".\n",
+                       "\"leaving\", \"drained\" and \"unhealthy\".\n",
         .flags = &flags,
         .args = COMMAND_ARGS_MACHINES,
         .max_args = COMMAND_ARGS_ANY,

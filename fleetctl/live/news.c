@@ -63,7 +63,9 @@ static const char *why_moved_from(const Picture *picture, const char *machine, c
                 return state && verdict_of_state(picture, state).health == GROUP_FAILING
                                ? "could not run it"
                                : "had more than its share";
-        return known->kind == EVENT_LEAVING ? "is leaving" : "no longer fits";
+        if (known->kind == EVENT_LEAVING)
+                return "is leaving";
+        return known->why ? "is unhealthy" : "no longer fits";
 }
 
 static int tell_placement(const Picture *picture, const Event *event, News *news) {
@@ -111,9 +113,15 @@ static int tell_removed(const Picture *picture, const Event *event, News *news) 
 
 static int tell_machine(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_MACHINES, NULL, event->machine);
+        const bool is_same_kind = before && before->kind == event->kind;
 
-        if (before && before->kind == event->kind)
+        if (is_same_kind && (!picture_has_machine(picture, event->machine) ||
+                             streq_optional(before->why, event->why)))
                 return 0;
+        if (event->why && (is_same_kind || event->kind == EVENT_MEMBER))
+                return say(news, GROUP_FAILING, "is unhealthy: %s", event->why);
+        if (is_same_kind)
+                return say(news, GROUP_ACTIVE, "is healthy again");
         if (event->kind == EVENT_MEMBER)
                 return say(news, GROUP_ACTIVE, before ? "is back" : "has joined");
         if (event->kind == EVENT_LEAVING)

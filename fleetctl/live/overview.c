@@ -156,7 +156,23 @@ static void select_news(Overview *overview, const Live *live, const char *match)
                         overview->news[overview->n_news++] = news;
 }
 
+/* Returns one of them, and their number. */
+static const Event *find_unhealthy(const Picture *picture, size_t *ret_n) {
+        const Event *event = NULL, *found = NULL;
+
+        *ret_n = 0;
+        while ((event = picture_next(picture, PICTURE_MACHINES, event))) {
+                if (!event->why || !picture_has_machine(picture, event->machine))
+                        continue;
+                found = event;
+                (*ret_n)++;
+        }
+        return found;
+}
+
 static void find_alarm(const Live *live, Diag *alarm) {
+        size_t n_unhealthy;
+        const Event *unhealthy = find_unhealthy(&live->picture, &n_unhealthy);
         const Event *retained = picture_next(&live->picture, PICTURE_RETAINED, NULL);
 
         if (live->feed.state == FEED_LOST)
@@ -174,6 +190,13 @@ static void find_alarm(const Live *live, Diag *alarm) {
         else if (!picture_next(&live->picture, PICTURE_LEADER, NULL))
                 (void)diag_set(alarm, 0,
                                "No machine leads, so no unit is placed. See: fleetctl doctor");
+        else if (n_unhealthy > 1)
+                (void)diag_set(alarm, 0, "%zu machines are unhealthy. See: fleetctl doctor",
+                               n_unhealthy);
+        else if (unhealthy)
+                (void)diag_set(alarm, 0, "%s is unhealthy: %s. See: fleetctl doctor",
+                               picture_machine_name(&live->picture, unhealthy->machine),
+                               unhealthy->why);
 }
 
 int overview_make(const Live *live, const char *match, Overview *ret_overview) {

@@ -99,6 +99,8 @@ Verdict verdict_of_machine(const Picture *picture, const Event *machine) {
 
         if (machine->kind == EVENT_GONE)
                 return (Verdict){ GROUP_FAILING, "lost" };
+        if (machine->why)
+                return (Verdict){ GROUP_FAILING, "unhealthy", machine->why };
         if (machine->kind == EVENT_LEAVING)
                 return (Verdict){ GROUP_UNSETTLED, "leaving" };
         if (picture_find(picture, PICTURE_DRAINS, NULL, machine->machine))

@@ -21,6 +21,7 @@ static int add_machine(Cluster *cluster, const Machine *machine) {
                 .machine = { .metadata = machine->metadata,
                              .facts = machine->facts,
                              .level = machine->has_level ? machine->level : LEVEL_CURRENT,
+                             .unhealthy = machine->unhealthy,
                              .is_leaving = machine->is_leaving },
         };
         const Record drain = { .key = { .kind = RECORD_ORDER,

@@ -35,7 +35,7 @@ typedef enum EventKind {
         EVENT_STATE,    /* of the unit on the machine */
         EVENT_FINISHED, /* the unit is a job, and has ended well */
         EVENT_REMOVED,  /* the machine reports the unit no more */
-        EVENT_MEMBER,   /* the machine has joined, or its record has changed */
+        EVENT_MEMBER, /* the machine has joined, or its record has changed; `why` it is unhealthy */
         EVENT_LEAVING,
         EVENT_GONE,
         EVENT_EVICTED,

@@ -20,6 +20,7 @@ void machine_done(Machine *machine) {
         free_text(machine->primary_ip);
         free_text(machine->api);
         free_text(machine->version);
+        free_text(machine->unhealthy);
         metadata_done(&machine->metadata);
         metadata_done(&machine->facts);
         *machine = (Machine){ 0 };
@@ -42,6 +43,7 @@ static void machine_write(const Machine *machine, JsonOut *out) {
         if (machine->missing_since_s > 0)
                 json_out_number(out, "missingSince", machine->missing_since_s);
         json_out_string(out, "primaryIP", machine->primary_ip);
+        json_out_string(out, "unhealthy", machine->unhealthy);
         json_out_string(out, "version", machine->version);
         json_out_close(out, '}');
 }
@@ -70,6 +72,8 @@ static int machine_read(const json_t *object, Machine *machine, Diag *diag) {
                 r = json_in_get_string(object, "primaryIP", &machine->primary_ip, diag);
         if (r == 0)
                 r = json_in_get_string(object, "api", &machine->api, diag);
+        if (r == 0)
+                r = json_in_get_string(object, "unhealthy", &machine->unhealthy, diag);
         if (r == 0)
                 r = json_in_get_string(object, "version", &machine->version, diag);
         return r;

@@ -80,6 +80,7 @@ typedef struct Machine {
         const char *primary_ip; /* or NULL */
         const char *api;        /* our addition ("api"): URL of its API by TLS, or NULL */
         const char *version;    /* our addition ("version"): of its fleetd, or NULL */
+        const char *unhealthy;  /* our addition ("unhealthy"): why it cannot start units, or NULL */
         Metadata metadata;      /* configured metadata merged with that set over the API */
         Metadata facts;         /* our addition ("facts"): metadata that nobody had to set */
         FeatureLevel level;     /* our addition ("level"), with the facts: that of its fleetd... */

@@ -65,6 +65,8 @@ class Hangs(ClusterTest):
             let_pass(3 * self.cluster.ttl_s)
             self.assert_nothing_happened()
             self.assertEqual(self.unhealthy(), "its systemd does not answer")
+            other = next(machine for machine in self.cluster.machines if machine is not self.machine)
+            self.assertIn("is unhealthy: its systemd does not answer", other.fleetctl("top").out)
         finally:
             os.kill(init, signal.SIGCONT)
         wait_for(lambda: not self.unhealthy(), what="it is healthy again")

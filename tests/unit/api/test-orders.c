@@ -51,11 +51,12 @@ END_TEST
 START_TEST(test_drained_machines_are_listed) {
         Fixture *f = with_a_machine();
 
-        put(f, "/fleet/machine/m2", "{}");
+        put(f, "/fleet/machine/m2", "{\"unhealthy\":\"full\"}");
         expect(f, "PUT", "/fleet/v1/rebalance/auto", NULL, 204, "");
         expect(f, "PUT", drain, NULL, 204, "");
         expect(f, "GET", "/fleet/v1/machines", NULL, 200,
-               "{\"machines\":[{\"drained\":true,\"id\":\"m1\"},{\"id\":\"m2\"}]}");
+               "{\"machines\":[{\"drained\":true,\"id\":\"m1\"},{\"id\":\"m2\",\"unhealthy\":"
+               "\"full\"}]}");
         put(f, "/fleet/machine/m1", NULL);
         expect(f, "PUT", drain, NULL, 204, "");
         expect(f, "GET", "/fleet/v1/drains", NULL, 200,

@@ -117,6 +117,39 @@ START_TEST(test_news_and_verdicts_of_a_life) {
 }
 END_TEST
 
+START_TEST(test_an_unhealthy_machine_raises_the_alarm) {
+        static const struct {
+                Event event;
+                const char *news, *word, *alarm;
+        } steps[] = {
+                { { EVENT_MEMBER, .machine = "2", .hostname = "elm", .why = "it is full" },
+                  "is unhealthy: it is full",
+                  "unhealthy",
+                  "elm is unhealthy: it is full. See: fleetctl doctor" },
+                { { EVENT_MEMBER, .machine = "1", .hostname = "ash", .why = "it hangs" },
+                  "is unhealthy: it hangs",
+                  "unhealthy",
+                  "2 machines are unhealthy. See: fleetctl doctor" },
+                { { EVENT_MEMBER, .machine = "1", .hostname = "ash" },
+                  "is healthy again",
+                  "unhealthy",
+                  "elm is unhealthy: it is full. See: fleetctl doctor" },
+                { { EVENT_GONE, .machine = "2" }, "is lost", "lost", "" },
+        };
+        _cleanup_(live_done) Live live = cluster();
+
+        for (size_t i = 0; i < ELEMENTSOF(steps); i++) {
+                _cleanup_(overview_done) Overview overview = { 0 };
+
+                happen(&live, steps[i].event);
+                ck_assert_str_eq(live_news(&live, 0)->text, steps[i].news);
+                ck_assert_int_eq(overview_make(&live, "", &overview), 0);
+                ck_assert_str_eq(overview.machines[0].verdict.word, steps[i].word);
+                ck_assert_str_eq(overview.alarm.message, steps[i].alarm);
+        }
+}
+END_TEST
+
 /* Units u1 and so on, of which the last has failed on the second machine. */
 static Live crowded(unsigned n_units) {
         Live live = cluster();
@@ -227,7 +260,8 @@ START_TEST(test_a_feed_resumes_or_starts_over) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_news_and_verdicts_of_a_life, test_keys_of_top,
+        const TTest *const tests[] = { test_news_and_verdicts_of_a_life,
+                                       test_an_unhealthy_machine_raises_the_alarm, test_keys_of_top,
                                        test_a_crowded_page_keeps_its_failures,
                                        test_a_feed_resumes_or_starts_over };
 

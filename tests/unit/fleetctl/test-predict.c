@@ -90,7 +90,7 @@ static int predict(Lists *lists) {
 typedef struct Situation {
         const char *what;
         /* m1, m2, ...: "k=v,k=v" are facts, or after "=" metadata. A first "D" is drained, "L"
-         * leaving, "M" missing. */
+         * leaving, "M" missing, "U" unhealthy. */
         const char *machines[MACHINES_MAX];
         /* `options` are lines of [X-Fleet]; NULL = damaged. With "*" before it, the machine is that
          * of a state. */
@@ -135,6 +135,13 @@ static const Situation situations[] = {
           { { "a.service", "Memory=1G" },
             { "b.service", "", "m1: is drained" },
             { "g.service", "Global=true" } } },
+        { "an unhealthy machine is the last resort",
+          { "Umemory=8192", G2 },
+          { { 0 } },
+          { { "a.service", "Memory=2G" },
+            { "b.service", "MachineID=m1" },
+            { "c.service", "MachineID=m2\nMemory=1G",
+              "m2: Memory=1G wanted, has 0M left of 2G; and 1 more: MachineID=m2" } } },
         { "leaving",
           { "L" G2 },
           { { 0 } },
@@ -268,11 +275,12 @@ static void list_situation(Lists *lists, const Situation *s) {
         for (size_t i = 0; i < MACHINES_MAX && s->machines[i]; i++) {
                 const char *text = s->machines[i], id[] = { 'm', (char)('1' + i), 0 };
                 Machine *machine = list_machine(lists, id,
-                                                *text == '=' ? "" : text + strspn(text, "DLM"));
+                                                *text == '=' ? "" : text + strspn(text, "DLMU"));
 
                 machine->is_drained = *text == 'D';
                 machine->is_leaving = *text == 'L';
                 machine->missing_since_s = *text == 'M';
+                machine->unhealthy = *text == 'U' ? strdup("it hangs") : NULL;
                 if (*text == '=')
                         ck_assert_int_eq(metadata_parse(text + 1, &machine->metadata, NULL), 0);
         }
