@@ -202,6 +202,9 @@ static bool keeps(const Filter *filter, const void *row) {
 static int complain(int error, const Diag *diag) {
         (void)cli_fail("Error retrieving list of active machines from fleet API (%s)",
                        diag->message[0] ? diag->message : strerror(-error));
+        /* fleet 1.0 adds these lines to every error, but any other one rules them out. */
+        if (!strstr(diag->message, "unable to communicate with etcd"))
+                return EXIT_FAILED;
         (void)cli_fail("Possible issues:");
         (void)cli_fail("  etcd is unhealthy and/or lost quorum");
         return cli_fail("  connection cannot be established to any etcd servers");

@@ -1293,6 +1293,9 @@ class Lists(CommandTest):
                    err="Error retrieving list of active machines from fleet API (%s)\nPossible issues:\n"
                        "  etcd is unhealthy and/or lost quorum\n"
                        "  connection cannot be established to any etcd servers\n" % cause)
+        done = self.run_raw("--endpoint=unix://%s/none.sock" % self.directory, "list-machines")
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, r"\AError retrieving list of active machines from fleet API \(.*no such socket.*\)\n\Z")
 
     def test_full_disk(self):
         """The command fails if its output cannot be written."""
