@@ -231,14 +231,14 @@ static void judge_row(Judge *judge, const CheckupView *view, const CheckupRow *r
         else if (state->why)
                 judge_find(judge, name, "mend the cause, then fleetctl start it again",
                            "on machine %s: %s", id, state->why);
-        else if (streq_optional(state->waits, health_why_differs))
+        else if (state->is_differing)
                 judge_find(judge, name,
                            /* A restart would launch a unit that is only loaded. */
                            row->row.desired == JOB_STATE_LAUNCHED
                                    ? "fleetctl apply the content that you want, or fleetctl "
                                      "restart it to get the store's"
                                    : "fleetctl apply the content that you want",
-                           "on machine %s: %s", id, state->waits);
+                           "on machine %s: %s", id, health_why_differs);
         else if (state->waits)
                 judge_find(judge, name, NULL, "machine %s waits: %s", id, state->waits);
         else if (state->generation != row->row.generation)

@@ -394,6 +394,7 @@ static int state_copy(const StateRecord *from, StateRecord *to) {
 
         to->generation = from->generation;
         to->state = from->state;
+        to->is_differing = from->is_differing;
         memcpy(to->hash, from->hash, sizeof(to->hash));
         r = copy_text(&to->load, from->load);
         if (r == 0)

@@ -25,7 +25,8 @@ static Event of_state(const StateRecord *state) {
                         .generation = state->generation,
                         .why = state->why,
                         .waits = state->waits,
-                        .fell = state->fell };
+                        .fell = state->fell,
+                        .is_differing = state->is_differing };
 }
 
 static Event of_value(const Record *record) {

@@ -174,5 +174,6 @@ UnitState list_state_of(const Record *record) {
                 .sub = record->state.sub,
                 .why = state_record_reason(&record->state),
                 .fell = record->state.fell,
+                .is_differing = record->state.is_differing,
         };
 }

@@ -103,6 +103,8 @@ static int take_state(WaitUnit *unit, const Record *record) {
                             .state = record->state.state,
                             .is_stuck = record->state.is_stuck,
                             .is_provisional = record->state.is_provisional };
+        /* That a unit differs holds up no request: the next one settles it. */
+        const char *waits = record->state.is_differing ? NULL : record->state.waits;
         WaitState *states;
 
         unit_drop_state(unit, record->key.machine);
@@ -116,11 +118,11 @@ static int take_state(WaitUnit *unit, const Record *record) {
                 return -ENOMEM;
         unit->states = states;
         if (!copy_string(record->key.machine, &state.machine) ||
-            (!record->is_bad && (!copy_string(record->state.active, &state.active) ||
-                                 !copy_string(record->state.sub, &state.sub) ||
-                                 !copy_string(record->state.waits, &state.waits) ||
-                                 !copy_string(record->state.why, &state.why) ||
-                                 !copy_string(record->state.fell, &state.fell)))) {
+            (!record->is_bad &&
+             (!copy_string(record->state.active, &state.active) ||
+              !copy_string(record->state.sub, &state.sub) || !copy_string(waits, &state.waits) ||
+              !copy_string(record->state.why, &state.why) ||
+              !copy_string(record->state.fell, &state.fell)))) {
                 state_done(&state);
                 return -ENOMEM;
         }

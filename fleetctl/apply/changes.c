@@ -164,7 +164,7 @@ static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         for (const UnitState *state = states; state < states + n_states; state++) {
                 Change *change = &changes->items[i];
 
-                if (!unit_state_differs(state) && !health_is_failing(change_health(change, state)))
+                if (!state->is_differing && !health_is_failing(change_health(change, state)))
                         continue;
                 if (change->machine) {
                         Change *items = reallocarray(changes->items, changes->n_items + 2,

@@ -161,7 +161,7 @@ static int explain_copies(Unit *unit, const Page *page) {
         char *why;
 
         for (size_t i = 0; i < n_states; i++)
-                n_differing += unit_state_differs(&states[i]);
+                n_differing += states[i].is_differing;
         if (n_differing == 0)
                 return 0;
         if (asprintf(&why, "on %zu of %zu machines, %s", n_differing, n_states,

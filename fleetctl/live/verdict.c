@@ -38,8 +38,6 @@ static Verdict verdict_of_end(const Picture *picture, const Event *request, cons
 }
 
 static Verdict verdict_of_up(const Event *state, HealthVerdict judged) {
-        if (streq_optional(state->waits, health_why_differs))
-                return (Verdict){ GROUP_FAILING, "differs", state->waits };
         if (state->waits)
                 return (Verdict){ GROUP_UNSETTLED, "waiting", state->waits };
         if (!streq(state->active, "active"))
@@ -57,6 +55,8 @@ Verdict verdict_of_state(const Picture *picture, const Event *state) {
                                      .fell = state->fell };
         HealthVerdict judged = health_judge(&record, expectation_of(picture, request, state));
 
+        if (state->is_differing && !health_is_failing(judged.health))
+                return (Verdict){ GROUP_FAILING, "differs", health_why_differs };
         switch (judged.health) {
         case HEALTH_FAILED:
                 return (Verdict){ GROUP_FAILING, "failed",

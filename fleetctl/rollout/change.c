@@ -205,7 +205,7 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         change->is_unconfirmed = listed && listed->healthy_ms > 0;
         change->has_state = best;
         for (size_t i = 0; i < n_states; i++)
-                change->differs |= unit_state_differs(&states[i]) &&
+                change->differs |= states[i].is_differing &&
                                    !streq_optional(states[i].hash, change->becomes);
         change->health = best                            ? change_health(change, best)
                          : expectation == EXPECT_NOTHING ? HEALTH_IDLE

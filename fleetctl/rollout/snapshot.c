@@ -91,14 +91,10 @@ const UnitState *states_find(const Page *states, const char *name, const char *m
         return &states->states[i];
 }
 
-bool unit_state_differs(const UnitState *state) {
-        return streq_optional(state->why, health_why_differs);
-}
-
 HealthVerdict unit_state_health(const UnitState *state, Expectation expectation) {
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
-                                     .why = unit_state_differs(state) ? NULL : state->why,
+                                     .why = state->is_differing ? NULL : state->why,
                                      .fell = state->fell };
 
         return health_judge(&record, expectation);

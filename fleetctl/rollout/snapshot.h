@@ -32,9 +32,6 @@ const UnitState *states_of_unit(const Page *states, const char *name, size_t *re
  * unit has two while it moves. Returns NULL if there is none. */
 const UnitState *states_find(const Page *states, const char *name, const char *machine);
 
-/* Does the copy run later content than the store has, because that was restored? */
-bool unit_state_differs(const UnitState *state);
-
 /* Ask health_judge() about a state from the API. */
 HealthVerdict unit_state_health(const UnitState *state, Expectation expectation);
 

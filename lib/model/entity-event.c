@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "lib/model/health.h"
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
 
@@ -57,6 +58,7 @@ static const Member members[] = {
         { "atMs", MEMBER_NUMBER, offsetof(Event, at_ms) },
         { "by", MEMBER_STRING, offsetof(Event, by) },
         { "desiredState", MEMBER_STRING, offsetof(Event, desired) },
+        { "differs", MEMBER_BOOL, offsetof(Event, is_differing) },
         { "event", MEMBER_KIND, offsetof(Event, kind) },
         { "fell", MEMBER_STRING, offsetof(Event, fell) },
         { "generation", MEMBER_NUMBER, offsetof(Event, generation) },
@@ -150,6 +152,7 @@ int event_decode(const char *json, size_t n_bytes, Event *ret_event, Diag *diag)
         if (event.revision == 0)
                 return diag_set(diag, -EBADMSG, "the event lacks \"revision\"");
 
+        event.is_differing |= health_reason_is_differs(event.waits);
         *ret_event = event;
         event = (Event){ 0 };
         return 0;

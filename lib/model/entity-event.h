@@ -59,6 +59,7 @@ typedef struct Event {
         bool is_restart;
         bool is_ordered;    /* the unit is placed for a drain or a rebalance */
         bool is_store_full; /* MARK, PRESENT: now, not at `revision` */
+        bool is_differing;  /* STATE: as in StateRecord */
         const char *unit;
         const char *machine;
         const char *hostname;

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/model/entity-json.h"
+#include "lib/model/health.h"
 #include "lib/model/json-in.h"
 
 static const struct {
@@ -45,6 +46,7 @@ void unit_state_write(const UnitState *state, const UnitState *before, JsonOut *
         for (size_t i = 0; i < ELEMENTSOF(members); i++)
                 if (!streq(member_text(state, i), member_text(before, i)))
                         json_out_any_string(out, members[i].key, member_text(state, i));
+        json_out_true(out, "differs", state->is_differing);
         json_out_close(out, '}');
 }
 
@@ -70,5 +72,8 @@ int unit_state_read(const json_t *object, const UnitState *before, UnitState *st
                 } else
                         r = json_in_get_string(object, members[i].key, slot, diag);
         }
+        if (r == 0)
+                r = json_in_get_bool(object, "differs", &state->is_differing, diag);
+        state->is_differing |= health_reason_is_differs(state->why);
         return r;
 }

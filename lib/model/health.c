@@ -7,6 +7,10 @@
 const char health_why_silent[] = "it was started, but its machine has not answered since";
 const char health_why_differs[] = "its running content differs from that of the restored store";
 
+bool health_reason_is_differs(const char *reason) {
+        return streq_optional(reason, health_why_differs);
+}
+
 static bool is_watched(Expectation expectation) {
         return expectation == EXPECT_STABLE || expectation == EXPECT_RUNNING;
 }

@@ -13,9 +13,12 @@ enum { HEALTH_OVERDUE_MS = 5000 }; /* a copy has failed if it is provisional for
 /* The reason then. */
 extern const char health_why_silent[];
 
-/* What a copy waits with (`waits`) if it runs later content than a restored store has. Daemons and clients
- * recognise it by this text, which therefore must not change. */
+/* The `waits` of a state with `is_differing`. Earlier daemons and clients have only this text, which
+ * therefore must not change. */
 extern const char health_why_differs[];
+
+/* Is this reason, which may be NULL, that text? For decoders; all other code asks `is_differing`. */
+bool health_reason_is_differs(const char *reason);
 
 /* What the copy is meant to do. */
 typedef enum Expectation {

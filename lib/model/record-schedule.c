@@ -7,6 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "lib/model/health.h"
 #include "lib/model/json-in.h"
 #include "lib/model/json-out.h"
 #include "lib/model/record.h"
@@ -243,6 +244,7 @@ int state_record_encode(const StateRecord *record, char **ret_json) {
 
         json_out_open(&out, '{');
         json_out_string(&out, "active", record->active);
+        json_out_true(&out, "differs", record->is_differing);
         json_out_string(&out, "fell", record->fell);
         json_out_number(&out, "generation", record->generation);
         json_out_string(&out, "hash", record->hash);
@@ -281,6 +283,9 @@ static int state_record_read(const json_t *root, StateRecord *record, Diag *diag
                 r = json_in_get_bool(root, "stuck", &record->is_stuck, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "provisional", &record->is_provisional, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "differs", &record->is_differing, diag);
+        record->is_differing |= health_reason_is_differs(record->waits);
         return r;
 }
 

@@ -356,7 +356,8 @@ class OldStore(PromiseTest):
 
         home.fleetctl("restart", "--healthy-for=1", "web@1.service", "web@2.service").ok()
         assert_in_turns(take_starts(), {"web@": 2})
-        home.fleetctl("apply", "--healthy-for=1", "/root/app").ok()
+        applied = home.fleetctl("apply", "--healthy-for=1", "/root/app")
+        self.assertNotIn("content differs", applied.ok() + applied.err, "that holds up no request")
         assert_in_turns(take_starts(), {"glob": n, "echo": n})
         self.assertIn("Nothing to do", home.fleetctl("plan", "/root/app").ok())
         self.assertNotIn("differs", home.fleetctl("doctor").out)

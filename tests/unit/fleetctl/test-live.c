@@ -259,9 +259,24 @@ START_TEST(test_a_feed_resumes_or_starts_over) {
 }
 END_TEST
 
+/* doctor has a problem with it, also while it is a run in progress. */
+START_TEST(test_a_differing_run_is_failing) {
+        Live live = cluster();
+        Event run = state("1", "activating", "start");
+
+        run.is_differing = true;
+        run = received(run);
+        ck_assert_str_eq(verdict_of_state(&live.picture, &run).word, "differs");
+        event_done(&run);
+        live_done(&live);
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = { test_news_and_verdicts_of_a_life,
-                                       test_an_unhealthy_machine_raises_the_alarm, test_keys_of_top,
+        const TTest *const tests[] = { test_a_differing_run_is_failing,
+                                       test_news_and_verdicts_of_a_life,
+                                       test_an_unhealthy_machine_raises_the_alarm,
+                                       test_keys_of_top,
                                        test_a_crowded_page_keeps_its_failures,
                                        test_a_feed_resumes_or_starts_over };
 

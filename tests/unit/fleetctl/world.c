@@ -48,11 +48,10 @@ void world_make(World *world, const Wanted *wanted, const Present *present) {
                                 .current_state = copy(job_state_to_string(present->current)),
                                 .set = copy(present->set) };
                 if (present->active)
-                        states->states[states->n_states++] = (UnitState){
-                                .name = copy(present->name),
-                                .active = copy(present->active),
-                                .why = copy(present->differs ? health_why_differs : NULL)
-                        };
+                        states->states[states->n_states++] =
+                                (UnitState){ .name = copy(present->name),
+                                             .active = copy(present->active),
+                                             .is_differing = present->differs };
         }
 }
 

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/model/entity-versions.h"
+#include "lib/model/record.h"
 #include "tests/unit/fault.h"
 
 /* Decodes an entity of one kind and encodes it into `out`. */
@@ -286,12 +287,36 @@ START_TEST(test_terse_states_keep_their_meaning) {
 }
 END_TEST
 
+/* The member is not carried over in a terse list. Earlier daemons have only the text. */
+START_TEST(test_differing_states) {
+        static const char terse[] =
+                "{\"states\":[{\"name\":\"a\",\"differs\":true},{\"name\":\"b\"},{\"name\":\"c\","
+                "\"why\":"
+                "\"its running content differs from that of the restored store\"}],\"terse\":true}";
+        static const char stored[] =
+                "{\"state\":\"launched\",\"waits\":"
+                "\"its running content differs from that of the restored store\"}";
+        _cleanup_(state_record_done) StateRecord record = { 0 };
+        _cleanup_(page_done) Page page = { 0 };
+        _cleanup_(freep) char *json = NULL;
+
+        ck_assert_int_eq(page_decode(terse, strlen(terse), &page, NULL), 0);
+        ck_assert(page.states[0].is_differing && !page.states[1].is_differing &&
+                  page.states[2].is_differing);
+        ck_assert_int_eq(state_record_decode(stored, strlen(stored), &record, NULL), 0);
+        ck_assert_int_eq(state_record_encode(&record, &json), 0);
+        ck_assert_ptr_nonnull(strstr(json, "\"differs\":true"));
+}
+END_TEST
+
 int main(void) {
-        const TTest *const tests[] = {
-                test_entity_recode,         test_error_decode_refuses,
-                test_options_keep_the_hash, test_encode_respects_the_limit,
-                test_entity_survives_oom,   test_terse_states_keep_their_meaning
-        };
+        const TTest *const tests[] = { test_differing_states,
+                                       test_entity_recode,
+                                       test_error_decode_refuses,
+                                       test_options_keep_the_hash,
+                                       test_encode_respects_the_limit,
+                                       test_entity_survives_oom,
+                                       test_terse_states_keep_their_meaning };
 
         return tests_run("entity", tests, ELEMENTSOF(tests));
 }
