@@ -7,6 +7,7 @@
  *   17 begun backup.service
  *   19 failed migrate.service
  *   20 claimed report.service
+ *   22 timeout import.service
  *
  * The number is the generation of the request. It also tells stores apart, because generations come
  * from revisions: see job_file_adopt() and its caller.
@@ -46,7 +47,8 @@ static bool next_entry(char **text, Entry *ret_entry) {
             n == 0)
                 return false;
         ret_entry->run.has_ended = streq(how, "ended");
-        ret_entry->run.has_failed = streq(how, "failed");
+        ret_entry->run.has_timed_out = streq(how, "timeout");
+        ret_entry->run.has_failed = streq(how, "failed") || ret_entry->run.has_timed_out;
         ret_entry->run.is_unstarted = streq(how, "claimed");
         ret_entry->unit = line + n;
         return true;
@@ -80,10 +82,11 @@ static size_t count_lines(const char *text) {
 
 static int append_entry(Buf *buf, const char *unit, const JobRun *run) {
         return buf_printf(buf, "%" PRIu64 " %s %s\n", run->generation,
-                          run->has_ended      ? "ended"
-                          : run->has_failed   ? "failed"
-                          : run->is_unstarted ? "claimed"
-                                              : "begun",
+                          run->has_ended       ? "ended"
+                          : run->has_timed_out ? "timeout"
+                          : run->has_failed    ? "failed"
+                          : run->is_unstarted  ? "claimed"
+                                               : "begun",
                           unit);
 }
 

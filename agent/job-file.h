@@ -21,7 +21,8 @@ typedef struct JobRun {
         uint64_t generation; /* of the request that it carries out; 0 = none is known */
         bool has_ended;      /* it ended well */
         bool has_failed;
-        bool is_unstarted; /* it is recorded as begun, but systemd has not been seen to start it */
+        bool has_timed_out; /* it has failed by its own time limit */
+        bool is_unstarted;  /* it is recorded as begun, but systemd has not been seen to start it */
 } JobRun;
 
 /* Call before all else in each run of the daemon: forget the runs of requests above this generation,

@@ -87,7 +87,8 @@ static int file_ask(JobRuns *runs) {
                                                                       : NULL,
                                             .generation = run.generation,
                                             .last_us = run.has_failed, /* its time is not kept */
-                                            .has_ended = run.has_ended };
+                                            .has_ended = run.has_ended,
+                                            .has_timed_out = run.has_timed_out };
                 if (!runs->record.machine || (agent->boot_id && !runs->record.boot_id))
                         return -ENOMEM;
         }
@@ -340,7 +341,8 @@ void job_runs_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
                 file_note(runs, &(JobRun){ .generation = run->generation,
                                            .is_unstarted = is_unstarted,
                                            .has_ended = run->has_ended,
-                                           .has_failed = run->last_us > 0 });
+                                           .has_failed = run->last_us > 0,
+                                           .has_timed_out = run->has_timed_out });
         else
                 file_note(runs, NULL);
 }

@@ -17,14 +17,15 @@
  * A row that only brings content is no new request (agent_request()). A run that fails leaves a record
  * with the time of its end, and one that is interrupted a record that has not ended. Both begin again
  * where the unit goes next, unless the content has changed since the request: it may be that of before
- * a rollback. Then a run that was interrupted or has not begun is recorded as failed. The record of
- * another machine that has not ended counts as long as that machine has a state of the unit: it is
- * leaving and lets the job finish, or was cut off.
+ * a rollback. Then a run that was interrupted or has not begun is recorded as failed. A run that its own
+ * time limit has ended stays failed wherever the unit goes. The record of another machine that has not
+ * ended counts as long as that machine has a state of the unit: it is leaving and lets the job finish,
+ * or was cut off.
  *
  * If the job ended while no fleetd ran here, the next run finds a record that has not ended, and
  * the unit inactive; one that failed would be "failed". That is a good end only if an earlier run
  * may have started it: since this boot, and since its file was installed; and if the guard of
- * Exclusive units cannot have stopped it.
+ * Exclusive units cannot have stopped it, and the host knows of no other stop.
  *
  * A job that such a run started may have no schedule row any more, because its machine was leaving.
  * Before it is unloaded, its record is read (FINDING): if that names this machine, and no end, the
@@ -59,12 +60,18 @@ typedef enum JobPhase {
         JOB_FINDING,  /* no row says which request it was for: its record is being read */
 } JobPhase;
 
+typedef enum JobEnd {
+        JOB_END_WELL,
+        JOB_END_FAILED, /* or interrupted */
+        JOB_END_TIMED_OUT,
+} JobEnd;
+
 struct AgentJob {
         AgentUnit *unit; /* back pointer */
         JobRuns runs;
         uint64_t generation; /* of the request */
         JobPhase phase;
-        bool is_well; /* ENDING: it ended well */
+        JobEnd end; /* ENDING: how it ended */
 };
 
 int agent_job_kind(const UnitFile *file, AgentJobKind *ret_kind) {
@@ -101,10 +108,14 @@ static const char *unit_active(const AgentUnit *unit) {
 }
 
 /* The job is not running. One that is stopped may exit with 0, and is inactive as well. */
-static bool unit_ended_well(const AgentUnit *unit) {
+static JobEnd unit_end(const AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
 
-        return host_unit && streq(host_unit->active, "inactive") && !host_unit->was_interrupted;
+        if (!host_unit || host_unit->was_interrupted)
+                return JOB_END_FAILED;
+        if (host_unit->has_timed_out)
+                return JOB_END_TIMED_OUT;
+        return streq(host_unit->active, "inactive") ? JOB_END_WELL : JOB_END_FAILED;
 }
 
 /* The record */
@@ -114,7 +125,7 @@ static void job_written(JobRuns *runs) {
 
         if (job->phase == JOB_CLAIMING)
                 job_set_phase(job, JOB_CLAIMED);
-        else if (job->is_well)
+        else if (job->end == JOB_END_WELL)
                 job_set_phase(job, JOB_ENDED);
         else {
                 agent_mark_work(job->unit);
@@ -124,9 +135,11 @@ static void job_written(JobRuns *runs) {
 
 static void job_write(AgentJob *job, JobPhase phase) {
         const bool is_claim = phase == JOB_CLAIMING;
-        JobRecord run = { .generation = job->generation, .has_ended = !is_claim && job->is_well };
+        JobRecord run = { .generation = job->generation,
+                          .has_ended = !is_claim && job->end == JOB_END_WELL,
+                          .has_timed_out = !is_claim && job->end == JOB_END_TIMED_OUT };
 
-        if (!is_claim && !job->is_well)
+        if (!is_claim && !run.has_ended)
                 run.last_us = env_wall_us(loop_env(job->unit->agent->loop));
         job_runs_leave(&job->runs);
         job->phase = phase;
@@ -134,9 +147,9 @@ static void job_write(AgentJob *job, JobPhase phase) {
         job_runs_write(&job->runs, &run, is_claim);
 }
 
-static void job_end(AgentJob *job, bool is_well) {
+static void job_end(AgentJob *job, JobEnd end) {
         job_runs_note_start(&job->runs, job->generation);
-        job->is_well = is_well;
+        job->end = end;
         job_write(job, JOB_ENDING);
 }
 
@@ -147,6 +160,7 @@ typedef enum JobPast {
         PAST_ELSEWHERE, /* the same on another machine */
         PAST_ENDED,     /* it ended well */
         PAST_FAILED,
+        PAST_TIMED_OUT,
 } JobPast;
 
 static JobPast job_past(const JobRecord *record, const char *machine, uint64_t generation) {
@@ -154,6 +168,8 @@ static JobPast job_past(const JobRecord *record, const char *machine, uint64_t g
                 return PAST_NONE;
         if (record->has_ended)
                 return PAST_ENDED;
+        if (record->has_timed_out)
+                return PAST_TIMED_OUT;
         if (record->last_us > 0)
                 return PAST_FAILED;
         return streq(record->machine, machine) ? PAST_HERE : PAST_ELSEWHERE;
@@ -170,14 +186,16 @@ static bool job_may_have_run(AgentJob *job) {
 
 static void job_resume(AgentJob *job) {
         const AgentUnit *unit = job->unit;
+        const JobEnd end = unit_end(unit);
 
-        if (!job_may_have_run(job) || !unit_ended_well(unit)) {
+        /* If it was never started, a failure is that of the request before. */
+        if (!job_may_have_run(job) || end == JOB_END_FAILED || job->runs.is_unstarted) {
                 job_runs_leave(&job->runs);
                 job_set_phase(job, JOB_CLAIMED);
                 return;
         }
         log_unit(LOG_INFO, unit->name, "%s ended while no fleetd ran here", unit->name);
-        job_end(job, true);
+        job_end(job, end);
 }
 
 /* Another machine began the job, or the record cannot be read. */
@@ -224,14 +242,12 @@ static bool job_has_other_content(const AgentJob *job) {
         return job->unit->row.keeps > 0 && agent_request(&job->unit->row) == job->generation;
 }
 
-static void job_stay_failed(AgentJob *job) {
+static void job_stay_failed(AgentJob *job, const char *why) {
         AgentUnit *unit = job->unit;
 
         job_free(job);
         unit->reached = JOB_STATE_LAUNCHED;
-        agent_set_done(unit, agent_request(&unit->row),
-                       "its last run has failed or was missed, and new content alone does not "
-                       "start it; to run it: fleetctl start");
+        agent_set_done(unit, agent_request(&unit->row), why);
         agent_mark_work(unit);
 }
 
@@ -245,8 +261,12 @@ static void job_judge(JobRuns *runs) {
                 job_await(job);
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
+        else if (past == PAST_TIMED_OUT)
+                job_stay_failed(job, "its last run took longer than TimeoutStartSec= allows, and "
+                                     "is not repeated; to run it: fleetctl start");
         else if (past == PAST_FAILED && job_has_other_content(job))
-                job_stay_failed(job);
+                job_stay_failed(job, "its last run has failed or was missed, and new content alone "
+                                     "does not start it; to run it: fleetctl start");
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
         else if (past == PAST_HERE)
@@ -298,7 +318,7 @@ void agent_job_look(AgentUnit *unit) {
         if (unit->bar != AGENT_BAR_NONE || (job->phase != JOB_RUNNING && !job_is_wanted(job)))
                 job_free(job);
         else if (job->phase == JOB_RUNNING && !agent_is_running(active))
-                job_end(job, unit_ended_well(unit));
+                job_end(job, unit_end(unit));
 }
 
 /* Reads what is known of a request; of any, if `generation` is 0. */
@@ -353,7 +373,7 @@ static AgentStep job_step(AgentJob *job, AgentStep step) {
         /* A global job runs with the present content on each machine that boots or joins. */
         if (job->phase == JOB_CLAIMED && job->unit->job_kind == AGENT_JOB_SINGLE &&
             job_has_other_content(job)) {
-                job_end(job, false);
+                job_end(job, JOB_END_FAILED);
                 return AGENT_STEP_NONE;
         }
         return job->phase == JOB_CLAIMED || job->phase == JOB_RUNNING ? step : AGENT_STEP_NONE;
@@ -399,7 +419,10 @@ bool agent_job_ended(AgentUnit *unit, bool is_well) {
         if (unit->job_kind == AGENT_JOB_NONE || !job ||
             (job->phase != JOB_CLAIMED && job->phase != JOB_RUNNING))
                 return false;
-        job_end(job, is_well);
+        if (!is_well && unit_end(unit) == JOB_END_TIMED_OUT)
+                job_end(job, JOB_END_TIMED_OUT);
+        else
+                job_end(job, is_well ? JOB_END_WELL : JOB_END_FAILED);
         return true;
 }
 

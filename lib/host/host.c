@@ -107,6 +107,7 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
 
         if (state_assign(&entry->unit.active, active)) {
                 is_changed = true;
+                entry->unit.has_timed_out = false;
                 if (streq(active, "activating") || streq(active, "active"))
                         entry->unit.was_interrupted = false;
         }

@@ -65,7 +65,8 @@ struct HostUnit {
         /* Of the file in the units directory; empty if there is none or it cannot be read. */
         char hash[UNIT_HASH_BYTES];
         bool was_active;      /* it was seen active since it last began to start */
-        bool was_interrupted; /* since then, its start was seen to be cancelled, as by a stop */
+        bool was_interrupted; /* since then, its start was cancelled, as by a stop */
+        bool has_timed_out;   /* a oneshot service that has failed by its own TimeoutStartSec= */
         bool has_old_times; /* a timer that counts from an earlier start until host_unit_start() or
                                host_unit_restart() starts it */
         bool is_outdated;   /* host_prepare() has made another service of it than is loaded */

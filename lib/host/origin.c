@@ -86,6 +86,7 @@ const HostUnit *host_origin_show(const Host *host, HostOrigin *origin) {
         unit->sub = service->sub;
         unit->was_active = service->was_active;
         unit->was_interrupted = service->was_interrupted;
+        unit->has_timed_out = service->has_timed_out;
         unit->n_falls = service->n_falls;
         unit->is_outdated = origin->prepared[0] != '\0' && !streq(origin->prepared, service->hash);
         return unit;

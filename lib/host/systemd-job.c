@@ -31,6 +31,7 @@
 #include <stdio.h>
 
 #include "lib/host/systemd-helper.h"
+#include "lib/host/systemd-outcome.h"
 #include "lib/host/systemd-private.h"
 
 const SystemdJobWords *systemd_job_words(const SystemdOp *op) {
@@ -58,6 +59,8 @@ static void job_ended(SystemdOp *op, const char *result) {
                 return;
         }
         if (result_is_good(result)) {
+                if (op->base.verb != HOST_VERB_STOP)
+                        systemd_outcome_finish(systemd_of_op(op), host_op_name(&op->base));
                 if (systemd_proof_is_needed(op))
                         systemd_proof_begin(op);
                 else
@@ -188,6 +191,8 @@ static int send_job(SystemdOp *op) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         int r;
 
+        if (op->base.verb != HOST_VERB_STOP)
+                systemd_outcome_begin(systemd_of_op(op), host_op_name(&op->base));
         r = systemd_manager_call(systemd_of_op(op), systemd_job_words(op)->method, &call);
         if (r >= 0)
                 r = sd_bus_message_append(call, "ss", host_op_name(&op->base), "replace");

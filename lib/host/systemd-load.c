@@ -29,6 +29,7 @@
 #include "lib/host/attached-files.h"
 #include "lib/host/guard.h"
 #include "lib/host/isolation.h"
+#include "lib/host/systemd-outcome.h"
 #include "lib/host/systemd-private.h"
 #include "lib/host/systemd-quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -135,8 +136,8 @@ static void load_verify(SystemdOp *op) {
 /* The file */
 
 /* Puts in place what the unit's content requires beside its file: the files that it brings along,
- * and drop-ins, of which one binds it to the guard and one keeps it running on isolation. A unit can
- * run without the latter, so its failure is ignored. NULL = the unit is being removed. */
+ * and drop-ins. A unit can run without those, so their failure is ignored, except for the one that
+ * binds it to the guard. NULL = the unit is being removed. */
 static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
         const char *directory = systemd_of_op(op)->link_directory, *name = host_op_name(&op->base);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -147,9 +148,11 @@ static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
                 r = guard_bind(directory, name, file);
         if (r >= 0)
                 r = attached_files_set(systemd_of_op(op)->files_directory, name, file);
-        if (r >= 0)
-                (void)isolation_set(directory, name, file);
-        return r;
+        if (r < 0)
+                return r;
+        (void)isolation_set(directory, name, file);
+        systemd_outcome_bind(systemd_of_op(op), name, file);
+        return 0;
 }
 
 static int load_mark_change(HostSystemd *host, SystemdUnit *unit) {

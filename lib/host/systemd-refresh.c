@@ -12,6 +12,7 @@
 
 #include <errno.h>
 
+#include "lib/host/systemd-outcome.h"
 #include "lib/host/systemd-private.h"
 
 /* The fields that we use of a row of the answer. */
@@ -59,10 +60,7 @@ static void read_rows(HostSystemd *host, sd_bus_message *reply) {
                 HostEntry *entry = host_entry_find(&host->base, row.name);
 
                 if (entry)
-                        host_entry_set_states(&host->base, entry,
-                                              intern_word(&host->intern, row.load),
-                                              intern_word(&host->intern, row.active),
-                                              intern_word(&host->intern, row.sub));
+                        systemd_set_states(host, entry, row.load, row.active, row.sub);
         }
 }
 

@@ -16,6 +16,7 @@
 
 #include <errno.h>
 
+#include "lib/host/systemd-outcome.h"
 #include "lib/host/systemd-private.h"
 #include "lib/unit/unit-name.h"
 
@@ -124,9 +125,7 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
             entry->unit.hash[0] == '\0')
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
 
-        host_entry_set_states(&host->base, entry, NULL,
-                              active ? intern_word(&host->intern, active) : NULL,
-                              sub ? intern_word(&host->intern, sub) : NULL);
+        systemd_set_states(host, entry, NULL, active, sub);
         if (active && streq(active, "inactive") && systemd_timer_release(host, name))
                 entry->unit.has_old_times = true;
 }

@@ -28,6 +28,7 @@ int job_record_encode(const JobRecord *record, char **ret_json) {
         if (record->last_us > 0)
                 json_out_number(&out, "last", record->last_us);
         json_out_string(&out, "machine", record->machine);
+        json_out_true(&out, "timedOut", record->has_timed_out);
         json_out_close(&out, '}');
         return json_out_finish(&out, ret_json);
 }
@@ -48,6 +49,8 @@ int job_record_decode(const char *json, size_t n_bytes, JobRecord *ret_record, D
                 r = json_in_get_number(root, "last", &record.last_us, diag);
         if (r == 0)
                 r = json_in_require_string(root, "machine", &record.machine, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "timedOut", &record.has_timed_out, diag);
         if (r < 0)
                 return r;
 

@@ -11,15 +11,17 @@
 #include "lib/base/diag.h"
 
 /* job/<unit>: the last run of a job, a unit that is to run once per request (agent/job.c). Not on a
- * lease. Written by the agent of the machine that runs it, before the start and after a good end;
- * deleted when the run fails, and with the unit. For a persistent timer (agent/timer.c), it names
+ * lease. Written by the agent of the machine that runs it, before the start and after its end;
+ * deleted with the unit. For a persistent timer (agent/timer.c), it names
  * the machine that may let it fire, and never ends. */
 typedef struct JobRecord {
         const char *machine; /* ID of the machine that began the run */
         const char *boot_id; /* of its boot, as in MachineRecord; or NULL */
         uint64_t generation; /* of the request that it carries out */
-        uint64_t last_us; /* timers: wall time at which the last run began that has ended; else 0 */
-        bool has_ended;   /* it ended well, so the request is done */
+        uint64_t
+                last_us; /* wall time of the failure, or 0; timers: when the last run began that has ended */
+        bool has_ended;     /* it ended well, so the request is done */
+        bool has_timed_out; /* it has failed by its own time limit, so it is not repeated */
 } JobRecord;
 
 /* Is the run of generation `run` that of a request? One that only brings content (`keeps` is not 0)

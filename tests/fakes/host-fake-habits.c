@@ -54,7 +54,8 @@ static FakeHabits habits_of(const UnitFile *file, const char *name) {
                                              unit_file_get(file, "X-Fake", "PeriodMs")
                                      ? habit_delay_us(file, "PeriodMs")
                                      : 0,
-                .fails = habit_is_on(file, "Fail"),
+                .fails = habit_is_on(file, "Fail") || habit_is_on(file, "TimesOut"),
+                .times_out = habit_is_on(file, "TimesOut"),
                 .is_oneshot = habit_is_on(file, "Oneshot") || unit_runs_once(file),
                 .hangs = habit_is_on(file, "Hang"),
                 .is_bad = habit_is_on(file, "Bad"),

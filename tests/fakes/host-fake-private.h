@@ -27,7 +27,7 @@ typedef struct FakeHabits {
         uint64_t period_us; /* of a persistent timer; 0 = it is none */
         unsigned program;   /* 0 = none */
         FakeRole role;
-        bool fails, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
+        bool fails, times_out, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
 } FakeHabits;
 
 /* The job of a unit. */

@@ -43,6 +43,7 @@ void fake_machine_publish(FakeMachine *machine, FakeUnit *unit) {
                 host_entry_changed(&machine->host->base, entry);
         }
         host_entry_set_states(&machine->host->base, entry, unit->load, unit->active, unit->sub);
+        entry->unit.has_timed_out = unit->started.times_out && streq(unit->active, "failed");
 }
 
 static void pod_lead_containers(const FakeUnit *pod);

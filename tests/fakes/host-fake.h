@@ -6,7 +6,8 @@
  * simulation.
  *
  * Options in the section [X-Fake] of a unit decide how it behaves: QueueMs=N (before a start
- * begins), StartDelayMs=N, StopDelayMs=N, Fail=yes (the start job fails), Dies=yes (its program starts,
+ * begins), StartDelayMs=N, StopDelayMs=N, Fail=yes (the start job fails), TimesOut=yes (it does so by its time limit),
+ * Dies=yes (its program starts,
  * and fails at once), Returns=yes (it is then started again, a few times), Oneshot=yes (ends well at once, as does a service with Type=oneshot), Hang=yes (the start job never ends), Stay=yes (it
  * cannot be stopped), Bad=yes (refused at load). Exclusive=true in
  * [X-Fleet] binds it to the machine's guard. A unit does not start without the files of those that

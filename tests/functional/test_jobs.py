@@ -38,11 +38,11 @@ class Jobs(ClusterTest):
 
         return wait_for(find, 30, "the job is done")
 
-    def begin_slowly(self):
+    def begin_slowly(self, text=JOB):
         """Start a job that ends when /run/go-slow is removed. Return its machine."""
         for machine in self.machines:
             (machine.root / "run/go-slow").touch()
-        self.cluster.put_unit("job.service", JOB)
+        self.cluster.put_unit("job.service", text)
         self.cluster.fleetctl("start", "--no-block", "job.service").ok()
         return wait_for(lambda: next((m for m in self.machines if self.runs(m)), None), what="it runs")
 
@@ -89,6 +89,34 @@ class Jobs(ClusterTest):
         self.assertIs(self.wait_done(*self.machines), machine)
         self.assertEqual(self.runs(machine), ["begins", "ends"])
         self.assertTrue(self.cluster.record("job/job.service")["ended"])
+
+    def test_a_job_that_is_stopped_while_fleetd_is_away_begins_again(self):
+        for machine in self.machines:
+            machine.configure(ttl_s=60)
+            self.addCleanup(machine.configure)
+        machine = self.begin_slowly(service(RUN.replace("echo begins", 'trap "exit 0" TERM; echo begins'), service_lines=["Type=oneshot"]))
+        machine.end_daemon()
+        machine.exec("systemctl", "stop", "job.service").ok()
+        self.assertEqual(machine.show("job.service", "ActiveState"), "inactive")
+        (machine.root / "run/go-slow").unlink()
+        machine.begin_daemon()
+        self.assertIs(self.wait_done(*self.machines), machine)
+        self.assertEqual(self.runs(machine), ["begins", "begins", "ends"])
+
+    def test_a_job_that_has_timed_out_is_not_run_again(self):
+        for machine in self.machines:
+            machine.configure(ttl_s=60)
+            self.addCleanup(machine.configure)
+        machine = self.begin_slowly(service(RUN, service_lines=["Type=oneshot", "TimeoutStartSec=1"]))
+        wait_for(lambda: self.cluster.record("job/job.service").get("timedOut"), what="its end is recorded")
+
+        self.cluster.fleetctl("start", "--no-block", "job.service").ok()
+        wait_for(lambda: len(self.runs(machine)) == 2, what="another request is another run")
+        machine.end_daemon()
+        wait_for(lambda: machine.show("job.service", "ActiveState") == "failed")
+        machine.begin_daemon()
+        wait_for(lambda: "is not repeated" in (self.cluster.record(f"state/{machine.id}/job.service") or {}).get("why", ""))
+        self.assertEqual(self.runs(machine), ["begins"] * 2)
 
     def wait_answers(self, *machines):
         """Wait until each of these machines says that the global job's latest request is done there."""

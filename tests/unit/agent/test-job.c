@@ -488,6 +488,57 @@ START_TEST(test_job_failed_run) {
 }
 END_TEST
 
+#define TIMES_OUT "[Service]\nType=oneshot\n[X-Fake]\nTimesOut=yes\nStartDelayMs=5000\n"
+
+static const char not_repeated[] = "TimeoutStartSec= allows, and is not repeated";
+
+/* Its own time limit ends it: under the daemon that started it, under another one, or under none. */
+START_TEST(test_timed_out_job_is_not_repeated) {
+        static const unsigned away_ms[] = { 0, 100, 5100 };
+
+        for (size_t k = 0; k < ELEMENTSOF(away_ms); k++) {
+                Sim sim;
+                size_t i = begin(&sim, TIMES_OUT);
+
+                if (away_ms[k] > 0) {
+                        sim_crash(&sim, i);
+                        rig_run_ms(&sim.rig, away_ms[k]);
+                        sim_start(&sim, i);
+                }
+                sim_wait_state(&sim, i, name, "\"why\":", 15000);
+                rig_run_ms(&sim.rig, 1000);
+                ck_assert_uint_eq(all_starts(&sim), 1);
+
+                sim_power_off(&sim, i);
+                sim_start(&sim, i);
+                sim_wait_state(&sim, i, name, not_repeated, 30000);
+                ck_assert_uint_eq(all_starts(&sim), 0);
+                sim_power_off(&sim, i);
+                sim_wait_state(&sim, i == 0 ? 1 : 0, name, not_repeated, 60000);
+                ck_assert_uint_eq(all_starts(&sim), 0);
+
+                sim_submit(&sim, name, TIMES_OUT, JOB_STATE_LAUNCHED);
+                (void)wait_runs(&sim, i, 2000);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
+START_TEST(test_timed_out_global_job_is_not_repeated) {
+        Sim sim;
+
+        sim_init(&sim, 1, MACHINES, false);
+        sim_submit(&sim, name, TIMES_OUT "[X-Fleet]\nGlobal=true\n", JOB_STATE_LAUNCHED);
+        (void)wait_runs(&sim, MACHINES, 5000);
+        rig_run_ms(&sim.rig, 1000);
+        sim_crash(&sim, 0);
+        sim_start(&sim, 0);
+        sim_wait_state(&sim, 0, name, not_repeated, 15000);
+        ck_assert_uint_eq(starts(&sim, 0), 1);
+        sim_done(&sim);
+}
+END_TEST
+
 /* What it has set up is set up again where it goes. */
 START_TEST(test_remains) {
         Sim sim;
@@ -581,6 +632,8 @@ int main(void) {
                 test_store_away_at_the_end,
                 test_restarted_job,
                 test_job_failed_run,
+                test_timed_out_job_is_not_repeated,
+                test_timed_out_global_job_is_not_repeated,
                 test_remains,
                 test_job_that_is_global,
                 test_unreadable,

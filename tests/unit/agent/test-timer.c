@@ -217,6 +217,22 @@ START_TEST(test_timer_says_what_it_waits_for) {
 }
 END_TEST
 
+START_TEST(test_timed_out_run_is_not_repeated) {
+        static void (*const accidents[])(void) = { lose, boot, crash, drain, leave, shut_down };
+
+        /* Some accidents begin before the time limit ends the run. */
+        for (size_t i = 0; i < ELEMENTSOF(accidents); i++) {
+                const bool lets_it_end = accidents[i] == crash || accidents[i] == drain ||
+                                         accidents[i] == leave;
+
+                begin_with(TIMER, SERVICE "MachineOf=a.timer\n[X-Fake]\nTimesOut=yes\n");
+                until_ms(lets_it_end ? 108000 : 112000);
+                accidents[i]();
+                end_with("0");
+        }
+}
+END_TEST
+
 START_TEST(test_timer_runs_on_if_its_successor_fails) {
         begin_until_ms(50000);
         fake_machine_set_full(sim.machines[1].fake, true);
@@ -370,6 +386,7 @@ int main(void) {
                                        test_timer_due_while_handed_over,
                                        test_run_of_a_plain_timer_outlasts_a_move,
                                        test_timer_says_what_it_waits_for,
+                                       test_timed_out_run_is_not_repeated,
                                        test_timer_runs_on_if_its_successor_fails,
                                        test_destroying_a_timer_waits_for_no_run,
                                        test_exclusive_timer_that_is_cut_off,

@@ -251,6 +251,8 @@ static const Row rows[] = {
         { recode_job, "{\"bootID\":\"b\",\"ended\":true,\"generation\":3,\"machine\":\"0c1f\"}",
           NULL, NULL },
         { recode_job, "{\"generation\":3,\"machine\":\"0c1f\"}", NULL, NULL },
+        { recode_job, "{\"generation\":3,\"last\":9,\"machine\":\"0c1f\",\"timedOut\":true}", NULL,
+          NULL },
         { recode_schedule,
           "{\"desired\":\"launched\",\"exclusive\":20,"
           "\"file\":\"8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7\",\"generation\":3}",
