@@ -119,10 +119,11 @@ struct AgentUnit {
         bool may_start : 1;       /* we gave up waiting for a start that may still happen */
         bool is_kept : 1;         /* its row only brings content, and the request before is done */
         bool has_bad_content : 1; /* `why` is only about the content that such a row brought */
-        bool is_differing : 1;    /* it runs later content than a restored store has */
-        bool was_stopped : 1;     /* for the generation of its row */
-        bool may_run_old : 1; /* a connection may have started it just before its file changed */
-        bool owes_period : 1; /* it has yet to be up for its healthy period */
+        bool is_superseded : 1; /* its row is from a backup, and it ended well after a later request */
+        bool is_differing : 1; /* it runs later content than a restored store has */
+        bool was_stopped : 1;  /* for the generation of its row */
+        bool may_run_old : 1;  /* a connection may have started it just before its file changed */
+        bool owes_period : 1;  /* it has yet to be up for its healthy period */
         bool has_stopped_service : 1; /* a socket, until its start has ended */
         bool awaits_socket : 1;       /* that service, until then */
 };

@@ -84,6 +84,7 @@ void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
         if (unit->content_request == 0)
                 recall(unit);
         if (!host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active))) {
+                unit->is_superseded = false;
                 remember(unit, 0, 0, false);
                 return;
         }
@@ -94,6 +95,9 @@ void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
 
         request = row->restart > row->generation ? row->restart : row->generation;
         written = (uint64_t)(registry_base(unit->agent->registry) + unit->row_revision);
+        if (request != unit->content_request || written != unit->content_written)
+                unit->is_superseded = row_is_restored(unit, request, written) &&
+                                      streq(host_unit->active, "inactive");
         if (streq(host_unit->hash, row->file))
                 remember(unit, request, written, false);
         else if (row_is_restored(unit, request, written) && agent_is_running(host_unit->active) &&

@@ -251,6 +251,11 @@ static void job_stay_failed(AgentJob *job, const char *why) {
         agent_mark_work(unit);
 }
 
+/* The record of a global job is not restored with the store, and a later request has replaced it. */
+static bool job_is_superseded(const AgentJob *job) {
+        return job->unit->job_kind == AGENT_JOB_GLOBAL && job->unit->is_superseded;
+}
+
 static void job_judge(JobRuns *runs) {
         AgentJob *job = container_of(runs, AgentJob, runs);
         JobPast past = job_past(&job->runs.record, job->unit->agent->machine, job->generation);
@@ -267,6 +272,8 @@ static void job_judge(JobRuns *runs) {
         else if (past == PAST_FAILED && job_has_other_content(job))
                 job_stay_failed(job, "its last run has failed or was missed, and new content alone "
                                      "does not start it; to run it: fleetctl start");
+        else if (past == PAST_NONE && job_is_superseded(job))
+                job_end(job, JOB_END_WELL);
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);
         else if (past == PAST_HERE)

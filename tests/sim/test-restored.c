@@ -227,12 +227,51 @@ START_TEST(test_later_content_runs_until_the_next_request) {
 }
 END_TEST
 
+/* The machine remembers only the job's later run. The next request runs it again. */
+START_TEST(test_a_global_job_is_not_run_in_its_old_version) {
+        static const char
+                old[] = "[Service]\nType=oneshot\nExecStart=/old\n[X-Fleet]\nGlobal=true\n",
+                new[] = "[Service]\nType=oneshot\nExecStart=/new\n[X-Fleet]\nGlobal=true\n";
+        char folder[160];
+        int64_t snapshot;
+        Sim sim;
+
+        sim_init(&sim, 1, 1, true);
+        (void)snprintf(folder, sizeof(folder), "%s/requests", sim.directory);
+        sim.machines[0].requests_path = folder;
+        restart_daemon(&sim);
+        set_content(&sim, old, 1);
+        /* So that the backup has no state to adopt. */
+        sim_stop(&sim, 0);
+        rig_run_ms(&sim.rig, 60000);
+        snapshot = rig_revision(&sim.rig);
+        sim_start(&sim, 0);
+        set_content(&sim, new, 3);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 2);
+
+        sim_stop(&sim, 0);
+        ck_assert_int_eq(memory_store_roll_back(sim.rig.memory, snapshot), 0);
+        sim_start(&sim, 0);
+        rig_run_ms(&sim.rig, 10000);
+        ck_assert_ptr_nonnull(strstr(sim_state(&sim, 0, "web.service"), "\"generation\":1,"));
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 2);
+        set_content(&sim, old, 2);
+        ck_assert_uint_eq(fake_machine_unit_starts(sim.machines[0].fake, "web.service"), 3);
+
+        sim_remove_row(&sim, 0, "web.service");
+        rig_run_ms(&sim.rig, 60000);
+        ck_assert_int_eq(rmdir(folder), 0);
+        sim_done(&sim);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_later_unit_runs_on,
                 test_a_destroyed_unit_stays_away,
                 test_the_leader_writes_nothing,
                 test_later_content_runs_until_the_next_request,
+                test_a_global_job_is_not_run_in_its_old_version,
         };
 
         return tests_run("sim restored", tests, ELEMENTSOF(tests));
