@@ -161,15 +161,30 @@ static int append_line(const Rollout *rollout, const Step *step, const char **na
         return r == 0 ? buf_append_string(out, "\n") : r;
 }
 
+/* The copies of a global unit that are restarted in turn are changes that follow each other. */
+static size_t count_units(const Changes *changes) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < changes->n_items; i++)
+                n += changes->items[i].kind != CHANGE_PRUNE &&
+                     (i == 0 || !changes->items[i].machine ||
+                      !streq(changes->items[i].name, changes->items[i - 1].name));
+        return n;
+}
+
 static int append_total(const Rollout *rollout, Buf *out) {
         const RolloutPolicy *policy = rollout->policy;
-        const size_t n_units = rollout->changes->n_items -
-                               changes_count(rollout->changes, CHANGE_PRUNE);
+        const size_t n_units = count_units(rollout->changes);
+        const char *counted = NULL;
         size_t n_other = changes_count(rollout->changes, CHANGE_LATER);
         int r;
 
-        FOREACH_STEP (step, rollout)
-                n_other += step->state != STEP_DONE || step->global.phase == GLOBAL_PAUSED;
+        FOREACH_STEP (step, rollout) {
+                if (step->state == STEP_DONE && step->global.phase != GLOBAL_PAUSED)
+                        continue;
+                n_other += !step->change->machine || !streq_optional(counted, step->change->name);
+                counted = step->change->name;
+        }
         r = policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
                                         n_units - n_other, n_units, policy->source)
                            : buf_printf(out, "%zu of %zu units are as they should be.\n",

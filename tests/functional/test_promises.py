@@ -358,6 +358,7 @@ class OldStore(PromiseTest):
         assert_in_turns(take_starts(), {"web@": 2})
         applied = home.fleetctl("apply", "--healthy-for=1", "/root/app")
         self.assertNotIn("content differs", applied.ok() + applied.err, "that holds up no request")
+        self.assertIn("6 of 6 units are as", applied.out)
         assert_in_turns(take_starts(), {"glob": n, "echo": n})
         self.assertIn("Nothing to do", home.fleetctl("plan", "/root/app").ok())
         self.assertNotIn("differs", home.fleetctl("doctor").out)
