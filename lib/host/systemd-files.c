@@ -6,6 +6,12 @@
  *
  * Only fleet uses this folder. Anything with a unit name that is neither a file nor a folder, such
  * as a link, is removed. Folders are left alone, because systemd ignores them.
+ *
+ * systemd keeps the configuration of a unit whose file is gone until the next reload. Then it drops
+ * the unit's dependencies and closes its sockets. So a reload waits until all such files are back, and
+ * until others have left the folder alone for a moment: `rm -r` removes one file after the other. It
+ * waits for FILES_WAIT_US at most, and not again for the same files. The listener cannot load a unit
+ * that has an operation in progress, so that file is put back here, from the operation's text.
  */
 
 #include <errno.h>
@@ -16,6 +22,11 @@
 #include "lib/base/log.h"
 #include "lib/host/isolation.h"
 #include "lib/host/systemd-private.h"
+
+enum {
+        FILES_QUIET_US = 200 * US_PER_MS,
+        FILES_WAIT_US = 10 * US_PER_S,
+};
 
 /* Computes the file's hash; empty if there is no readable file. Returns 0 or -ENOMEM. */
 static int file_hash(HostSystemd *host, const char *name, char ret_hash[UNIT_HASH_BYTES]) {
@@ -36,15 +47,25 @@ static int file_hash(HostSystemd *host, const char *name, char ret_hash[UNIT_HAS
         return r == -ENOMEM ? r : 0;
 }
 
+static void note_foreign_change(HostSystemd *host) {
+        host->quiet_at_us = loop_now_us(host->base.loop) + FILES_QUIET_US;
+}
+
 static void look_at_unit(HostSystemd *host, HostEntry *entry) {
+        SystemdUnit *unit = container_of(entry, SystemdUnit, base);
         char hash[UNIT_HASH_BYTES];
 
         if (file_hash(host, entry->unit.name, hash) < 0 || streq(hash, entry->unit.hash))
                 return;
 
+        note_foreign_change(host);
+        if (streq_optional(unit->own_hash, hash))
+                free(TAKE(unit->own_hash));
+        else if (!unit->own_hash && entry->unit.hash[0] != '\0')
+                unit->own_hash = strdup(entry->unit.hash);
         memcpy(entry->unit.hash, hash, sizeof(hash));
         /* If systemd does not have the unit loaded, it now finds another file. */
-        systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
+        systemd_refresh_unit(host, unit);
         host_entry_changed(&host->base, entry);
 }
 
@@ -89,12 +110,14 @@ static void look_at(HostSystemd *host, const char *name) {
 
         entry = host_entry_find(&host->base, name);
         op = file_op(host, name);
-        if (op)
-                op->has_foreign_file |= file_is_foreign(host, name, entry);
-        else if (entry)
+        if (!op && entry)
                 look_at_unit(host, entry);
-        else
+        else if (!op)
                 take_in(host, name);
+        else if (file_is_foreign(host, name, entry)) {
+                op->has_foreign_file = true;
+                note_foreign_change(host);
+        }
 }
 
 static int look_at_found(const char *name, const char hash[UNIT_HASH_BYTES], void *userdata) {
@@ -137,6 +160,96 @@ int systemd_files_watch(HostSystemd *host) {
         return directory_watch_start(&host->files, host->base.loop, host->directory.path,
                                      on_change);
 }
+
+/* Reloads */
+
+void systemd_files_keep(SystemdOp *op) {
+        (void)unit_directory_read(&systemd_of_op(op)->directory, host_op_name(&op->base),
+                                  &op->old_text, &op->n_old_bytes);
+}
+
+/* Writes the file if the text has this hash. Returns whether it did. */
+static bool put_back(HostSystemd *host, const char *name, const char *text, size_t n_bytes,
+                     const char *wanted) {
+        char hash[UNIT_HASH_BYTES];
+
+        if (!text)
+                return false;
+        unit_text_hash(text, n_bytes, hash);
+        return streq(hash, wanted) &&
+               unit_directory_write(&host->directory, name, text, n_bytes) >= 0;
+}
+
+/* Is the unit's file as fleet wrote it? Restores it first, if its operation has the text. */
+static bool file_restore(HostSystemd *host, SystemdUnit *unit) {
+        const char *name = unit->base.unit.name;
+        HostOp *base_op = host_op_find(&host->base, name);
+        SystemdOp *op = base_op ? container_of(base_op, SystemdOp, base) : NULL;
+
+        if (op && op->has_foreign_file && file_is_foreign(host, name, &unit->base))
+                return base_op->verb == HOST_VERB_LOAD &&
+                       put_back(host, name, base_op->text, base_op->n_bytes, unit->base.unit.hash);
+        if (op && unit->own_hash && !file_op(host, name) &&
+            put_back(host, name, op->old_text, op->n_old_bytes, unit->own_hash)) {
+                memcpy(unit->base.unit.hash, unit->own_hash, UNIT_HASH_BYTES);
+                free(TAKE(unit->own_hash));
+                host_entry_changed(&host->base, &unit->base);
+        }
+        return !unit->own_hash;
+}
+
+/* Returns how many files are not back. With `gives_up`, later reloads do not wait for them. */
+static size_t files_restore(HostSystemd *host, bool gives_up) {
+        size_t n_missing = 0;
+
+        for (HashNode *node = hash_map_first(&host->base.units); node;
+             node = hash_map_next(&host->base.units, node)) {
+                SystemdUnit *unit = container_of(node, SystemdUnit, base.unit.node);
+
+                if (file_restore(host, unit))
+                        continue;
+                n_missing++;
+                if (!gives_up)
+                        continue;
+                log_unit(LOG_WARNING, unit->base.unit.name,
+                         "Reloading systemd although the file of %s, which was changed or removed "
+                         "by hand, is not back; if the unit misbehaves, run: fleetctl restart %s",
+                         unit->base.unit.name, unit->base.unit.name);
+                free(TAKE(unit->own_hash));
+        }
+        return n_missing;
+}
+
+static void on_reload_timer(LoopTimer *timer) {
+        HostSystemd *host = container_of(timer, HostSystemd, reload_timer);
+
+        loop_defer(host->base.loop, &host->flush);
+}
+
+bool systemd_files_allow_reload(HostSystemd *host) {
+        const uint64_t now_us = loop_now_us(host->base.loop);
+
+        if (host->reload_by_us == 0)
+                host->reload_by_us = now_us + FILES_WAIT_US;
+        if (now_us >= host->reload_by_us) {
+                (void)files_restore(host, true);
+                return true;
+        }
+        if (now_us >= host->quiet_at_us && files_restore(host, false) == 0)
+                return true;
+
+        host->reload_timer.fn = on_reload_timer;
+        timer_set_in(host->base.loop, &host->reload_timer,
+                     now_us < host->quiet_at_us ? host->quiet_at_us - now_us : FILES_QUIET_US);
+        return false;
+}
+
+void systemd_files_clear(HostSystemd *host) {
+        host->reload_by_us = 0;
+        timer_clear(&host->reload_timer);
+}
+
+/* Adoption */
 
 /* Can systemd have the unit loaded? */
 static bool is_linked(const HostSystemd *host, const char *name) {

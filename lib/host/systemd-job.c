@@ -259,6 +259,7 @@ void systemd_start_begin(SystemdOp *op) {
                 return;
         }
 
+        systemd_files_keep(op);
         is_running = op->base.verb == HOST_VERB_START && streq(entry->unit.active, "active");
         if (systemd_name_is_timer(entry->unit.name) && !is_running)
                 systemd_timer_begin(op);
@@ -271,6 +272,7 @@ void systemd_start_begin(SystemdOp *op) {
 /* Stopping */
 
 void systemd_stop_begin(SystemdOp *op) {
+        systemd_files_keep(op);
         if (host_entry_unit(op->base.request->host, host_op_name(&op->base)))
                 systemd_job_ask(op);
         else

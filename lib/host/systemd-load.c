@@ -276,6 +276,15 @@ static int load_write(SystemdOp *op) {
         return 0;
 }
 
+/* The file is in place, whatever others did to it before. */
+static void load_link(SystemdOp *op) {
+        SystemdUnit *unit = op_unit(op);
+
+        if (unit)
+                free(TAKE(unit->own_hash));
+        systemd_stage_add(op, SYSTEMD_STAGE_LINK);
+}
+
 static void load_put(SystemdOp *op) {
         int r = op->is_changing ? load_write(op) : 0;
 
@@ -284,7 +293,7 @@ static void load_put(SystemdOp *op) {
         else if (r < 0)
                 load_fail(op, "cannot write the unit file", r);
         else
-                systemd_stage_add(op, SYSTEMD_STAGE_LINK);
+                load_link(op);
 }
 
 /* After the disable: removes link and file, and ends the operation. */
@@ -427,7 +436,7 @@ void systemd_load_begin(SystemdOp *op) {
         op->is_changing = !unit || !streq(unit->base.unit.hash, hash);
         op->needs_reload = unit && unit->changed_at > 0;
         if (!op->is_changing && !op->needs_reload) {
-                systemd_stage_add(op, SYSTEMD_STAGE_LINK);
+                load_link(op);
                 return;
         }
 

@@ -20,6 +20,7 @@
  *   systemd-why.c           explaining a failure
  */
 
+#include "lib/host/systemd-files.h"
 #include "lib/host/systemd-types.h"
 
 /* systemd.c */
@@ -43,19 +44,6 @@ void systemd_on_refreshed(HostSystemd *host);
 /* Can systemd load a unit of this name? Not if it is a template or has a type that systemd has
  * dropped. */
 bool systemd_name_can_be_loaded(const char *name);
-
-/* systemd-files.c */
-
-/* Add every file in the units directory to the host's units, and start watching the directory.
- * Returns 0 or a negative errno. */
-int systemd_files_adopt(HostSystemd *host);
-
-/* Create the units directory if it is missing, and watch it (again). Returns 0 or a negative
- * errno. */
-int systemd_files_watch(HostSystemd *host);
-
-/* Compare all files with what the host's units show, and report what others have changed. */
-void systemd_files_look(HostSystemd *host);
 
 /* systemd-signal.c */
 

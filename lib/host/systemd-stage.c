@@ -9,7 +9,8 @@
  * arrives during a reload waits for the next.
  *
  * Linking also waits for loads of the same turn that are still probing whether systemd has their
- * unit loaded, so that they share the call. A reload waits until it does no harm to timers.
+ * unit loaded, so that they share the call. A reload waits until it does no harm to timers, nor to
+ * units whose files somebody has removed or changed.
  */
 
 #include <errno.h>
@@ -217,7 +218,8 @@ static bool stage_must_wait(const SystemdStage *stage) {
         if (stage->slot || list_is_empty(&stage->pending))
                 return true;
         if (stage_id(stage) == SYSTEMD_STAGE_RELOAD)
-                return !systemd_timers_keep(stage->host);
+                return !systemd_files_allow_reload(stage->host) ||
+                       !systemd_timers_keep(stage->host);
         if (stage_id(stage) != SYSTEMD_STAGE_LINK || stage->host->n_probing == 0)
                 return false;
 
@@ -231,9 +233,12 @@ void systemd_stages_flush(HostSystemd *host) {
         for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
                 if (!stage_must_wait(&host->stages[i]))
                         stage_flush(&host->stages[i]);
+        if (list_is_empty(&host->stages[SYSTEMD_STAGE_RELOAD].pending))
+                systemd_files_clear(host);
 }
 
 void systemd_stages_clear(HostSystemd *host) {
+        systemd_files_clear(host);
         for (size_t i = 0; i < ELEMENTSOF(host->stages); i++)
                 host->stages[i].slot = sd_bus_slot_unref(host->stages[i].slot);
 }

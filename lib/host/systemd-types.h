@@ -104,7 +104,7 @@ struct SystemdOp {
         uint64_t proof_until_us; /* when not to wait for the program any more */
         bool is_late;            /* its process had not executed the program at the last look */
         SystemdFailure failure;
-        char *old_text;          /* owned; the file that the load replaces, or NULL */
+        char *old_text;          /* owned; the file as it was when the operation began, or NULL */
         size_t n_old_bytes;      /* of old_text */
         uint64_t old_changed_at; /* SystemdUnit.changed_at before the load */
         unsigned n_reloads;      /* HostSystemd.n_reloads when the file was written */
@@ -131,6 +131,7 @@ typedef struct SystemdUnit {
         /* HostSystemd.n_changes when its file was changed, if systemd may have the old one loaded; 0
          * = no reload is needed for it. */
         uint64_t changed_at;
+        char *own_hash; /* owned; of the file before others changed it; NULL if none is awaited */
 } SystemdUnit;
 
 /* A property to be read from systemd's answer. */
@@ -179,6 +180,10 @@ struct HostSystemd {
         sd_bus_slot *timer_slot; /* owned; the call in flight of systemd-timer.c, or NULL */
         char *timer_name;        /* owned; the timer that it asks about, or NULL */
         uint64_t startup_us;     /* when systemd started, on the monotonic clock; 0 = not asked */
+
+        uint64_t quiet_at_us; /* until then, others may still be changing files (systemd-files.c) */
+        uint64_t reload_by_us;  /* when the reload stops waiting for files; 0 = none waits */
+        LoopTimer reload_timer; /* checks the files again */
 
         LoopDeferred flush; /* sends waiting calls */
         SystemdStage stages[_SYSTEMD_STAGE_MAX];

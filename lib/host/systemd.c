@@ -509,6 +509,7 @@ static void host_systemd_release(Host *base, HostOp *base_op) {
 static void host_systemd_forget(Host *base, HostEntry *entry) {
         (void)base;
         list_remove(&container_of(entry, SystemdUnit, base)->refresh);
+        free(container_of(entry, SystemdUnit, base)->own_hash);
 }
 
 static int host_systemd_read(const Host *base, const char *name, char **ret_text,
@@ -537,6 +538,9 @@ static void host_systemd_close(Host *base) {
         timer_clear(&host->retry);
         directory_watch_stop(&host->files);
         link_drop(host);
+        for (HashNode *node = hash_map_first(&base->units); node;
+             node = hash_map_next(&base->units, node))
+                free(TAKE(container_of(node, SystemdUnit, base.unit.node)->own_hash));
 }
 
 static void host_systemd_free(Host *base) {

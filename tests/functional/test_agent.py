@@ -56,6 +56,24 @@ class OneMachine(ClusterTest):
         wait_for(lambda: machine.unit_files() == ["ended.service", "runs.service"], what="foreign files are gone")
         self.assertEqual([s["systemdActiveState"] for s in self.cluster.states()], ["inactive", "active"])
 
+    def test_removing_all_files_disturbs_no_socket_job_or_exclusive_unit(self):
+        machine = self.machines[0]
+        units = {"a.service": service(), "once.service": service(fleet_lines=["Exclusive=true"]),
+                 "z.socket": "[Socket]\nListenStream=/run/z.socket\n", "z.service": service()}
+        self.cluster.start(units).ok()
+        self.cluster.put_unit("job.service", service(service_lines=["Type=oneshot"], fleet_lines=["Exclusive=true"]))
+        self.cluster.fleetctl("start", "--no-block", "job.service").ok()
+        wait_for(lambda: machine.main_pid("job.service"), what="the job runs")
+        names = sorted([*units, "job.service"])
+
+        def look():
+            return [machine.show(name, "LoadState", "SubState", "InvocationID", "NeedDaemonReload") for name in (*names, "fleet-guard.service")]
+
+        before = look()
+        machine.exec("sh", "-c", "cd /run/fleet/units && for name; do rm $name; sleep 0.03; done", "sh", *names).ok()
+        wait_for(lambda: machine.unit_files() == names and look() == before, 5, "all is as before")
+        self.assertNotIn("not functional", machine.journal("z.socket"))
+
     def test_a_boot_starts_everything_once_though_the_files_are_still_there(self):
         machine = self.machines[0]
         dropin = "/etc/systemd/system/fleet.service.d/units.conf"

@@ -247,6 +247,65 @@ START_TEST(test_adoption_without_a_drop_in) {
 }
 END_TEST
 
+/* Returns a machine on which a.service and b.service run. */
+static Harness *open_with_two(void) {
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
+
+        ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
+        ck_assert_int_eq(do_load(harness, "b.service", plain), 0);
+        ck_assert_int_eq(do_start(harness, "a.service"), 0);
+        ck_assert_int_eq(do_start(harness, "b.service"), 0);
+        return harness;
+}
+
+static void remove_file(Harness *harness, const char *path) {
+        ck_assert_int_eq(unlink(harness_path(harness, path)), 0);
+        harness_pass(harness, 20);
+}
+
+/* The removal is still in progress when the first file is put back, and takes that one again. */
+START_TEST(test_reload_waits_for_all_files) {
+        Harness *harness = open_with_two();
+        Ask first = { 0 }, second = { 0 };
+
+        remove_file(harness, "deep/units/a.service");
+        ask_load(harness, &first, "a.service", plain);
+        harness_pass(harness, 100);
+        remove_file(harness, "deep/units/b.service");
+        remove_file(harness, "deep/units/a.service");
+        harness_pass(harness, 2000);
+        ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Reload"), 0);
+
+        ask_load(harness, &second, "b.service", plain);
+        ck_assert_int_eq(harness_wait(harness, &first), 0);
+        ck_assert_int_eq(harness_wait(harness, &second), 0);
+        ck_assert(harness_has_file(harness, "a.service"));
+        ck_assert_uint_gt(fake_systemd_count(harness->systemd, "Reload"), 0);
+        harness_close(harness);
+}
+END_TEST
+
+START_TEST(test_file_that_stays_wrong_delays_one_reload) {
+        Harness *harness = open_with_two();
+        Ask ask = { 0 };
+
+        harness_write_file(harness, "b.service", "[Unit]\n");
+        harness_pass(harness, 20);
+        ask_load(harness, &ask, "a.service", "[Service]\nExecStart=/bin/b\n");
+        harness_pass(harness, 9000);
+        ck_assert_uint_eq(ask.n_done, 0);
+        harness_pass(harness, 2000);
+        ck_assert_uint_eq(ask.n_done, 1);
+        ck_assert_int_eq(ask.status, 0);
+
+        ask = (Ask){ 0 };
+        ask_load(harness, &ask, "a.service", plain);
+        harness_pass(harness, 100);
+        ck_assert_uint_eq(ask.n_done, 1);
+        harness_close(harness);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_file_moved_in_and_out,
@@ -260,6 +319,8 @@ int main(void) {
                 test_folder_is_exchanged,
                 test_folders_in_the_way,
                 test_adoption_without_a_drop_in,
+                test_reload_waits_for_all_files,
+                test_file_that_stays_wrong_delays_one_reload,
         };
 
         return tests_run("host systemd files", tests, ELEMENTSOF(tests));

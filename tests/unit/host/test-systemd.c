@@ -103,7 +103,7 @@ END_TEST
 
 /* After a reload by someone else, the states are read again. */
 START_TEST(test_foreign_reload_is_noticed) {
-        Harness *harness = harness_open(HARNESS_SYSTEMD_PAIR);
+        Harness *harness = harness_open(HARNESS_VIRTUAL);
 
         ck_assert_int_eq(do_load(harness, "a.service", plain), 0);
         ck_assert_int_eq(do_start(harness, "a.service"), 0);
