@@ -148,7 +148,8 @@ int host_unit_start(Host *host, HostRequest *request, const char *name, HostDone
 int host_unit_restart(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Stop a unit. Ends when the job has ended, so every ExecStop line has run; at once if the unit
- * does not run. Returns as host_load(). */
+ * does not run. The exit status with which its program answers the stop does not leave it failed.
+ * Returns as host_load(). */
 int host_unit_stop(Host *host, HostRequest *request, const char *name, HostDone done);
 
 /* Unload a stopped unit: disable it, reset its failed state, remove its link and its file. Ends

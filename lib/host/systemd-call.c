@@ -32,7 +32,8 @@ int systemd_op_send(SystemdOp *op, sd_bus_message *call, sd_bus_message_handler_
 }
 
 /* Calls Get or, if `property` is NULL, GetAll. */
-static int call_get(SystemdOp *op, const char *property, sd_bus_message_handler_t on_reply) {
+static int call_get(SystemdOp *op, const char *interface, const char *property,
+                    sd_bus_message_handler_t on_reply) {
         _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
         _cleanup_(freep) char *path = NULL;
         int r;
@@ -43,7 +44,7 @@ static int call_get(SystemdOp *op, const char *property, sd_bus_message_handler_
                                                    path, "org.freedesktop.DBus.Properties",
                                                    property ? "Get" : "GetAll");
         if (r >= 0)
-                r = sd_bus_message_append_basic(call, 's', systemd_unit_interface);
+                r = sd_bus_message_append_basic(call, 's', interface);
         if (r >= 0 && property)
                 r = sd_bus_message_append_basic(call, 's', property);
         return r < 0 ? r : systemd_op_send(op, call, on_reply);
@@ -61,11 +62,15 @@ int systemd_op_ask(SystemdOp *op, const char *member, sd_bus_message_handler_t o
 
 int systemd_op_get_property(SystemdOp *op, const char *property,
                             sd_bus_message_handler_t on_reply) {
-        return call_get(op, property, on_reply);
+        return call_get(op, systemd_unit_interface, property, on_reply);
 }
 
 int systemd_op_get_properties(SystemdOp *op, sd_bus_message_handler_t on_reply) {
-        return call_get(op, NULL, on_reply);
+        return call_get(op, systemd_unit_interface, NULL, on_reply);
+}
+
+int systemd_op_get_all_properties(SystemdOp *op, sd_bus_message_handler_t on_reply) {
+        return call_get(op, "", NULL, on_reply);
 }
 
 /* Reads one property, or skips it. */

@@ -58,9 +58,12 @@ static void job_ended(SystemdOp *op, const char *result) {
                 op->on_job(op, result);
                 return;
         }
+        if (result_is_good(result) && op->base.verb == HOST_VERB_STOP) {
+                systemd_stop_end(op);
+                return;
+        }
         if (result_is_good(result)) {
-                if (op->base.verb != HOST_VERB_STOP)
-                        systemd_outcome_finish(systemd_of_op(op), host_op_name(&op->base));
+                systemd_outcome_finish(systemd_of_op(op), host_op_name(&op->base));
                 if (systemd_proof_is_needed(op))
                         systemd_proof_begin(op);
                 else
@@ -272,9 +275,14 @@ void systemd_start_begin(SystemdOp *op) {
 /* Stopping */
 
 void systemd_stop_begin(SystemdOp *op) {
-        systemd_files_keep(op);
-        if (host_entry_unit(op->base.request->host, host_op_name(&op->base)))
-                systemd_job_ask(op);
-        else
+        const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
+
+        if (!unit) {
                 host_op_end(&op->base, 0, NULL);
+                return;
+        }
+
+        op->was_running = !streq(unit->active, "inactive") && !streq(unit->active, "failed");
+        systemd_files_keep(op);
+        systemd_job_ask(op);
 }

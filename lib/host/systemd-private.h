@@ -16,6 +16,7 @@
  *   systemd-renew.c         having a reload done if systemd has an old file loaded
  *   systemd-timer.c         keeping timers from firing because of a reload
  *   systemd-job.c           starting, restarting and stopping
+ *   systemd-stop.c          whether a unit that was stopped has failed
  *   systemd-proof.c         whether the program of a started service runs
  *   systemd-why.c           explaining a failure
  */
@@ -70,6 +71,9 @@ int systemd_op_get_property(SystemdOp *op, const char *property, sd_bus_message_
 
 /* The same for all its properties. */
 int systemd_op_get_properties(SystemdOp *op, sd_bus_message_handler_t on_reply);
+
+/* The same, with those of the unit's type. */
+int systemd_op_get_all_properties(SystemdOp *op, sd_bus_message_handler_t on_reply);
 
 /* Read some of them from the answer; those that it lacks keep their values. Returns 0 or a negative
  * errno. */
@@ -219,6 +223,12 @@ typedef struct SystemdJobWords {
         const char *method; /* of the manager: "StartUnit" */
 } SystemdJobWords;
 const SystemdJobWords *systemd_job_words(const SystemdOp *op);
+
+/* systemd-stop.c */
+
+/* The stop job is done: reset a failure that is only the program's answer to it, and end the
+ * operation. */
+void systemd_stop_end(SystemdOp *op);
 
 /* systemd-proof.c */
 

@@ -115,6 +115,7 @@ struct SystemdOp {
         bool has_foreign_file;   /* someone else changed the file meanwhile */
         bool is_probing;         /* checking whether systemd has the unit loaded */
         bool was_known;          /* systemd had the unit in memory before the load */
+        bool was_running;        /* the unit was not down when the stop began */
         bool is_verifying;       /* waiting for the unit's state */
         bool has_reloaded;       /* took part in a reload */
         bool needs_reload;       /* systemd has other content loaded under this name */

@@ -55,6 +55,34 @@ class Changes(ClusterTest):
         self.replace("app.service", "ExecStop=/bin/sleep 2", fleet_lines=[f"MachineID={second}"]).ok()
         wait_for(lambda: self.machines[1].is_active("side.service"), what="the sidekick runs beside the app")
 
+    def test_an_end_that_was_asked_for_is_no_failure(self):
+        def script(before=""):
+            return f"/bin/sh -c '{before}trap \"exit 143\" TERM; sleep 3600 & systemd-notify --ready; wait'"
+
+        notify = ("Type=notify", "NotifyAccess=all")
+        self.put("java.service", *notify, "ExecStop=/bin/true", "ExecStopPost=-/bin/false", command=script())
+        self.put("job.service", "Type=oneshot")
+        self.put("limited.service", "Type=oneshot", "TimeoutStartSec=1h")
+        self.put("command.service", *notify, "ExecStop=/bin/false", command=script())
+        self.put("post.service", *notify, "ExecStopPost=/bin/false", command=script())
+        self.put("child.service", *notify, "TimeoutStopSec=1", command=script('trap "" TERM; sleep 3600 & '))
+        self.put("deaf.service", *notify, "TimeoutStopSec=1", command=script().replace("exit 143", ""))
+        jobs, faulty = ["job.service", "limited.service"], ["child.service", "command.service", "deaf.service", "post.service"]
+
+        def states():
+            return {state["name"]: state["systemdActiveState"] for state in self.cluster.states()}
+
+        self.cluster.fleetctl("start", "java.service", *faulty).ok()
+        self.cluster.fleetctl("start", "--no-block", *jobs).ok()
+        wait_for(lambda: all(states().get(job) == "activating" for job in jobs), what="the jobs run")
+        self.cluster.fleetctl("stop", "java.service", *jobs).ok()
+        self.assertEqual([states()[name] for name in ("java.service", *jobs)], ["inactive"] * 3)
+        self.cluster.fleetctl("doctor").ok()
+
+        self.cluster.fleetctl("stop", *faulty)
+        self.assertEqual([states()[name] for name in faulty], ["failed"] * 4)
+        self.assertEqual(self.cluster.fleetctl("doctor").rc, 1)
+
     def test_a_stop_that_fails_says_so(self):
         self.put("stays.service", unit_lines=["RefuseManualStop=yes"])
         self.cluster.fleetctl("start", "stays.service").ok()
