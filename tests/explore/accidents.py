@@ -61,6 +61,21 @@ def poweroff(story, name):
     machine.power_off()
 
 
+def soft_reboot(story, name):
+    """Needs the release podman."""
+    machine = story.machines[name]
+
+    def count():
+        return machine.exec("systemctl", "show", "--value", "-pSoftRebootsCount").ok()
+
+    before, running = count(), {copy.invocation for copy in story.witness.copies()}
+    _strike(story, name, Condition.WELL, Permit.STOP, lambda: None)
+    _sh(story, name, "ln -sf lab.target /etc/systemd/system/default.target; systemctl --no-block soft-reboot")
+    harness.wait_for(lambda: not any(copy.machine == name and copy.invocation in running for copy in story.witness.copies()), 30, "its programs have ended")
+    story.world.booted[name] = time.time()
+    harness.wait_for(lambda: count() != before, 30, f"{name} is back")
+
+
 def cut(story, name):
     """Unplug the cable. If this machine has the store, the others are the ones that are cut off."""
     machine = story.machines[name]
@@ -149,23 +164,22 @@ def crash(story, app):
     """Kill one of its processes. Without Restart=, the operator starts it again later."""
     for copy in [copy for copy in story.witness.copies() if copy.unit in app.units and story.world.conditions[copy.machine] == Condition.WELL][:1]:
         story.witness.send(copy, signal.SIGKILL)
-        story.requests.append(lambda: story.fleetctl("start", *app.units))
+        story.requests.append(lambda: story.fleetctl("start", *app.names))
 
 
 def remove_program(story, app, name):
     """From now on the app fails to start on this machine."""
-    mark = story.machines[name].root / "etc/lacks" / app.name
-    mark.parent.mkdir(exist_ok=True)
+    mark = story.witness.folder / "lacks" / f"{name}.{app.name}"
     mark.touch()
     story.world.lacking.add((app, name))
     story.world.permit(app.name, Permit.STOP)
 
     def install():
-        _sh(story, name, f"rm /etc/lacks/{app.name}")
+        mark.unlink()
         story.world.lacking.discard((app, name))
 
     story.repairs.append(install)
-    story.requests.append(lambda: story.fleetctl("start", *app.units))
+    story.requests.append(lambda: story.fleetctl("start", *app.names))
 
 
 def restart_timer(story, app):

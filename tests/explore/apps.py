@@ -9,7 +9,7 @@ WITHOUT_PROGRAM = ("mount", "slice", "target")
 KINDS = (*SERVICES, "job", "global-job", *ACTIVATORS, *WITHOUT_PROGRAM)
 
 SERVICE_OPTIONS = ("Type", "Restart")
-OWN_OPTIONS = ("File", "Instances", "Term")  # the others go to [X-Fleet] as they are
+OWN_OPTIONS = ("Container", "File", "Instances", "Term")  # the others go to [X-Fleet] as they are
 
 
 def _section(title, lines):
@@ -53,6 +53,14 @@ class App:
         return [f"{self.name}.{ACTIVATORS.get(self.kind, 'service')}"]
 
     @property
+    def names(self):
+        """The same, as fleetctl wants them."""
+        return [self._file_name(unit) for unit in self.units]
+
+    def _file_name(self, unit):
+        return unit.replace(".service", ".container") if "Container" in self.options else unit
+
+    @property
     def service(self):
         """The name of the unit with the program, unless there are instances."""
         return f"{self.name}.service"
@@ -71,7 +79,10 @@ class App:
             own.append(f"MachineOf={self.units[0]}")
         else:
             own += self._placement(machine_ids)
-        files[f"{self.name}@.service" if self.kind == "replicas" else self.service] = self._program(version) + _section("X-Fleet", own)
+        if "Container" in self.options and "Data" not in self.options:
+            own.append("Data=shared")
+        name = self._file_name(f"{self.name}@.service" if self.kind == "replicas" else self.service)
+        files[name] = self._program(version) + _section("X-Fleet", own)
         return files
 
     def _placement(self, machine_ids):
@@ -91,7 +102,11 @@ class App:
         if "File" in self.options:
             lines.append("EnvironmentFile=/run/fleet/files/%n/app.env")
             version = "${VERSION}"
-        return _section("Service", [*lines, "TimeoutStopSec=2", f"ExecStart=/lab/app %n ${{INVOCATION_ID}} {version} {' '.join(flags).strip()}"])
+        command = f"/lab/app %n ${{INVOCATION_ID}} {version} {' '.join(flags)}".strip()
+        if "Container" not in self.options:
+            return _section("Service", [*lines, "TimeoutStopSec=2", f"ExecStart={command}"])
+        container = ["Rootfs=/lab/root", "Volume=/usr:/usr:ro", "Volume=/lab:/lab", "HostName=%H", "Network=none", f"Exec={command}"]
+        return _section("Container", [*container, f"Notify={'Type' in self.options}"]) + _section("Service", [*lines, "TimeoutStopSec=3"])
 
     def _activator(self):
         date = time.strftime("%F %T UTC", time.gmtime(self.due))

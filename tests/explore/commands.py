@@ -81,7 +81,7 @@ def roll_back(story, app):
     """Update, and take that back."""
     update(story, app)
     app.versions = {str(app.version - 1), str(app.version)}
-    _succeeds(story, "rollback", *app.units)
+    _succeeds(story, "rollback", *app.names)
     app.version -= 1
     app.versions = {str(app.version)}
 
@@ -89,8 +89,8 @@ def roll_back(story, app):
 def restart(story, app):
     _permit(story, app, Permit.TURN)
     parallel = f"--parallel={app.options.get('UpdateParallel', 1)}"
-    if not _succeeds(story, "restart", parallel, *app.units):
-        story.requests.append(lambda: _succeeds(story, "start", *app.units))
+    if not _succeeds(story, "restart", parallel, *app.names):
+        story.requests.append(lambda: _succeeds(story, "start", *app.names))
 
 
 def scale(story, app):
@@ -102,7 +102,7 @@ def scale(story, app):
 
 def _take_down(story, app, command, state, again):
     _permit_with_followers(story, app)
-    units = {*app.units, *([app.service] if app.kind in ACTIVATORS and command != "stop" else [])}
+    units = {*app.names, *([app.service] if app.kind in ACTIVATORS and command != "stop" else [])}
     _succeeds(story, command, *sorted(units))
     app.state = state
     story.requests.append(again)
@@ -111,8 +111,8 @@ def _take_down(story, app, command, state, again):
 def _start(story, app):
     app.state = "launched"
     if app.kind in ACTIVATORS:
-        _succeeds(story, "load", app.service, *app.units)
-    _succeeds(story, "start", *app.units)
+        _succeeds(story, "load", app.service, *app.names)
+    _succeeds(story, "start", *app.names)
 
 
 def stop(story, app):

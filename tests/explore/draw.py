@@ -14,7 +14,8 @@ END = ["repair", "check"]
 
 
 class Draw:
-    def __init__(self, seed):
+    def __init__(self, seed, has_podman):
+        self.has_podman = has_podman
         self.rng = random.Random(seed)
         self.store = self.rng.choice(("etcd", "served"))
         self.apps = []
@@ -41,10 +42,10 @@ class Draw:
         if kind.startswith("global"):
             return self.maybe(0.3, *(place for place in PLACES if "Metadata" in place))
         named = {app.options.get(option) for app in self.apps for option in ("MachineOf", "Replaces")}
-        partners = [app for app in self.apps if app.kind == "service" and not {"MachineOf", "Replaces"} & set(app.options) and app.service not in named]
-        ties = [f"MachineOf={app.service}" for app in partners]
+        partners = [app for app in self.apps if app.kind == "service" and not {"MachineOf", "Replaces"} & set(app.options) and app.names[0] not in named]
+        ties = [f"MachineOf={app.names[0]}" for app in partners]
         if kind == "service":
-            ties += [f"Replaces={app.service}" for app in partners if not any(place.split("=")[0] in app.options for place in PLACES)]
+            ties += [f"Replaces={app.names[0]}" for app in partners if not any(place.split("=")[0] in app.options for place in PLACES)]
         return self.maybe(0.5, *ties) or self.maybe(0.3, *(place for place in PLACES if kind != "job" or place != "Data=local"))
 
     def _behaviour(self, kind):
@@ -54,6 +55,7 @@ class Draw:
         if not kind.startswith("global") and kind != "delay":
             options += self.maybe(0.35, "Exclusive=true")
         if kind in SERVICES:
+            options += self.maybe(0.5, "Container=yes") if self.has_podman else []
             options += [*self.maybe(0.6, "Type=notify"), *self.maybe(0.3, "HealthyFor=1s", "HealthyFor=3s"), *self.maybe(0.2, "UpdateTimeout=1min")]
             if restart := self.maybe(0.5, "Restart=always"):
                 options += [*restart, *self.maybe(0.5, "TryElsewhere=true")]
@@ -84,6 +86,7 @@ class Draw:
             [*self.absence(app), "check"],
             [*self.absence(app), *self.maybe(0.5, "check")],
             [f"drain {self.machine(app)}", "check"],
+            *[[f"soft-reboot {self.machine(app)}"]] * self.has_podman,
             [f"{self.rng.choice(MOMENTS)} {self.machine(app)}"],
         ])
 
@@ -155,7 +158,7 @@ class Draw:
         return self.rng.choices(list(weights), list(weights.values()))[0]() or self.paragraph()
 
 
-def draw(seed, n_paragraphs):
-    drawn = Draw(seed)
+def draw(seed, n_paragraphs, has_podman):
+    drawn = Draw(seed, has_podman)
     apps = [" ".join(["app", app.name, app.kind, *(f"{key}={value}" for key, value in app.options.items())]) for app in drawn.apps]
-    return [[f"store {drawn.store}", *apps], *(drawn.paragraph() for _ in range(n_paragraphs))]
+    return [[f"lab {drawn.store}" + " podman" * has_podman, *apps], *(drawn.paragraph() for _ in range(n_paragraphs))]

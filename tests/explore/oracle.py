@@ -280,8 +280,8 @@ class Scene:
         if sorted(names.values()) != world.members:
             raise Broken("list-machines shows the members", None, f"which are {world.members}, and not {sorted(names.values())}")
         hung = world.machines(Condition.HUNG)
-        listed = {(state["name"], names.get(state["machineID"], "a machine that is no member")) for state in self._list("list-units")
-                  if state["systemdActiveState"] == "active" or state["systemdSubState"] == "start"}
+        listed = {(state["name"].replace(".container", ".service"), names.get(state["machineID"], "a machine that is no member"))
+                  for state in self._list("list-units") if state["systemdActiveState"] == "active" or state["systemdSubState"] == "start"}
         real = {(row.unit, row.machine) for row in (*self.copies, *self.active) if row.machine in world.members}
         for unit, machine in sorted(listed ^ real):
             if machine not in hung:

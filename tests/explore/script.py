@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The text of a story, and playing it.
 
-    store etcd|served
+    lab etcd|served [podman]            the store, and the release of the machines
     app NAME KIND [OPTION=VALUE..]      see apps.py
 
     STEP [APP] [MACHINE] [&]            a function of commands.py or accidents.py, with - for _; or check, repair or resume of story.py
@@ -28,8 +28,8 @@ def parse(text):
     """Return the paragraphs, as lists of lines."""
     paragraphs = [[line.strip() for line in part.splitlines() if line.strip() and not line.strip().startswith("#")] for part in re.split(r"\n\s*\n", text)]
     paragraphs = [lines for lines in paragraphs if lines]
-    if not paragraphs or not paragraphs[0][0].startswith("store ") or not all(line.startswith("app ") for line in paragraphs[0][1:]):
-        raise ValueError("a script begins with a paragraph of one line `store` and some lines `app`")
+    if not paragraphs or not paragraphs[0][0].startswith("lab ") or not all(line.startswith("app ") for line in paragraphs[0][1:]):
+        raise ValueError("a script begins with a paragraph of one line `lab` and some lines `app`")
     for line in (line for lines in paragraphs[1:] for line in lines):
         if line.split()[0] not in STEPS:
             raise ValueError(f"`{line}`: the steps are {', '.join(sorted(STEPS))}")
@@ -42,14 +42,14 @@ def render(paragraphs):
 
 def with_fewer_apps(paragraphs, subject):
     """Leave out the apps that neither a step, nor the unit `subject`, nor an app that stays refers to."""
-    store, *apps = paragraphs[0]
+    lab, *apps = paragraphs[0]
     text = " ".join([subject or "", *(line for lines in paragraphs[1:] for line in lines)])
     kept = []
     for line in reversed(apps):  # an app refers only to earlier ones
         if re.search(rf"\b{line.split()[1]}\b", text):
             kept.insert(0, line)
             text += " " + line
-    return [[store, *kept], *paragraphs[1:]]
+    return [[lab, *kept], *paragraphs[1:]]
 
 
 def _arguments(story, function, words):

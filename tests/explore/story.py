@@ -2,6 +2,7 @@
 """A story on a lab: the machines, the oracle, and the steps that belong to no command or accident."""
 
 import contextlib
+import os
 import shutil
 import time
 
@@ -16,9 +17,10 @@ QUOTA_BYTES = 8 << 20
 
 
 class Story:
-    def __init__(self, root, store):
+    def __init__(self, root, store, release=""):
         if store not in ("etcd", "served"):
             raise ValueError("the store is etcd or served")
+        os.environ["LAB_RELEASE"] = release
         options = {name: [f"metadata={metadata},memory=1000", "leave_timeout=8s"] for name, metadata in METADATA.items()}
         self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=TTL_S, store=store,
                                        etcd_env={"LAB_ETCD_QUOTA": str(QUOTA_BYTES)})

@@ -19,8 +19,10 @@ class Witness:
         self.machines = {machine.name: machine for machine in cluster.machines}
         self.folder = cluster.lab.state / "shared"  # /lab on every machine
         self._last_active = {}
-        for name in ("hold", "lock", "units"):
+        for name in ("hold", "lacks", "lock", "root", "units"):
             (self.folder / name).mkdir()
+        for name in ("bin", "lib", "lib64"):  # containers get the machine's /usr
+            (self.folder / "root" / name).symlink_to(f"usr/{name}")
         shutil.copy(Path(__file__).with_name("app"), self.folder)
         os.mkfifo(self.folder / "never")
         (self.folder / "log").touch()
