@@ -173,11 +173,17 @@ class Scene:
         elif app.kind != "job":
             for unit in app.units:
                 self._judge_placed(app, unit)
+        if app.state in ("loaded", "launched") and not app.is_global and not self._has_machines(app):
+            self.wrong.append(f"{app} has no machine")
         if app.kind in ("job", "timer"):
             self._judge_run(app)
         if app.kind == "delay":
             self._judge_delay(app)
         self._judge_copies(app)
+
+    def _has_machines(self, app):
+        n_machines = sum(self.world.suits(app, machine) for machine in self.world.members)
+        return n_machines >= (app.n_instances if self.world.excludes(app, app) else 1)
 
     def _judge_copies(self, app):
         for copy in self.copies:
@@ -284,7 +290,8 @@ class Scene:
                   for state in self._list("list-units") if state["systemdActiveState"] == "active" or state["systemdSubState"] == "start"}
         real = {(row.unit, row.machine) for row in (*self.copies, *self.active) if row.machine in world.members}
         for unit, machine in sorted(listed ^ real):
-            if machine not in hung:
+            # A unit that moves is listed once, on its new machine.
+            if machine not in hung and not ((unit, machine) in real and self._is_finishing(world.app_of(unit))):
                 raise Broken("states are true", unit, f"is {'not ' * ((unit, machine) in real)}listed as running on {machine}")
 
     def _judge_doctor(self):
