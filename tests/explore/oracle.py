@@ -4,6 +4,7 @@
 History holds those that no moment may break, and Scene those that must hold once fleet has had its time."""
 
 import json
+import re
 from collections import Counter
 
 from apps import ACTIVATORS, SERVICES, WITHOUT_PROGRAM
@@ -300,3 +301,7 @@ class Scene:
             raise Broken("doctor reports what is wrong", None, f"but it exits with {rc}, although {self.wrong[0]}:\n{out}{err}")
         if not self.wrong and rc != 0 and not self.is_open:
             raise Broken("doctor reports nothing else", None, f"but it exits with {rc}:\n{out}{err}")
+        if self.world.has_store and self.world.store == Store.WELL and not self.world.damaged:
+            top = self.fleetctl("top").out
+            if bool(re.search(r"^units +ok", out, re.MULTILINE)) != (" 0 failing" in top):
+                raise Broken("doctor and top agree", None, f"but they say:\n{out}{top}")
