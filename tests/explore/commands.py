@@ -177,6 +177,7 @@ def run(story, app):
 def _end_run(story, app, number):
     world = story.world
     _hold(story, app).unlink(missing_ok=True)
+    world.awaited.discard(app)
     copies = [copy for copy in story.witness.copies() if copy.unit == app.service]
     if not world.has_store or any(world.conditions[copy.machine] != Condition.WELL for copy in copies):
         world.repeatable.add(app)
@@ -210,6 +211,7 @@ def cancel(story, app):
 def drain(story, name):
     story.world.permit(name, Permit.MOVE)
     story.world.drained.add(name)
+    story.world.awaited.update(app for app in story.world.apps.values() if app.kind in ("job", "timer") and _hold(story, app).exists())
     _succeeds(story, "drain", name)
 
     def undrain():

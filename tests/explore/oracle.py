@@ -218,8 +218,8 @@ class Scene:
         return [machine for machine in world.machines(Condition.WELL) if world.suits(app, machine) and machine not in taken | world.drained]
 
     def _is_finishing(self, app):
-        """Does a run of it keep it on a machine that is being drained?"""
-        return app.kind not in SERVICES and any(machine in self.world.drained for machine in self.where(app.service))
+        """Does a drain wait for its run?"""
+        return app in self.world.awaited and bool(self.where(app.service))
 
     def _judge_placed(self, app, unit):
         world, machines, free = self.world, self.where(unit), self._free_machines(app, unit)
@@ -233,7 +233,7 @@ class Scene:
                 raise Broken("a launched unit runs" if unit in app.units and app.kind != "job" else "an interrupted run begins again", unit,
                              f"runs on no member, although {free[0]} fits")
             self.wrong.append(f"{unit} does not run")
-        elif machines[0] in world.drained and free:
+        elif machines[0] in world.drained and free and not world.awaited:  # a run keeps its turn
             raise Broken("a drain moves what fits elsewhere", unit, f"is still on {machines[0]}, although {free[0]} fits")
         elif leader and self.where(leader.units[0]) not in ([], machines):
             raise Broken("units that MachineOf ties share a machine", unit, f"is on {machines[0]}")
@@ -302,6 +302,6 @@ class Scene:
         if not self.wrong and rc != 0 and not self.is_open:
             raise Broken("doctor reports nothing else", None, f"but it exits with {rc}:\n{out}{err}")
         if self.world.has_store and self.world.store == Store.WELL and not self.world.damaged:
-            top = self.fleetctl("top").out
-            if bool(re.search(r"^units +ok", out, re.MULTILINE)) != (" 0 failing" in top):
+            top, is_ok = self.fleetctl("top").out, re.search(r"^units +ok", out, re.MULTILINE)
+            if " 0 failing" not in top if is_ok else " 0 failing  0 unsettled" in top:
                 raise Broken("doctor and top agree", None, f"but they say:\n{out}{top}")

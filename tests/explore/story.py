@@ -20,10 +20,9 @@ class Story:
     def __init__(self, root, store, release=""):
         if store not in ("etcd", "served"):
             raise ValueError("the store is etcd or served")
-        os.environ["LAB_RELEASE"] = release
+        os.environ.update(LAB_RELEASE=release, LAB_ETCD_QUOTA=str(QUOTA_BYTES))
         options = {name: [f"metadata={metadata},memory=1000", "leave_timeout=8s"] for name, metadata in METADATA.items()}
-        self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=TTL_S, store=store,
-                                       etcd_env={"LAB_ETCD_QUOTA": str(QUOTA_BYTES)})
+        self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=TTL_S, store=store)
         self.machines = {machine.name: machine for machine in self.cluster.machines}
         self.world = World(store == "served")
         self.witness = Witness(self.cluster)

@@ -49,6 +49,7 @@ class World:
         self.booted = dict.fromkeys(MACHINES, 0.0)  # when each machine last went down or left
         self.requested = {}  # app -> when its last run was requested, or due
         self.cancelled = set()  # apps whose last run the operator has stopped
+        self.awaited = set()  # apps whose run was in progress when a drain began
         self.repeatable = set()  # apps whose last run may be repeated, since its end could not be recorded
         self.permits = {}  # name of an app or a machine -> Permit; until everything is well again
         self.lapsed = set()  # machines whose lease may have lapsed; likewise
