@@ -81,16 +81,29 @@ static void sum_up(const ProgressRecord *progress, Moves *moves) {
                 care_say(stdout, "More moves may follow these");
 }
 
-/* The leader does not see a copy that runs on after a partition because its successor has failed. */
-static int add_surplus(Care *care, const char *machine, Moves *moves) {
-        _cleanup_(strlist_done) StrList names = { 0 };
-        int r = well_await_surplus(care, machine, &names);
+/* The leader sees only its own moves: not a unit that was unloaded and is still stopping, nor a copy
+ * that runs on after a partition because its successor has failed. */
+static int add_remnants(Care *care, const char *machine, Patience deadline, Moves *moves) {
+        _cleanup_(remnants_done) Remnants left = { 0 };
+        const char *name = care_name(care, machine);
+        int r = well_await_remnants(care, machine, deadline, &left);
 
-        for (size_t i = 0; i < names.n_items; i++)
-                care_say(stdout, "Unit %s stays on %s until its successor runs", names.items[i],
-                         care_name(care, machine));
-        moves->n_troubled += names.n_items;
-        return r;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < left.surplus.n_items; i++)
+                care_say(stdout, "Unit %s stays on %s until its successor runs",
+                         left.surplus.items[i], name);
+        for (size_t i = 0; i < left.unwanted.n_items; i++)
+                care_say(stdout,
+                         "Unit %s still runs on %s, which has not stopped it; see: fleetctl doctor",
+                         left.unwanted.items[i], name);
+        moves->n_troubled += left.surplus.n_items + left.unwanted.n_items;
+        if (left.stopping.n_items > 0)
+                return diag_set(
+                        &care->diag, -ETIMEDOUT,
+                        "%s has not stopped there within %g s (--timeout); the drain continues",
+                        left.stopping.items[0], (double)deadline.span_ms / 1000);
+        return 0;
 }
 
 Patience moves_deadline(const Care *care) {
@@ -122,5 +135,6 @@ int moves_follow(Care *care, const Order *order, Patience deadline, Moves *ret_m
                                 (double)deadline.span_ms / 1000, last.n_left);
 
         sum_up(&last, ret_moves);
-        return order->verb == ORDER_DRAIN ? add_surplus(care, order->machine, ret_moves) : 0;
+        return order->verb == ORDER_DRAIN ? add_remnants(care, order->machine, deadline, ret_moves)
+                                          : 0;
 }

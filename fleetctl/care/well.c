@@ -96,31 +96,70 @@ int well_await(Care *care, const char *machine, const StrList *names) {
         return r > 0 ? -ETIMEDOUT : r;
 }
 
-static int list_surplus(Care *care, const char *machine, StrList *names) {
-        _cleanup_(strlist_done) StrList active = { 0 };
-        _cleanup_(page_done) Page page = { 0 };
-        int r = well_list_active(care, machine, &active);
+void remnants_done(Remnants *remnants) {
+        strlist_done(&remnants->stopping);
+        strlist_done(&remnants->surplus);
+        strlist_done(&remnants->unwanted);
+}
 
-        if (r == 0 && active.n_items > 0)
-                r = read_list(care, LIST_UNITS, (ListScope){ .units = &active }, &page);
-        for (size_t i = 0; r == 0 && page.n_units > 0 && i < active.n_items; i++) {
-                const Unit key = { .name = active.items[i] };
-                const Unit *unit = bsearch(&key, page.units, page.n_units, sizeof(key),
-                                           order_units);
+static bool runs_on(const UnitState *state, const char *machine) {
+        return state->name && streq_optional(state->machine_id, machine) && state->active &&
+               !streq(state->active, "inactive") && !streq(state->active, "failed");
+}
 
-                if (unit && unit->machine_id && !streq(unit->machine_id, machine))
-                        r = strlist_add(names, key.name);
+/* `unit` is NULL if it was destroyed. */
+static int add_remnant(Remnants *remnants, const UnitState *state, const Unit *unit) {
+        if (streq(state->active, "deactivating") && !state->is_stale)
+                return strlist_add(&remnants->stopping, state->name);
+        if (!unit || streq_optional(unit->desired_state, "inactive"))
+                return strlist_add(&remnants->unwanted, state->name);
+        if (unit->machine_id && !streq(unit->machine_id, state->machine_id))
+                return strlist_add(&remnants->surplus, state->name);
+        /* A global unit names no machine, but has no current state either. */
+        if (!unit->machine_id && unit->current_state)
+                return strlist_add(&remnants->unwanted, state->name);
+        return 0;
+}
+
+static int list_remnants(Care *care, const char *machine, Remnants *remnants) {
+        _cleanup_(strlist_done) StrList ids = { 0 }, names = { 0 };
+        _cleanup_(page_done) Page states = { 0 }, units = { 0 };
+        int r = strlist_add(&ids, machine);
+
+        if (r == 0)
+                r = read_list(care, LIST_STATES, (ListScope){ .machines = &ids }, &states);
+        for (size_t i = 0; r == 0 && i < states.n_states; i++)
+                if (runs_on(&states.states[i], machine))
+                        r = strlist_add(&names, states.states[i].name);
+        if (r == 0 && names.n_items > 0)
+                r = read_list(care, LIST_UNITS, (ListScope){ .units = &names }, &units);
+        for (size_t i = 0; r == 0 && i < states.n_states; i++) {
+                const Unit key = { .name = states.states[i].name };
+
+                if (runs_on(&states.states[i], machine))
+                        r = add_remnant(remnants, &states.states[i],
+                                        units.n_units == 0
+                                                ? NULL
+                                                : bsearch(&key, units.units, units.n_units,
+                                                          sizeof(key), order_units));
         }
         return r;
 }
 
-int well_await_surplus(Care *care, const char *machine, StrList *names) {
-        const Patience patience = patience_begin(care->answer_ms);
+int well_await_remnants(Care *care, const char *machine, Patience deadline, Remnants *remnants) {
+        Patience patience = patience_begin(care->answer_ms);
         int r;
 
         do {
-                strlist_done(names);
-                r = list_surplus(care, machine, names);
-        } while (r == 0 && names->n_items > 0 && care_pause(care, &patience));
+                remnants_done(remnants);
+                r = list_remnants(care, machine, remnants);
+                /* The others may be waiting for these. */
+                if (remnants->stopping.n_items > 0)
+                        patience = patience_begin(care->answer_ms);
+        } while (r == 0 &&
+                 remnants->stopping.n_items + remnants->surplus.n_items +
+                                 remnants->unwanted.n_items >
+                         0 &&
+                 !patience_is_over(&deadline) && care_pause(care, &patience));
         return r;
 }

@@ -15,6 +15,16 @@ int well_list_active(Care *care, const char *machine, StrList *names);
  * -ETIMEDOUT if one is not healthy after --timeout. */
 int well_await(Care *care, const char *machine, const StrList *names);
 
-/* Give the units that are active there, but placed elsewhere, some time to stop. `names` becomes the
- * list of those that have not. */
-int well_await_surplus(Care *care, const char *machine, StrList *names);
+/* Units that still run on a machine although they have been taken from it. A zeroed one is empty. */
+typedef struct Remnants {
+        StrList stopping; /* systemd is stopping them */
+        StrList surplus;  /* they are placed elsewhere */
+        StrList unwanted; /* they were unloaded or destroyed, or have no machine */
+} Remnants;
+
+/* Free the members and zero them. */
+void remnants_done(Remnants *remnants);
+
+/* Wait until the machine has none: as long as one is stopping, else for some time, and never beyond
+ * `deadline`. `remnants` becomes those that are left. */
+int well_await_remnants(Care *care, const char *machine, Patience deadline, Remnants *remnants);

@@ -81,6 +81,21 @@ class Care(CommandTest):
         self.cluster.states = [{"name": "a.service", "machineID": self.ids[0], "systemdActiveState": "active"}]
         self.fails("--request-timeout=1 drain --wait web1", "not all of its units run elsewhere")
 
+    def test_a_unit_that_was_taken_away_and_still_runs_holds_up_the_drain(self):
+        self.serve(f"drains/{self.ids[0]}", {"done": True})
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "ready"})
+        self.cluster.add("unloaded.service", PLAIN, "inactive")
+        self.cluster.add("global.service", GLOBAL, "launched")
+        state = {"machineID": self.ids[0]}
+        self.cluster.states = [state]
+        for command, state["name"] in (("drain --wait", "unloaded.service"), ("reboot", "destroyed.service")):
+            state["systemdActiveState"] = "deactivating"
+            self.fails(f"{command} --timeout=0.1 web1", f"web1: {state['name']} has not stopped there within 0.1 s")
+            state["systemdActiveState"] = "active"
+            self.fails(f"{command} --timeout=0.1 web1", "not all of its units run elsewhere")
+        for state["name"], state["systemdActiveState"] in (("unloaded.service", "failed"), ("global.service", "active")):
+            self.assertIn("Machine web1 is drained\n", self.run_raw("drain", "--wait", "web1").stdout)
+
     def test_a_silent_daemon_is_named_before_any_reboot(self):
         for id, stage in zip(self.ids, ("asked", "ready", "ready")):
             self.serve(f"reboots/{id}", {"bootID": "b1", "stage": stage})
