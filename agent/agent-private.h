@@ -6,7 +6,8 @@
  * or stops here), wait.c (what both share), needs.c (waiting for the files of other units), job.c
  * (jobs, which run once per request), exclusive.c (units that never run twice), leave.c (leaving the
  * cluster), timer.c (runs of timers), socket.c (sockets whose service runs), tries.c (units that
- * systemd gave up), provisional.c (the healthy period), state.c (reports). */
+ * systemd gave up), provisional.c (the healthy period), silence.c (a systemd that hangs), state.c
+ * (reports). */
 
 #include "agent/agent.h"
 #include "agent/pace.h"
@@ -126,6 +127,8 @@ struct AgentUnit {
         bool owes_period : 1;  /* it has yet to be up for its healthy period */
         bool has_stopped_service : 1; /* a socket, until its start has ended */
         bool awaits_socket : 1;       /* that service, until then */
+        bool awaits_answer : 1;       /* its request seems fulfilled, and systemd was pinged */
+        bool is_confirmed : 1; /* systemd has answered since that request, and since the last decision */
 };
 
 /* What this machine does with its units. */
@@ -194,6 +197,8 @@ struct Agent {
         bool has_lapsed;         /* the guard's time ran out before this run extended it */
         bool is_guard_broken;    /* extending the guard failed, and that was logged */
         bool is_shutdown;        /* the machine goes down */
+        bool awaits_answer;      /* a unit does */
+        bool is_stale;           /* systemd is silent, and the states say so */
         bool is_closing;
         bool is_host_closed;
         void (*closed)(Agent *agent, void *userdata);
@@ -221,9 +226,6 @@ const char *agent_refusal_text(const AgentUnit *unit);
 
 /* The unit's row changed: cancel a start in progress that the row no longer asks for. */
 void agent_reconsider_op(AgentUnit *unit);
-
-/* A retry timer's callback. */
-void agent_on_retry(LoopTimer *timer);
 
 /* Stop waiting for a start in progress. */
 void agent_give_up_start(AgentUnit *unit);

@@ -27,6 +27,7 @@
 #include "agent/leave.h"
 #include "agent/needs.h"
 #include "agent/provisional.h"
+#include "agent/step.h"
 #include "agent/timer.h"
 #include "agent/tries.h"
 #include "agent/wait.h"
@@ -205,6 +206,7 @@ static void agent_set_row(AgentUnit *unit, const Record *record) {
         unit->backoff_ms = 0;
         unit->last_step = AGENT_STEP_NONE;
         unit->must_restart = unit->is_stuck = false;
+        unit->awaits_answer = unit->is_confirmed = false;
         timer_clear(&unit->retry);
 
         compare_with_state(unit, record);

@@ -115,6 +115,7 @@ static StateRecord unit_state(const AgentUnit *unit, const HostUnit *host_unit) 
                 .is_stuck = unit->is_stuck,
                 .is_provisional = agent_is_provisional(unit),
                 .is_differing = unit->is_differing,
+                .is_stale = unit->agent->is_stale,
                 .fell = is_there && host_unit->n_falls != unit->n_falls ? fell_text : NULL,
         };
 
@@ -153,6 +154,7 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_bytes(digest, &state->is_stuck, state->is_stuck);
         digest = digest_bytes(digest, &state->is_differing, state->is_differing);
         digest = digest_string(digest, state->fell);
+        digest = digest_bytes(digest, &state->is_stale, sizeof(state->is_stale));
         digest = digest_bytes(digest, &state->is_provisional, sizeof(state->is_provisional));
         digest = digest_bytes(digest, &state->state, sizeof(state->state));
         digest = digest_bytes(digest, &state->generation, sizeof(state->generation));

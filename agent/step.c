@@ -309,6 +309,7 @@ static void op_succeed(AgentOp *op) {
                 unit->was_stopped = op->generation == unit->row.generation;
                 unit_has_stopped(unit);
         }
+        unit->is_confirmed = op->generation == unit->row.generation;
         op_set_restarted(op);
         op_note_start(op, false);
         if (op_loads(op))

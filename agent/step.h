@@ -35,3 +35,6 @@ void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why);
 
 /* Decide on the unit again after a while, which grows each time. */
 void agent_retry_later(AgentUnit *unit);
+
+/* A retry timer's callback. */
+void agent_on_retry(LoopTimer *timer);

@@ -11,7 +11,7 @@
  *                            LOAD, REPLACE, INSTALL, MEND: fetch the unit file, pass it to the host
  *                            PREPARE: the same, with the Quadlet files that it names
  *                            START, RESTART, STOP, UNLOAD: call the host
- *                            DONE:  the request is fulfilled
+ *                            DONE:  the request is fulfilled, if systemd is alive (silence.c)
  *                            FORGET: nothing is left to do for the unit
  *
  * A unit has at most one step in progress (step.c). The end of a step marks the unit, and the next
@@ -28,6 +28,7 @@
 #include "agent/leave.h"
 #include "agent/needs.h"
 #include "agent/provisional.h"
+#include "agent/silence.h"
 #include "agent/socket.h"
 #include "agent/step.h"
 #include "agent/timer.h"
@@ -186,6 +187,7 @@ static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep
 static void unit_decide(AgentUnit *unit) {
         const HostUnit *host_unit = host_find(unit->agent->host, unit->name);
         AgentStep step;
+        bool is_deferred;
 
         unit_check_adopted(unit);
         unit_recover(unit, host_unit);
@@ -198,13 +200,14 @@ static void unit_decide(AgentUnit *unit) {
         agent_differing_look(unit, host_unit);
         unit_check_kept(unit);
         step = unit_plan(unit, host_unit);
+        is_deferred = agent_silence_defers(unit, step);
         agent_socket_look(unit, step);
         if (step == AGENT_STEP_WAIT || step == AGENT_STEP_KEEP) {
                 unit_await(unit, step);
                 return;
         }
         agent_wait_end(unit);
-        if (agent_needs_wait(unit, step == AGENT_STEP_START) ||
+        if (agent_needs_wait(unit, step == AGENT_STEP_START) || is_deferred ||
             (step == AGENT_STEP_START && agent_withholds_start(unit)))
                 return;
         step = agent_job_step(unit, agent_timer_step(unit, agent_socket_step(unit, step)));
@@ -220,6 +223,7 @@ void agent_work(Agent *agent) {
         if (!agent->was_synced || !agent->was_member || !host_is_ready(agent->host))
                 return;
 
+        agent_silence_turn(agent);
         list_splice(&marked, &agent->to_work);
         while ((node = list_pop(&marked))) {
                 AgentUnit *unit = container_of(node, AgentUnit, work_node);

@@ -175,5 +175,6 @@ UnitState list_state_of(const Record *record) {
                 .why = state_record_reason(&record->state),
                 .fell = record->state.fell,
                 .is_differing = record->state.is_differing,
+                .is_stale = record->state.is_stale,
         };
 }

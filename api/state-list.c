@@ -121,7 +121,7 @@ static void states_reply(StatesCall *states) {
 static int state_copy(const Record *record, UnitState *ret_state) {
         const StateRecord *from = &record->state;
         const char *why = state_record_reason(from);
-        UnitState state = { .is_differing = from->is_differing };
+        UnitState state = { .is_differing = from->is_differing, .is_stale = from->is_stale };
 
         state.name = strdup(record->key.unit);
         state.machine_id = strdup(record->key.machine);

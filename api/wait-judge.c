@@ -12,6 +12,7 @@
 #include "api/wait.h"
 
 static const char why_lost[] = "its machine was lost during the update";
+static const char why_stale[] = "waits for systemd on its machine, which does not answer";
 
 bool wait_why_is_silence(const char *why) {
         return why == why_lost || why == health_why_silent;
@@ -90,12 +91,17 @@ static WaitOutcome judge_started(const WaitUnit *unit, const WaitState *state,
 static WaitOutcome judge_state(const WaitUnit *unit, const WaitState *state, WaitTarget target,
                                const char **ret_why) {
         if (state->generation < awaited_generation(unit, target)) {
-                *ret_why = state->waits;
-                return state->waits ? WAIT_HELD_UP : WAIT_PENDING;
+                *ret_why = state->is_stale ? why_stale : state->waits;
+                return *ret_why ? WAIT_HELD_UP : WAIT_PENDING;
         }
         if (state->why) {
                 *ret_why = state->why;
                 return WAIT_FAILED;
+        }
+        /* A provisional state has a deadline of its own (wait-healthy.c). */
+        if (state->is_stale && !state->is_provisional) {
+                *ret_why = why_stale;
+                return WAIT_HELD_UP;
         }
 
         if (target == WAIT_LOADED && unit->record.starts_once)

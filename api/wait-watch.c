@@ -102,7 +102,8 @@ static int take_state(WaitUnit *unit, const Record *record) {
         WaitState state = { .generation = record->state.generation,
                             .state = record->state.state,
                             .is_stuck = record->state.is_stuck,
-                            .is_provisional = record->state.is_provisional };
+                            .is_provisional = record->state.is_provisional,
+                            .is_stale = record->state.is_stale };
         /* That a unit differs holds up no request: the next one settles it. */
         const char *waits = record->state.is_differing ? NULL : record->state.waits;
         WaitState *states;

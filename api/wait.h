@@ -48,6 +48,7 @@ typedef struct WaitState {
         JobState state;
         bool is_stuck; /* it cannot be stopped there */
         bool is_provisional;
+        bool is_stale;
 } WaitState;
 
 /* A machine that shall have the unit, according to its schedule. */

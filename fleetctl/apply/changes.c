@@ -75,6 +75,8 @@ static bool is_on_its_way(const Change *change, const Snapshot *cluster) {
         if (change->is_unconfirmed ||
             (change->desired == JOB_STATE_LAUNCHED && change->health == HEALTH_STARTING))
                 return true;
+        if (change->is_stale && change->desired != JOB_STATE_INACTIVE && !change->has_failed)
+                return true;
         /* The list has no current state of global units. */
         if (change->is_global)
                 return change->desired == JOB_STATE_LAUNCHED && !change->has_state &&

@@ -218,7 +218,8 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
                 words = "runs other content than the restored store has: restarted in turn";
                 break;
         case CHANGE_AWAIT:
-                words = "requested before, but not up yet";
+                words = change->is_stale ? "state not known: systemd on its machine does not answer"
+                                         : "requested before, but not up yet";
                 break;
         case CHANGE_STATE:
                 words = describe_state(change);

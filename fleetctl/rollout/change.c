@@ -204,9 +204,11 @@ static void examine_health(Change *change, const Snapshot *snapshot) {
         change->is_marked = listed && listed->has_failed;
         change->is_unconfirmed = listed && listed->healthy_ms > 0;
         change->has_state = best;
-        for (size_t i = 0; i < n_states; i++)
+        for (size_t i = 0; i < n_states; i++) {
                 change->differs |= states[i].is_differing &&
                                    !streq_optional(states[i].hash, change->becomes);
+                change->is_stale |= states[i].is_stale;
+        }
         change->health = best                            ? change_health(change, best)
                          : expectation == EXPECT_NOTHING ? HEALTH_IDLE
                                                          : HEALTH_WAITING;

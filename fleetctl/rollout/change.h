@@ -59,6 +59,7 @@ typedef struct Change {
         bool is_marked;        /* the last update to its present content has failed... */
         bool is_unconfirmed;   /* ...or was interrupted before its verdict */
         bool differs;          /* a copy runs neither the restored store's content nor `file` */
+        bool is_stale;         /* systemd does not answer on the machine of a copy */
         bool runs;             /* it does its work; a job has not failed */
         bool is_by_machine;    /* it runs as a global unit, and is replaced machine by machine */
         const Unit *activator; /* the socket or path of the cluster that starts it, or NULL */

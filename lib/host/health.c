@@ -48,6 +48,10 @@ HostHealth host_health(const Host *host) {
         return host->health;
 }
 
+bool host_owes_answer(const Host *host) {
+        return host->pinged_us > 0;
+}
+
 bool host_was_ready(const Host *host) {
         return host->was_ready;
 }

@@ -22,6 +22,9 @@ bool host_check_health(Host *host, uint64_t limit_us);
 /* The result of the last check. */
 HostHealth host_health(const Host *host);
 
+/* Is a ping unanswered, even one that was sent in this turn? */
+bool host_owes_answer(const Host *host);
+
 /* Has a check found the host ready? If not, units may run that host_find() does not know. */
 bool host_was_ready(const Host *host);
 

@@ -47,6 +47,7 @@ void unit_state_write(const UnitState *state, const UnitState *before, JsonOut *
                 if (!streq(member_text(state, i), member_text(before, i)))
                         json_out_any_string(out, members[i].key, member_text(state, i));
         json_out_true(out, "differs", state->is_differing);
+        json_out_true(out, "stale", state->is_stale);
         json_out_close(out, '}');
 }
 
@@ -74,6 +75,8 @@ int unit_state_read(const json_t *object, const UnitState *before, UnitState *st
         }
         if (r == 0)
                 r = json_in_get_bool(object, "differs", &state->is_differing, diag);
+        if (r == 0)
+                r = json_in_get_bool(object, "stale", &state->is_stale, diag);
         state->is_differing |= health_reason_is_differs(state->why);
         return r;
 }

@@ -108,6 +108,7 @@ typedef struct UnitState {
         const char *fell;    /* our addition ("fell"): as in StateRecord */
         const char *current; /* our addition ("currentState"), on request: as in a Unit */
         bool is_differing;   /* our addition ("differs"): as in StateRecord */
+        bool is_stale;       /* our addition ("stale"): as in StateRecord */
 } UnitState;
 
 /* Free the members and zero them; append as JSON. As described above. */

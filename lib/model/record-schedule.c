@@ -250,6 +250,7 @@ int state_record_encode(const StateRecord *record, char **ret_json) {
         json_out_string(&out, "hash", record->hash);
         json_out_string(&out, "load", record->load);
         json_out_true(&out, "provisional", record->is_provisional);
+        json_out_true(&out, "stale", record->is_stale);
         json_out_string(&out, "state", job_state_to_string(record->state));
         json_out_true(&out, "stuck", record->is_stuck);
         json_out_string(&out, "sub", record->sub);
@@ -285,6 +286,8 @@ static int state_record_read(const json_t *root, StateRecord *record, Diag *diag
                 r = json_in_get_bool(root, "provisional", &record->is_provisional, diag);
         if (r == 0)
                 r = json_in_get_bool(root, "differs", &record->is_differing, diag);
+        if (r == 0)
+                r = json_in_get_bool(root, "stale", &record->is_stale, diag);
         record->is_differing |= health_reason_is_differs(record->waits);
         return r;
 }

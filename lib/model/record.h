@@ -116,6 +116,7 @@ typedef struct StateRecord {
         bool is_stuck;       /* it is to leave the machine, and cannot be stopped: `why` says why */
         bool is_provisional; /* it has not been up for its row's `healthy_ms` yet: a report follows */
         bool is_differing;   /* it runs later content than the store has, which was restored */
+        bool is_stale;       /* its systemd does not answer: this is the last known state */
         const char *fell;    /* how it fell by itself since then, even if it is up again; or NULL */
 } StateRecord;
 

@@ -10,6 +10,7 @@
 #include "tests/unit/fault.h"
 
 #define RECORD    "machine/00000000000000000000000000000000"
+#define STATE     "state/00000000000000000000000000000000/"
 #define DRAIN     "/11111111111111111111111111111111/drain"
 #define PLAIN     "[Service]\nExecStart=/bin/a\n"
 #define EXCLUSIVE PLAIN "[X-Fleet]\nExclusive=true\n"
@@ -45,7 +46,7 @@ static void set_up(Sim *sim) {
         sick = (typeof(sick)){ .fake = sim->machines[0].host->vtable };
         sick.vtable = *sick.fake;
         sick.vtable.begin = sick_begin;
-        sick.vtable.watch = sick_watch;
+        sick.vtable.watch = sick.vtable.ping = sick_watch;
         sick.vtable.check_writable = sick_check_writable;
         sim->machines[0].host->vtable = &sick.vtable;
 }
@@ -77,6 +78,13 @@ static void join(Sim *sim) {
 
 static bool says(Sim *sim, const char *key, const char *text) {
         return strstr(rig_get(&sim->rig, key) ?: "", text);
+}
+
+static unsigned long generation_of(Sim *sim, const char *key) {
+        static const char member[] = "\"generation\":";
+
+        ck_assert(says(sim, key, member));
+        return strtoul(strstr(rig_get(&sim->rig, key), member) + strlen(member), NULL, 10);
 }
 
 static const char *name_of(char letter) {
@@ -145,6 +153,40 @@ START_TEST(test_units_whose_start_was_never_sent) {
         ck_assert(!says(&sim, RECORD, "unhealthy"));
         expect_places(&sim, "001011-");
         ck_assert_ptr_null(host_find(sim.machines[0].host, "c.service"));
+        sim_done(&sim);
+}
+END_TEST
+
+/* The last known state answers no request. a.service ends before systemd says anything again. */
+START_TEST(test_requests_that_seem_fulfilled) {
+        static const char *const keys[] = { STATE "a.service", STATE "b.service",
+                                            STATE "c.service" };
+        unsigned long answered[ELEMENTSOF(keys)] = { 0 };
+        Sim sim;
+
+        set_up(&sim);
+        for (unsigned i = 0; i < 2; i++) {
+                submit(&sim, 'a', PLAIN, JOB_STATE_LAUNCHED);
+                submit(&sim, 'b', PLAIN, JOB_STATE_LAUNCHED);
+                submit(&sim, 'c', PLAIN, JOB_STATE_LOADED);
+                run_s(&sim, NOTICE_S);
+                for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
+                        if (!sick.hangs)
+                                answered[k] = generation_of(&sim, keys[k]);
+                        ck_assert_uint_eq(generation_of(&sim, keys[k]), answered[k]);
+                        ck_assert(says(&sim, keys[k], "stale") == sick.hangs);
+                }
+                sick.hangs = true;
+        }
+
+        fake_machine_unit_exit(sim.machines[0].fake, "a.service", false);
+        rig_run_ms(&sim.rig, 100);
+        recover(&sim);
+        expect_places(&sim, "00-");
+        for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
+                ck_assert_uint_gt(generation_of(&sim, keys[k]), answered[k]);
+                ck_assert(!says(&sim, keys[k], "stale"));
+        }
         sim_done(&sim);
 }
 END_TEST
@@ -245,6 +287,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_units_whose_start_was_never_sent,
                 test_a_unit_whose_new_content_cannot_be_written,
+                test_requests_that_seem_fulfilled,
                 test_pairs,
                 test_a_drain_avoids_it,
                 test_a_drain_that_has_chosen_it,

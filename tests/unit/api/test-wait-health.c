@@ -75,6 +75,8 @@ START_TEST(test_what_is_expected) {
                   "its machine has not reported it" },
                 { launched, WAIT("launched", ",\"timeoutMs\":9000", ""), PROVISIONAL, 9000,
                   "its healthy period is not over" },
+                { launched, WAIT("launched", ",\"timeoutMs\":1000", ""),
+                  STATE("launched", "active", ",\"stale\":true"), 0, "which does not answer" },
                 { once, WAIT("loaded", WATCHED, ""), STATE("loaded", "active", ""), 2000,
                   "reached" },
                 { once, WAIT("loaded", WATCHED, MUST_RUN), STATE("loaded", "inactive", ""), 0,

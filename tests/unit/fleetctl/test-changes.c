@@ -203,6 +203,17 @@ START_TEST(test_former_content_that_still_runs_is_awaited) {
 }
 END_TEST
 
+START_TEST(test_a_stale_state_is_awaited) {
+        _cleanup_(world_done) World world = { 0 };
+
+        world_make(&world, (Wanted[]){ { "a.service", "2", LAUNCHED }, { 0 } },
+                   (Present[]){ { "a.service", "2", LAUNCHED, LAUNCHED, NULL, "active" }, { 0 } });
+        world.cluster.states.states[0].is_stale = true;
+        ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
+        ck_assert_int_eq(world_find(&world, "a.service")->kind, CHANGE_AWAIT);
+}
+END_TEST
+
 START_TEST(test_prune_spares_what_a_container_names) {
         static const Wanted wanted[] = {
                 { "a@1.container", "[Container]\nImage=x\nNetwork=n.network\nVolume=v@%i.volume:/v",
@@ -265,6 +276,7 @@ int main(void) {
         const TTest *const tests[] = { test_changes_kinds,
                                        test_prune,
                                        test_other_sets,
+                                       test_a_stale_state_is_awaited,
                                        test_former_content_that_still_runs_is_awaited,
                                        test_prune_spares_what_a_container_names,
                                        test_prune_spares_what_a_unit_needs };
