@@ -105,7 +105,7 @@ class App:
         command = f"/lab/app %n ${{INVOCATION_ID}} {version} {' '.join(flags)}".strip()
         if "Container" not in self.options:
             return _section("Service", [*lines, "TimeoutStopSec=2", f"ExecStart={command}"])
-        container = ["Rootfs=/lab/root", "Volume=/usr:/usr:ro", "Volume=/lab:/lab", "HostName=%H", "Network=none", f"Exec={command}"]
+        container = ["Rootfs=/lab/root:O", "Volume=/usr:/usr:ro", "Volume=/lab:/lab", "HostName=%H", "Network=none", f"Exec={command}"]
         return _section("Container", [*container, f"Notify={'Type' in self.options}"]) + _section("Service", [*lines, "TimeoutStopSec=3"])
 
     def _activator(self):
