@@ -349,6 +349,8 @@ static void agent_keep_guard(Agent *agent) {
 
 bool agent_exclusive_has_lapsed(const AgentUnit *unit) {
         agent_note_lapse(unit->agent);
+        if (row_is_exclusive(unit) && !is_there(unit))
+                return true;
         return unit->agent->has_lapsed && is_guarded(unit);
 }
 

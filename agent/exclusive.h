@@ -31,7 +31,8 @@ int agent_exclusive_starts(AgentUnit *unit);
  * is marked for work when that becomes so. */
 bool agent_exclusive_is_ready(const AgentUnit *unit);
 
-/* Is it an Exclusive unit that the guard may have stopped before this run of the daemon took over? */
+/* Is it an Exclusive unit that may have been stopped before this run of the daemon took over: by the
+ * guard, or by an earlier run, which has then unloaded it? */
 bool agent_exclusive_has_lapsed(const AgentUnit *unit);
 
 /* The host has stopped the unit. */

@@ -342,6 +342,21 @@ START_TEST(test_exclusive_service_of_a_timer) {
 }
 END_TEST
 
+/* The daemon stops the timer, and ends before it can report that. The lease outlasts it all, so the next
+ * daemon finds a state that says that the timer has been started. */
+START_TEST(test_paused_timer_and_a_new_daemon) {
+        begin_with(TIMER PINNED, "[Service]\nType=oneshot\nTimeoutStopSec=1\n[X-Fleet]\n"
+                                 "Exclusive=true\n" PINNED);
+        until_ms(50000);
+        sim_cut(&sim, 0, true);
+        while (sim_copies(&sim, "a.timer") > 0)
+                rig_run_ms(&sim.rig, 10);
+        rig_run_ms(&sim.rig, 100);
+        cut_and_kill(false);
+        end_with("0.");
+}
+END_TEST
+
 /* The first machine's clock is a day ahead. The second counts from its own, and is lost, too. */
 START_TEST(test_stamp_from_the_future) {
         begin_until_ms(20000);
@@ -391,6 +406,7 @@ int main(void) {
                                        test_destroying_a_timer_waits_for_no_run,
                                        test_exclusive_timer_that_is_cut_off,
                                        test_exclusive_service_of_a_timer,
+                                       test_paused_timer_and_a_new_daemon,
                                        test_service_stops_before_its_timer,
                                        test_stamp_from_the_future,
                                        test_global_timer_has_no_record,
