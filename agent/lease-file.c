@@ -22,6 +22,9 @@
 
 enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 256 bytes */ };
 
+/* Earlier versions take it for a missing file. */
+static const char set_back_note[] = "set back\n";
+
 static ssize_t read_text(const char *path, char *text, size_t n_bytes) {
         int fd = open(path, O_RDONLY | O_CLOEXEC);
         ssize_t n;
@@ -47,8 +50,11 @@ EarlierRun lease_file_read(const char *path, const char *machine, const char *pr
         EarlierRun run = { 0 };
         const char *line;
 
-        if (read_text(path, text, sizeof(text)) <= 0 ||
-            sscanf(next_line(&rest), "%" SCNx64, (uint64_t *)&run.lease) != 1 || run.lease <= 0)
+        if (read_text(path, text, sizeof(text)) <= 0)
+                return run;
+        if (streq(text, set_back_note))
+                return (EarlierRun){ .was_set_back = true };
+        if (sscanf(next_line(&rest), "%" SCNx64, (uint64_t *)&run.lease) != 1 || run.lease <= 0)
                 return (EarlierRun){ 0 };
 
         line = next_line(&rest);
@@ -59,6 +65,11 @@ EarlierRun lease_file_read(const char *path, const char *machine, const char *pr
         run.is_other_cluster = !streq(next_line(&rest), prefix);
         run.is_foreign = run.is_other_cluster || !streq(line, machine);
         return run;
+}
+
+void lease_file_note_set_back(const char *path) {
+        if (file_write(path, set_back_note, strlen(set_back_note), 0600) < 0)
+                (void)unlink(path);
 }
 
 int lease_file_write(const char *path, int64_t lease, const char *machine, const char *prefix) {

@@ -14,12 +14,16 @@ typedef struct EarlierRun {
         bool is_foreign; /* it had another machine ID or was in another cluster: do not renew its
                             lease */
         bool is_other_cluster;
-        char machine[64]; /* its machine ID; "" if the file does not say */
+        char machine[64];  /* its machine ID; "" if the file does not say */
+        bool was_set_back; /* it stayed out of a store that was emptied or restored */
 } EarlierRun;
 
 /* Read the file. An unreadable file counts as missing. `machine` and `prefix` (of the cluster's
  * keys) are the identity of this run. */
 EarlierRun lease_file_read(const char *path, const char *machine, const char *prefix);
+
+/* Replace the lease in the file by a note for `was_set_back`. If that fails, the file is removed. */
+void lease_file_note_set_back(const char *path);
 
 /* Write the file atomically. Returns 0 or a negative errno. */
 int lease_file_write(const char *path, int64_t lease, const char *machine, const char *prefix);

@@ -5,7 +5,6 @@
 
 #include <stdio.h>
 #include <syslog.h>
-#include <unistd.h>
 
 #include "agent/presence-private.h"
 #include "lib/base/log.h"
@@ -174,7 +173,7 @@ static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) 
         /* The store's states of this machine are outdated but on this lease: the next run must not
          * take them for its own. */
         if (presence->lease_path)
-                (void)unlink(presence->lease_path);
+                lease_file_note_set_back(presence->lease_path);
         log_about(LOG_ERR, &subject,
                   "etcd was emptied or restored: it is at revision %lld and does not have what it "
                   "had at %lld. This machine stays out and its units keep running. To go on with "
@@ -183,6 +182,9 @@ static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) 
                   (long long)revision, (long long)lost);
         if (presence_is_member(presence))
                 presence_drop(presence, "etcd is not what it was");
+        /* The snapshot may have our lease. Renewing it would keep this machine a member in the eyes
+         * of those that continue, and perhaps their leader, although it does nothing for them. */
+        lease_renounce(&presence->lease);
 }
 
 const RegistryFollowFns presence_follow_fns = { .on_reset = on_reset,

@@ -465,6 +465,14 @@ const char *presence_rival(const Presence *presence) {
         return presence->other_name ? presence->other_name : "(unknown)";
 }
 
+bool presence_is_set_back(const Presence *presence) {
+        return presence->view == PRESENCE_VIEW_SET_BACK;
+}
+
+bool presence_was_set_back(const Presence *presence) {
+        return presence->succession.run.was_set_back;
+}
+
 uint64_t presence_alone_us(const Presence *presence) {
         return presence->claim.alone_us;
 }

@@ -66,6 +66,12 @@ int64_t presence_held_lease(const Presence *presence);
  * people; NULL if there is none. Borrowed, valid until control returns to the loop. */
 const char *presence_rival(const Presence *presence);
 
+/* Does this machine stay out because the store was emptied or restored? */
+bool presence_is_set_back(const Presence *presence);
+
+/* Was this daemon restarted to accept such a store? Then the others are probably being restarted, too. */
+bool presence_was_set_back(const Presence *presence);
+
 /* Until then (env_now_us()), another machine may have believed itself a member under this machine's
  * ID and run the units scheduled here; 0 = there was none. */
 uint64_t presence_alone_us(const Presence *presence);

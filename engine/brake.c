@@ -67,6 +67,11 @@ void brake_set_lease(Brake *brake, int64_t lease) {
         brake->lease = lease;
 }
 
+void brake_await_machines(Brake *brake, uint64_t ttl_us) {
+        if (brake->awaited_us == 0)
+                brake->awaited_us = now_us(brake) + ttl_us + slack_us(brake);
+}
+
 /* Is the store back for so short a time that machines may still be reconnecting? */
 static bool store_is_fresh(const Brake *brake) {
         return brake->back_us > 0 && now_us(brake) - brake->back_us < ROLL_RETURN_US;
@@ -336,6 +341,8 @@ void brake_turn(Brake *brake, Cluster *cluster) {
 
         if (store_is_fresh(brake))
                 roll_give_time(roll, brake->back_us + ROLL_RETURN_US);
+        if (now_us(brake) < brake->awaited_us)
+                roll_give_time(roll, brake->awaited_us);
         roll_set_given_up(roll, &brake->given_up);
         r = roll_judge(roll, now_us(brake), wall_us(brake));
         if (roll->is_retaining != was_retaining)

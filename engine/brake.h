@@ -41,8 +41,10 @@ struct Brake {
         StrList given_up;  /* machines with an evict/ record */
         LoopTimer timer;   /* when to decide again */
         StoreListener connection;
-        uint64_t back_us;  /* when the store last came back, or this machine got a new lease
+        uint64_t back_us; /* when the store last came back, or this machine got a new lease
                               after losing one */
+        uint64_t
+                awaited_us; /* missing machines have until then, after a restore; 0 = there was none */
         char *predecessor; /* owned: the previous leader, or NULL */
         uint64_t told;     /* Roll.version at which engine/brake was last written */
         LoopTimer pause;   /* set while it may not be written again */
@@ -71,6 +73,9 @@ void brake_set(Brake *brake, EvictRule rule, uint64_t ttl_us);
 /* Set this machine's lease, 0 for none. A lease that is lost and replaced is a sign of trouble with
  * the store. */
 void brake_set_lease(Brake *brake, int64_t lease);
+
+/* See engine_await_machines(). */
+void brake_await_machines(Brake *brake, uint64_t ttl_us);
 
 /* Leading begins (`predecessor`: the previous leader, or NULL), or ends. */
 void brake_begin(Brake *brake, const char *predecessor);

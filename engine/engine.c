@@ -604,6 +604,10 @@ void engine_set_lease(Engine *engine, int64_t lease) {
         election_set_lease(&engine->election, lease);
 }
 
+void engine_await_machines(Engine *engine, uint64_t ttl_us) {
+        brake_await_machines(&engine->brake, ttl_us);
+}
+
 bool engine_is_leading(const Engine *engine) {
         return engine->election.fence > 0;
 }

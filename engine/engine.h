@@ -74,6 +74,10 @@ void engine_set_compaction(Engine *engine, uint64_t after_us);
  * then neither leads nor stands. */
 void engine_set_lease(Engine *engine, int64_t lease);
 
+/* The daemons are being restarted after a restore of the store: for `ttl_us` from the first call, missing
+ * machines keep their units. */
+void engine_await_machines(Engine *engine, uint64_t ttl_us);
+
 /* Does this machine lead? */
 bool engine_is_leading(const Engine *engine);
 

@@ -38,6 +38,8 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
                 return;
         agent_set_alone_from(daemon->agent, presence_alone_us(daemon->presence));
         agent_set_lease(daemon->agent, lease, revision);
+        if (presence_was_set_back(daemon->presence))
+                engine_await_machines(daemon->engine, daemon->config->agent_ttl_us);
         update_engine(daemon);
         update_available(daemon);
 }

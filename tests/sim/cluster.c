@@ -20,6 +20,8 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
                 return;
         agent_set_alone_from(machine->agent, presence_alone_us(machine->presence));
         agent_set_lease(machine->agent, lease, revision);
+        if (presence_was_set_back(machine->presence))
+                engine_await_machines(machine->engine, (uint64_t)SIM_TTL_S * US_PER_S);
         engine_set_lease(machine->engine, lease);
         api_set_available(machine->server.api, true);
 }

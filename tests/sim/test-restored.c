@@ -129,7 +129,7 @@ static void count(unsigned from, const StoreKv *kv, bool is_deletion, void *user
 }
 
 /* The leader was elected before the snapshot: its record exists, on a living lease, so the store
- * would accept its writes. It writes nothing, and stops leading. */
+ * would accept its writes. It writes nothing, and lets the lease end, so that the restarted machine leads. */
 START_TEST(test_the_leader_writes_nothing) {
         int64_t snapshot;
         Sim sim;
@@ -158,12 +158,58 @@ START_TEST(test_the_leader_writes_nothing) {
         ck_assert_uint_eq(n_says, 1);
         ck_assert(!engine_stats(sim.machines[0].engine).is_leader);
         ck_assert(runs_on_0(&sim, "later.service"));
+        ck_assert(engine_stats(sim.machines[1].engine).is_leader);
+        ck_assert_uint_eq(sim_copies(&sim, "new.service"), 1);
 
         memory_store_set_observer(sim.rig.memory, NULL, NULL);
         sim_stop(&sim, 0);
         sim_start(&sim, 0);
         sim_wait_copies(&sim, "new.service", 1, 60000);
         tear_down(&sim);
+}
+END_TEST
+
+static const char *const units[] = { "a.service", "b.service", "c.service" };
+
+static size_t count_copies(Sim *sim) {
+        return sim_copies(sim, units[0]) + sim_copies(sim, units[1]) + sim_copies(sim, units[2]);
+}
+
+/* All machines stay out for long, and their leases end. Those that are restarted within a ttl keep their
+ * units to themselves; one that is left out is lost, and its units get a second copy until it is back. */
+START_TEST(test_machines_that_stay_out_are_lost) {
+        for (size_t n_restarted = 3; n_restarted >= 2; n_restarted--) {
+                int64_t snapshot;
+                Sim sim;
+
+                sim_init(&sim, 1, 3, false);
+                rig_run_ms(&sim.rig, 1000);
+                for (size_t u = 0; u < 3; u++) {
+                        sim_submit(&sim, units[u], "[Service]\nExecStart=/a\n", LAUNCHED);
+                        sim_wait_copies(&sim, units[u], 1, 1000);
+                }
+                rig_run_ms(&sim.rig, 1000);
+                snapshot = rig_revision(&sim.rig);
+                sim_submit(&sim, "other.service", on_1, JOB_STATE_INACTIVE);
+                rig_run_ms(&sim.rig, SIM_TTL_S * 1000);
+                for (size_t i = 0; i < 3; i++)
+                        sim_cut(&sim, i, true);
+                rig_run_ms(&sim.rig, 1);
+                ck_assert_int_eq(memory_store_roll_back(sim.rig.memory, snapshot), 0);
+                for (size_t i = 0; i < 3; i++)
+                        sim_cut(&sim, i, false);
+                rig_run_ms(&sim.rig, 600000);
+
+                for (size_t i = 0; i < n_restarted; i++) {
+                        ck_assert_uint_eq(count_copies(&sim), 3);
+                        sim_stop(&sim, i);
+                        sim_start(&sim, i);
+                        rig_run_ms(&sim.rig, i == 0 ? 100 : SIM_TTL_S * 1000 - 200);
+                }
+                rig_run_ms(&sim.rig, 600000);
+                ck_assert_uint_eq(count_copies(&sim), 3 + (3 - n_restarted));
+                sim_done(&sim);
+        }
 }
 END_TEST
 
@@ -270,6 +316,7 @@ int main(void) {
                 test_a_later_unit_runs_on,
                 test_a_destroyed_unit_stays_away,
                 test_the_leader_writes_nothing,
+                test_machines_that_stay_out_are_lost,
                 test_later_content_runs_until_the_next_request,
                 test_a_global_job_is_not_run_in_its_old_version,
         };
