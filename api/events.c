@@ -73,6 +73,10 @@ static Loop *events_loop(const EventsCall *events) {
         return registry_loop(events->call.api->registry);
 }
 
+static uint64_t count_connections(const Api *api) {
+        return store_stats(registry_store(api->registry)).n_connections;
+}
+
 /* Ends the reply after the lines that are gathered. */
 static void events_end(EventsCall *events) {
         events->state = EVENTS_ENDING;
@@ -82,7 +86,9 @@ static void events_end(EventsCall *events) {
 static void events_add(EventsCall *events, const Event *event) {
         if (event->kind == EVENT_UNKNOWN || events->state == EVENTS_ENDING)
                 return;
-        if (event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
+        /* A new connection may lead to a restored store, in which the watch resumes all the same. */
+        if (count_connections(events->call.api) != events->n_connections ||
+            event_encode(event, &events->lines) < 0 || buf_append(&events->lines, "\n", 1) < 0)
                 events_end(events);
         else
                 loop_defer(events_loop(events), &events->turn);
@@ -148,10 +154,6 @@ static void events_watch(EventsCall *events) {
         if (registry_changes_start(events->call.api->registry, &events->changes, events->revision,
                                    &fns) < 0)
                 events_end(events);
-}
-
-static uint64_t count_connections(const Api *api) {
-        return store_stats(registry_store(api->registry)).n_connections;
 }
 
 static void on_compared(ApiCall *call, int status) {

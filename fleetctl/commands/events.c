@@ -148,7 +148,8 @@ const Command cmd_events = {
                        "\n"
                        "Past events come from the store's history and have no time. The\n"
                        "built-in store keeps them for 10 to 20 minutes, etcd until it is\n"
-                       "compacted. With -f, a broken connection loses and repeats nothing.\n",
+                       "compacted. With -f, a broken connection loses and repeats nothing.\n"
+                       "If the store was restored meanwhile, the command fails.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .max_args = COMMAND_ARGS_ANY,

@@ -1,39 +1,101 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A reply may break off among the events of one revision. The next one then repeats that revision,
- * and as many events as were told of it are skipped. */
+/* A restored etcd uses revisions again, so a number does not say where to resume. The next reply
+ * therefore begins before the last revision that had events. It must repeat those that were told, and
+ * have no others up to the last mark. That also completes a revision in which a reply broke off. */
 
 #include "fleetctl/live/feed.h"
 
 #include <errno.h>
 #include <poll.h>
 
-enum { PAUSE_TICKS = 10 /* between two requests */ };
+enum {
+        PAUSE_TICKS = 10, /* between two requests */
+        /* A follower that begins now looks this far back for an event by which to recognise the store. */
+        LOOK_BACK_REVISIONS = 100,
+};
 
-static void feed_advance(Feed *feed, uint64_t complete) {
-        if (complete <= feed->complete)
-                return;
-        feed->complete = complete;
-        feed->n_told = feed->n_seen = 0;
+/* FNV-1a, of members that daemons of all versions send alike. */
+static void tally_add(FeedTally *tally, const Event *event) {
+        static const uint64_t prime = 0x100000001b3;
+        const char *const texts[] = { event->unit, event->machine, event->desired, event->hash,
+                                      event->active };
+
+        tally->n_events++;
+        tally->digest = (tally->digest ^ event->kind) * prime;
+        for (size_t i = 0; i < ELEMENTSOF(texts); i++)
+                for (const char *c = texts[i]; c && *c; c++)
+                        tally->digest = (tally->digest ^ (unsigned char)*c) * prime;
+}
+
+static bool feed_begins_now(const Feed *feed) {
+        return feed->query.follows && feed->query.after == 0 && feed->query.back == 0;
+}
+
+static bool feed_awaits_repetition(const Feed *feed) {
+        return feed->seen.n_events < feed->told.n_events;
+}
+
+static int feed_contradict(Feed *feed) {
+        feed->is_restored = true;
+        return -ESTALE;
+}
+
+static int feed_take_mark(Feed *feed, const Event *mark) {
+        if (feed_awaits_repetition(feed) &&
+            (mark->kind == EVENT_PRESENT || mark->revision > feed->anchor))
+                return feed_contradict(feed);
+
+        if (mark->kind == EVENT_PRESENT)
+                feed->state = FEED_CURRENT;
+        feed->is_store_full = mark->is_store_full;
+        if (feed->complete == 0)
+                feed->anchor = mark->revision;
+        if (feed->complete < mark->revision)
+                feed->complete = mark->revision;
+        return 0;
+}
+
+static int feed_take_repetition(Feed *feed, const Event *event) {
+        tally_add(&feed->seen, event);
+        if (event->revision != feed->anchor + 1 ||
+            (!feed_awaits_repetition(feed) && feed->seen.digest != feed->told.digest))
+                return feed_contradict(feed);
+        return 0;
+}
+
+static int feed_take_change(Feed *feed, Event *event) {
+        if (event->revision <= feed->complete)
+                return feed_contradict(feed);
+
+        if (event->revision != feed->anchor + 1)
+                feed->told = (FeedTally){ 0 };
+        feed->anchor = feed->complete = event->revision - 1;
+        tally_add(&feed->told, event);
+        feed->seen = feed->told;
+
+        /* What was only looked back at is part of how things stand. */
+        if (feed_begins_now(feed) && feed->state == FEED_STARTING && event->at_ms == 0) {
+                if (!feed->query.lists)
+                        return 0;
+                event->is_listed = true;
+        }
+        return feed->on_event(feed, event);
 }
 
 static int on_event(ClientListener *listener, Event *event) {
         Feed *feed = container_of(listener, Feed, listener);
 
-        if (event->kind == EVENT_PRESENT)
-                feed->state = FEED_CURRENT;
-        if (event->kind == EVENT_PRESENT || event->kind == EVENT_MARK) {
-                feed->is_store_full = event->is_store_full;
-                feed_advance(feed, event->revision);
-                return 0;
-        }
-        if (!event->is_listed) {
-                feed_advance(feed, event->revision - 1);
-                if (++feed->n_seen <= feed->n_told)
-                        return 0;
-                feed->n_told++;
-        }
-        return feed->on_event(feed, event);
+        if (feed->has_gap)
+                feed->on_gap(feed);
+        feed->has_gap = false;
+
+        if (event->kind == EVENT_PRESENT || event->kind == EVENT_MARK)
+                return feed_take_mark(feed, event);
+        if (event->is_listed)
+                return feed->on_event(feed, event);
+        return feed_awaits_repetition(feed) ? feed_take_repetition(feed, event)
+                                            : feed_take_change(feed, event);
 }
 
 static int on_tick(ClientListener *listener) {
@@ -42,14 +104,36 @@ static int on_tick(ClientListener *listener) {
         return feed->on_tick(feed);
 }
 
+static int feed_read(Feed *feed, Client *client, Diag *diag) {
+        EventsQuery query = feed->query;
+        int r;
+
+        if (feed->complete > 0)
+                query = (EventsQuery){ .after = (int64_t)feed->anchor, .follows = true };
+        else if (feed_begins_now(feed))
+                query.back = LOOK_BACK_REVISIONS;
+        feed->seen = (FeedTally){ 0 };
+        r = client_read_events(client, &query, &feed->listener, diag);
+        if (r != -ESTALE || feed->is_restored || feed->on_gap || feed->anchor == feed->complete)
+                return r;
+
+        /* The last event is compacted, as after any quiet hour. Like a daemon, go by the revision. */
+        query.after = (int64_t)feed->complete;
+        feed->seen = feed->told;
+        *diag = (Diag){ 0 };
+        return client_read_events(client, &query, &feed->listener, diag);
+}
+
 static int feed_ask(Feed *feed, Client *client) {
-        const EventsQuery rest = { .after = (int64_t)feed->complete, .follows = true };
         Diag diag = { 0 };
         int r;
 
-        feed->n_seen = 0;
-        r = client_read_events(client, feed->complete > 0 ? &rest : &feed->query, &feed->listener,
-                               &diag);
+        feed->is_restored = false;
+        r = feed_read(feed, client, &diag);
+        if (feed->is_restored)
+                r = diag_set(&diag, -ESTALE,
+                             "the store was restored or replaced: its history is not the one that "
+                             "was shown");
         if (r == 0 && (feed->query.follows || feed->state != FEED_CURRENT))
                 r = diag_set(&diag, -EHOSTUNREACH,
                              "fleetd has ended its reply; it may have lost its store");
@@ -84,9 +168,11 @@ int feed_run(Feed *feed, Client *client) {
                 r = feed_pause(feed);
                 if (r != 0)
                         return r;
-                if (error == -ESTALE || feed->complete == 0) {
+                /* Who can start over does not resume without an event that shows the store to be the same. */
+                if (feed->on_gap && (error == -ESTALE || feed->told.n_events == 0)) {
                         feed->complete = 0;
-                        feed->on_gap(feed);
+                        feed->told = (FeedTally){ 0 };
+                        feed->has_gap = true;
                 }
         }
 }

@@ -7,14 +7,21 @@
 
 typedef struct Feed Feed;
 
+/* Some events of one revision, in brief. */
+typedef struct FeedTally {
+        size_t n_events;
+        uint64_t digest;
+} FeedTally;
+
 /* A feed. Embed it, zero it, and set the members above the gap. A callback that returns anything but 0
  * ends feed_run() with that result. */
 struct Feed {
         EventsQuery query;
         int (*on_event)(Feed *feed, Event *event); /* gets no marks; may take the strings */
         int (*on_tick)(Feed *feed);                /* several times a second; may use the client */
-        /* Events are missing, because the store no longer has them: the feed repeats its query. If this
-         * is NULL, feed_run() fails instead. */
+        /* Events are missing, or those told may not hold any more, because the store was compacted or
+         * restored: the feed has repeated its query, and the reply follows. If this is NULL, feed_run()
+         * fails instead. */
         void (*on_gap)(Feed *feed);
 
         /* How current the events are. */
@@ -30,8 +37,12 @@ struct Feed {
         /* Private. */
         ClientListener listener;
         uint64_t complete; /* all events up to this revision were told; 0 = the list is not over */
-        size_t n_told;     /* events of the next revision */
-        size_t n_seen;     /* the same, in the current reply */
+        uint64_t
+                anchor; /* the revision before the last event; without one, that of the first mark */
+        FeedTally told;   /* the events since `anchor` */
+        FeedTally seen;   /* those of them that the current reply has repeated */
+        bool is_restored; /* the current reply contradicts them */
+        bool has_gap;     /* on_gap() is due */
 };
 
 /* Tell events up to the present, or for ever if the query follows. Once the present is reached, a

@@ -156,7 +156,7 @@ MUTATIONS = [
      "step->state = STEP_DONE;",
      "tests/unit/fleetctl/test_mishaps.py", "apply fails if a unit is destroyed meanwhile"),
     ("feed-repeats-events", "fleetctl/live/feed.c",
-     "++feed->n_seen <= feed->n_told", "++feed->n_seen < feed->n_told",
+     "feed_awaits_repetition(feed) ? feed_take_repetition", "false ? feed_take_repetition",
      "tests/unit/fleetctl/test-live", "a broken connection repeats no event"),
     ("no-block-hides-refusal", "fleetctl/units/take-down.c",
      "return sorted.n_refused > 0 ? EXIT_FAILED : EXIT_OK;",

@@ -120,6 +120,22 @@ START_TEST(test_events_follow_until_the_store_is_lost) {
 }
 END_TEST
 
+/* The store behind a new connection may be a restored one, and steady events put off the heartbeat. */
+START_TEST(test_events_do_not_cross_a_reconnection) {
+        Fixture *f = start();
+        _cleanup_(client_close) Client client = events_open(f, "follow=true");
+
+        store_memory_set_faults(f->store, &(StoreFaults){ .is_cut = true });
+        fixture_settle(f, &client);
+        store_memory_set_faults(f->store, &(StoreFaults){ 0 });
+        put(f, "/fleet/machine/m1", NULL);
+        fixture_advance(f, &client, US_PER_S);
+        ck_assert_ptr_null(strstr(client.text, "gone"));
+        ck_assert(client.is_closed);
+        fixture_free(f);
+}
+END_TEST
+
 START_TEST(test_events_end_in_a_store_that_others_use) {
         Fixture *f = start();
         Client client;
@@ -239,6 +255,7 @@ int main(void) {
                 test_events_of_each_record,
                 test_events_begin_where_history_does,
                 test_events_follow_until_the_store_is_lost,
+                test_events_do_not_cross_a_reconnection,
                 test_events_end_in_a_store_that_others_use,
                 test_events_wait_in_the_store_for_a_slow_client,
                 test_marks_keep_up_with_the_store,

@@ -211,20 +211,23 @@ START_TEST(test_a_crowded_page_keeps_its_failures) {
 END_TEST
 
 /* The replies of a daemon: one breaks off within revision 6, and later the history is gone. */
-static const struct {
+typedef struct Reply {
         int64_t after;
         Event events[4];
         int result;
-} replies[] = {
+} Reply;
+
+static const Reply resumed[] = {
         { 0, { { EVENT_PRESENT, 4 }, { EVENT_DESTROYED, 6, .unit = "a" } }, -EHOSTUNREACH },
         { 5,
           { { EVENT_MARK, 5 },
             { EVENT_DESTROYED, 6, .unit = "a" },
             { EVENT_DESTROYED, 6, .unit = "b" },
             { EVENT_PRESENT, 7 } } },
-        { 7, .result = -ESTALE },
+        { 5, .result = -ESTALE },
         { 0, { { EVENT_MARK, 1 }, { EVENT_DESTROYED, 2, .unit = "c" } }, -EREMOTEIO },
 };
+static const Reply *replies;
 static size_t n_replies;
 
 static int read_events(Client *client, const EventsQuery *query, ClientListener *listener,
@@ -236,8 +239,12 @@ static int read_events(Client *client, const EventsQuery *query, ClientListener 
         for (size_t i = 0; i < ELEMENTSOF(replies->events) && replies[n_replies].events[i].kind;
              i++) {
                 _cleanup_(event_done) Event event = received(replies[n_replies].events[i]);
+                int r = listener->on_event(listener, &event);
 
-                ck_assert_int_eq(listener->on_event(listener, &event), 0);
+                if (r != 0) {
+                        n_replies++;
+                        return r;
+                }
         }
         return replies[n_replies++].result;
 }
@@ -252,10 +259,74 @@ START_TEST(test_a_feed_resumes_or_starts_over) {
         static const ClientVtable vtable = { .read_events = read_events };
         _cleanup_(live_done) Live live = { 0 };
 
+        replies = resumed;
+        n_replies = 0;
         live_init(&live, on_tick);
         ck_assert_int_eq(feed_run(&live.feed, &(Client){ &vtable }), -EREMOTEIO);
         ck_assert_uint_eq(live.n_news, 1);
         ck_assert_str_eq(live_news(&live, 0)->subject, "c");
+}
+END_TEST
+
+static unsigned n_shown;
+
+static int show(Feed *feed, Event *event) {
+        (void)feed;
+        n_shown += !event->is_listed;
+        return 0;
+}
+
+static int go_on(Feed *feed) {
+        (void)feed;
+        return 0;
+}
+
+/* What a follower is told when it asks again. Its store had an event at revision 6, and reached 8. */
+static const struct {
+        Reply replies[2];
+        int result;
+        unsigned n_shown;
+} sequels[] = {
+        /* Restored: another event, none, the same one later, one more. */
+        { { { 5, { { EVENT_MARK, 5 }, { EVENT_DESTROYED, 6, .unit = "b" } } } }, -ESTALE, 0 },
+        { { { 5, { { EVENT_MARK, 5 }, { EVENT_PRESENT, 5 } } } }, -ESTALE, 0 },
+        { { { 5, { { EVENT_DESTROYED, 9, .unit = "a" } } } }, -ESTALE, 0 },
+        { { { 5, { { EVENT_DESTROYED, 6, .unit = "a" }, { EVENT_DESTROYED, 8, .unit = "b" } } } },
+          -ESTALE,
+          0 },
+        /* The same store, also after a compaction. */
+        { { { 5,
+              { { EVENT_DESTROYED, 6, .unit = "a" }, { EVENT_DESTROYED, 9, .unit = "b" } },
+              -EREMOTEIO } },
+          -EREMOTEIO,
+          1 },
+        { { { 5, .result = -ESTALE },
+            { 8, { { EVENT_MARK, 8 }, { EVENT_DESTROYED, 9, .unit = "b" } }, -EREMOTEIO } },
+          -EREMOTEIO,
+          1 },
+};
+
+START_TEST(test_a_feed_does_not_resume_across_a_restore) {
+        static const ClientVtable vtable = { .read_events = read_events };
+
+        for (size_t i = 0; i < ELEMENTSOF(sequels); i++) {
+                const Reply all[] = { { 0,
+                                        { { EVENT_MARK, 4 },
+                                          { EVENT_DESTROYED, 6, .unit = "a" },
+                                          { EVENT_PRESENT, 8 } } },
+                                      sequels[i].replies[0],
+                                      sequels[i].replies[1] };
+                Feed feed = { .query = { .lists = true, .follows = true },
+                              .on_event = show,
+                              .on_tick = go_on };
+
+                replies = all;
+                n_replies = n_shown = 0;
+                ck_assert_int_eq(feed_run(&feed, &(Client){ &vtable }), sequels[i].result);
+                ck_assert_uint_eq(n_shown, sequels[i].n_shown);
+                ck_assert(sequels[i].result != -ESTALE || strstr(feed.trouble.message, "restored"));
+        }
+        replies = NULL;
 }
 END_TEST
 
@@ -278,7 +349,8 @@ int main(void) {
                                        test_an_unhealthy_machine_raises_the_alarm,
                                        test_keys_of_top,
                                        test_a_crowded_page_keeps_its_failures,
-                                       test_a_feed_resumes_or_starts_over };
+                                       test_a_feed_resumes_or_starts_over,
+                                       test_a_feed_does_not_resume_across_a_restore };
 
         return tests_run("fleetctl live", tests, ELEMENTSOF(tests));
 }
