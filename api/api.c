@@ -59,16 +59,27 @@ void api_set_token_limit(Api *api, uint16_t token_limit) {
         api->options.token_limit = token_limit;
 }
 
+ApiObstacle api_obstacle(const Api *api) {
+        return api->options.obstacle ? api->options.obstacle(api->options.report_userdata)
+                                     : (ApiObstacle){ 0 };
+}
+
 void api_handle(HttpExchange *exchange, void *userdata) {
         Api *api = userdata;
 
         if (!api_route_admit(api, exchange))
                 return;
         if ((!api->is_available && !api_route_is_local(exchange)) || api->is_closing) {
+                const ApiObstacle obstacle = api_obstacle(api);
+
                 /* Retry-After tells the client that nothing was done. A 503 without it may follow a
                  * write. */
                 (void)http_exchange_add_header(exchange, "Retry-After", "1");
-                if (api->why_closed)
+                if (obstacle.why)
+                        api_reply_error(api, exchange, 503,
+                                        "this machine is not in the cluster: %s; %s", obstacle.why,
+                                        obstacle.remedy);
+                else if (api->why_closed)
                         api_reply_error(api, exchange, 503, "the store is closed: %s",
                                         api->why_closed);
                 else

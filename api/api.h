@@ -22,17 +22,28 @@ typedef int (*ApiMetricsFn)(Buf *out, void *userdata);
  * `store_version`. Strings are borrowed until the next turn of the loop. */
 typedef void (*ApiReportFn)(ReportRecord *ret_report, void *userdata);
 
+/* What keeps a machine out of the cluster although it reaches the store. */
+typedef struct ApiObstacle {
+        const char *why; /* NULL = it is joining, which takes a moment */
+        const char
+                *remedy; /* NULL = there is no obstacle, or the store is out of reach or closed */
+} ApiObstacle;
+
+/* Says what that is now. Strings are borrowed until the next turn of the loop. */
+typedef ApiObstacle (*ApiObstacleFn)(void *userdata);
+
 /* Options. */
 typedef struct ApiOptions {
         uint16_t token_limit; /* entries of a page, >= 1 (compatibility.md 8) */
         ApiMetricsFn metrics; /* or NULL */
         void *metrics_userdata;
-        const char *machine; /* ID of this machine; borrowed; NULL = unknown */
-        ApiReportFn report;  /* or NULL */
-        void *report_userdata;
-        unsigned max_readouts; /* programs that run at a time for GET journal and GET status */
-        bool has_user_manager; /* units run in the user's systemd */
-        const Access *access;  /* borrowed, and may change; NULL = as without access.conf */
+        const char *machine;    /* ID of this machine; borrowed; NULL = unknown */
+        ApiReportFn report;     /* or NULL */
+        ApiObstacleFn obstacle; /* or NULL */
+        void *report_userdata;  /* for both */
+        unsigned max_readouts;  /* programs that run at a time for GET journal and GET status */
+        bool has_user_manager;  /* units run in the user's systemd */
+        const Access *access;   /* borrowed, and may change; NULL = as without access.conf */
 } ApiOptions;
 
 /* Create the API. `registry` is borrowed and must outlive it. Returns 0 or -ENOMEM. */
@@ -46,6 +57,9 @@ void api_set_available(Api *api, bool is_available);
 /* Set why the store is closed; NULL = it is open. While it is closed, and this machine therefore
  * not available, the 503 gives the reason. Copied. */
 void api_set_closed(Api *api, const char *why);
+
+/* What keeps this machine out, according to ApiOptions.obstacle. */
+ApiObstacle api_obstacle(const Api *api);
 
 /* Change the number of entries of a page. Calls in progress keep the old one. */
 void api_set_token_limit(Api *api, uint16_t token_limit);

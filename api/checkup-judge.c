@@ -295,7 +295,7 @@ int checkup_judge(CheckupView *view, CheckupOutcome *ret_outcome) {
 }
 
 int checkup_judge_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                        CheckupOutcome *ret_outcome) {
+                        const char *remedy, CheckupOutcome *ret_outcome) {
         _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
         Judge judge = { .outcome = &outcome };
 
@@ -303,16 +303,18 @@ int checkup_judge_alone(const char *machine, const ReportRecord *report, bool is
         judge_begin(&judge, "store");
         judge_find(
                 &judge, machine,
-                is_closed ? "have this machine use the store that has the records now, and run "
-                            "'systemctl restart fleet' here; or, to stay with the old one, run "
-                            "'fleetd store open' for it before any machine uses the new one"
-                          : "look at etcd, or at the machine that serves the store, and at the way "
-                            "to it from here; a machine that was kept out joins by itself. Ask "
-                            "another machine's API how the rest of the cluster is",
+                remedy ? remedy
+                : is_closed
+                        ? "have this machine use the store that has the records now, and run "
+                          "'systemctl restart fleet' here; or, to stay with the old one, run "
+                          "'fleetd store open' for it before any machine uses the new one"
+                        : "look at etcd, or at the machine that serves the store, and at the way "
+                          "to it from here; this machine joins by itself once it gets there. Ask "
+                          "another machine's API how the rest of the cluster is",
                 "this machine is not in the cluster: %s. Its %llu units keep running",
                 report->why ? report->why : "it cannot reach etcd",
                 (unsigned long long)report->n_units);
-        judge_end(&judge, "out of reach");
+        judge_end(&judge, "%s", remedy ? "within reach" : is_closed ? "closed" : "out of reach");
         judge_begin(&judge, "machines");
         if (report->is_host_lost)
                 judge_find(&judge, machine, "systemctl is-system-running, journalctl -u fleet",

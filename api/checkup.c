@@ -247,7 +247,8 @@ static void checkup_ask(CheckupCall *checkup) {
 
 static void reply_alone(Api *api, HttpExchange *exchange, const ReportRecord *report) {
         _cleanup_(checkup_outcome_done) CheckupOutcome outcome = { 0 };
-        int r = checkup_judge_alone(api->options.machine, report, !!api->why_closed, &outcome);
+        int r = checkup_judge_alone(api->options.machine, report, !!api->why_closed,
+                                    api_obstacle(api).remedy, &outcome);
 
         if (r == 0)
                 reply_outcome(api, exchange, &outcome);

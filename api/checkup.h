@@ -171,7 +171,7 @@ bool checkup_addresses_next(CheckupAddresses *addresses, CheckupShared *ret_shar
 /* Judge what was read. Returns 0 or -ENOMEM. */
 int checkup_judge(CheckupView *view, CheckupOutcome *ret_outcome);
 
-/* Judge what a daemon knows by itself, while the store is unreachable or closed. Returns 0 or
- * -ENOMEM. */
+/* Judge what a daemon knows by itself, while it is not in the cluster. `remedy` is that of its
+ * ApiObstacle; without one, the store is closed or unreachable. Returns 0 or -ENOMEM. */
 int checkup_judge_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                        CheckupOutcome *ret_outcome);
+                        const char *remedy, CheckupOutcome *ret_outcome);

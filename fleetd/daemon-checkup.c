@@ -8,11 +8,54 @@
 #include "agent/usage.h"
 #include "fleetd/daemon-private.h"
 
+ApiObstacle daemon_obstacle(void *userdata) {
+        Daemon *daemon = userdata;
+
+        if (daemon->presence && presence_lease(daemon->presence) != 0)
+                return (ApiObstacle){ 0 };
+
+        switch (daemon_phase(daemon)) {
+        case PHASE_SET_BACK:
+                return (ApiObstacle){ "etcd was emptied or restored",
+                                      "to continue with etcd as it is, run 'systemctl restart "
+                                      "fleet' on every machine, "
+                                      "which stops the units that etcd does not know. If this is "
+                                      "the wrong etcd, bring the right one back" };
+        case PHASE_RIVAL:
+                (void)snprintf(daemon->why_out, sizeof(daemon->why_out),
+                               "another machine with its ID is in the cluster: %s",
+                               presence_rival(daemon->presence));
+                return (ApiObstacle){
+                        daemon->why_out,
+                        "it joins when the other one is gone. If both were made from one image, "
+                        "give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                };
+        case PHASE_FULL:
+                return (ApiObstacle){
+                        "the store is full",
+                        "make room on the disk of the built-in store; or compact and defragment "
+                        "etcd, "
+                        "and run 'etcdctl alarm disarm'. This machine then joins by itself"
+                };
+        case PHASE_JOINING:
+                if (*daemon->trouble)
+                        return (ApiObstacle){ daemon->trouble,
+                                              "check this machine's etcd user, and its permissions "
+                                              "for etcd_key_prefix" };
+                return (ApiObstacle){ .remedy = "wait a few seconds; if it still has not joined, "
+                                                "see journalctl -u fleet" };
+        default:
+                return (ApiObstacle){ 0 };
+        }
+}
+
 /* Why this machine is not a working member of the cluster; NULL if it is one. Borrowed. */
 static const char *why_out(Daemon *daemon) {
-        const char *rival = daemon->presence ? presence_rival(daemon->presence) : NULL;
         const char *closed = daemon->presence ? presence_why_closed(daemon->presence) : NULL;
+        const char *obstacle = daemon_obstacle(daemon).why;
 
+        if (obstacle)
+                return obstacle;
         if (closed) {
                 (void)snprintf(daemon->why_out, sizeof(daemon->why_out), "the store is closed: %s",
                                closed);
@@ -20,12 +63,7 @@ static const char *why_out(Daemon *daemon) {
         }
         if (daemon->presence && presence_lease(daemon->presence) != 0)
                 return NULL;
-        if (!rival)
-                return *daemon->trouble ? daemon->trouble : "it has not joined the cluster yet";
-
-        (void)snprintf(daemon->why_out, sizeof(daemon->why_out),
-                       "another machine with its ID is in the cluster: %s", rival);
-        return daemon->why_out;
+        return *daemon->trouble ? daemon->trouble : "it has not joined the cluster yet";
 }
 
 void daemon_report(ReportRecord *ret_report, void *userdata) {

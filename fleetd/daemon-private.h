@@ -49,6 +49,8 @@ typedef enum DaemonPhase {
         PHASE_MEMBER,
         PHASE_LEADER,
         PHASE_CUT_OFF,
+        PHASE_SET_BACK,
+        PHASE_RIVAL,
         PHASE_CLOSED,
         PHASE_FULL,
         PHASE_LEAVING,
@@ -121,7 +123,7 @@ struct Daemon {
         uint64_t n_leaving_told; /* units still here, as last reported to the service manager */
         StrList troubles;        /* why etcd cannot be reached; not logged yet */
         char trouble[512];       /* the latest reason; empty while the store is reachable */
-        char why_out[512];       /* scratch of daemon_report() */
+        char why_out[512];       /* scratch of daemon_report() and daemon_obstacle() */
         bool is_trouble_new;     /* not yet reported to the service manager */
         DaemonPhase phase;       /* told last */
         uint64_t started_us;     /* env_wall_us() */
@@ -221,6 +223,12 @@ void daemon_start_status(Daemon *daemon);
 
 /* Take part in checkups of the cluster. Returns 0 or -ENOMEM. */
 int daemon_start_checkup(Daemon *daemon);
+
+/* What the daemon is doing now. */
+DaemonPhase daemon_phase(const Daemon *daemon);
+
+/* What keeps this machine out of the cluster although it reaches the store (ApiObstacleFn). */
+ApiObstacle daemon_obstacle(void *userdata);
 
 /* Report the state of this daemon (ApiReportFn). */
 void daemon_report(ReportRecord *ret_report, void *userdata);

@@ -35,7 +35,7 @@ enum {
         DUMP_MAX_BYTES = 64 * 1024 * 1024, /* about 100,000 units */
 };
 
-enum { PHASE_TEXT_BYTES = 128 };
+enum { PHASE_TEXT_BYTES = 256 };
 
 /* Writes the status text of a phase. */
 static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_TEXT_BYTES]) {
@@ -47,6 +47,14 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
                 [PHASE_MEMBER] = { "Member of the cluster", NULL },
                 [PHASE_LEADER] = { "Member of the cluster, leading it", NULL },
+                [PHASE_SET_BACK] = { "Not in the cluster: etcd was emptied or restored; units run, "
+                                     "the API answers 503. "
+                                     "To continue with etcd as it is, restart fleet on every "
+                                     "machine",
+                                     NULL },
+                [PHASE_RIVAL] = { "Not in the cluster: another machine has this machine's ID. See "
+                                  "fleetctl doctor",
+                                  NULL },
                 [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, "
                                    "the "
                                    "API answers 503",
@@ -64,13 +72,17 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                        after ? daemon->store_name : "", after ? after : "");
 }
 
-static DaemonPhase daemon_phase(const Daemon *daemon) {
+DaemonPhase daemon_phase(const Daemon *daemon) {
         if (daemon->leave >= LEAVE_HANDS_OVER)
                 return PHASE_LEAVING;
         if (!store_is_connected(daemon->store))
                 return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
+        if (daemon->presence && presence_is_set_back(daemon->presence))
+                return PHASE_SET_BACK;
         if (daemon->presence && presence_why_closed(daemon->presence))
                 return PHASE_CLOSED;
+        if (daemon->presence && presence_rival(daemon->presence))
+                return PHASE_RIVAL;
         if (store_space(daemon->store).is_full)
                 return PHASE_FULL;
         if (!daemon->presence || presence_lease(daemon->presence) == 0)

@@ -296,6 +296,7 @@ static int make_api(Daemon *daemon) {
                 .metrics_userdata = daemon,
                 .machine = daemon->identity->machine,
                 .report = daemon_report,
+                .obstacle = daemon_obstacle,
                 .report_userdata = daemon,
                 .max_readouts = readouts_max(daemon),
                 .has_user_manager = daemon->config->systemd_user,

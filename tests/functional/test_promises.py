@@ -297,7 +297,10 @@ class OldStore(PromiseTest):
         self.cluster.lab.call("etcd-restore", *snapshot).ok()
         for machine in self.machines:
             wait_for(lambda machine=machine: self.n_says(machine) == before[machine] + 1, 20, f"{machine} says so")
-            self.assertNotEqual(machine.fleetctl("list-machines").rc, 0)
+            self.assertRegex(machine.fleetctl("list-machines").err, "503: .*etcd was emptied or restored; .*systemctl restart fleet")
+        home = self.machines[0]
+        self.assertRegex(home.fleetctl("doctor").out, r"within reach\n.*etcd was emptied or restored.*\n.*systemctl restart fleet")
+        self.assertRegex(home.exec("systemctl", "show", "-p", "StatusText", "fleet.service").ok(), "emptied or restored.*restart fleet")
         let_pass(TTL_S)
         self.assert_nothing_stopped(watch)
 

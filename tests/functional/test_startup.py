@@ -47,6 +47,9 @@ class SameMachineId(ClusterTest):
                 break
             wait_for(lambda: first.id in second.journal(), 10, "the clone's log names the ID")
             self.assertRegex(second.journal(), first.address, "and who has it")
+            self.assertRegex(second.fleetctl("list-machines").err, "503: .*another machine with its ID .*an ID of its own")
+            self.assertRegex(second.fleetctl("doctor").out, r"within reach\n.*another machine with its ID .*\n.*an ID of its own")
+            self.assertIn("another machine has this machine's ID", second.exec("systemctl", "show", "-p", "StatusText", "fleet.service").ok())
             let_pass(TTL_S)
             # It waits only for answers of members.
             told = wait_for(lambda: (told := third.fleetctl("doctor")).rc == 1 and told, 10, "doctor tells of the clone")

@@ -180,3 +180,4 @@ class Tls(ClusterTest):
         words = 'it denies user "fleet" what is asked of it: etcdserver: permission denied'
         wait_for(lambda: words in machine.journal(), what="the log says what is denied")
         self.assertIn(words, machine.show("fleet.service", "StatusText"))
+        self.assertRegex(machine.fleetctl("doctor").out, rf"within reach\n.*{words}.*\n.*permissions for etcd_key_prefix")
