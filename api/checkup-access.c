@@ -86,6 +86,6 @@ void judge_access(Judge *judge, const CheckupView *view, HashNode *const *answer
         if (view->client_expires_s > 0)
                 judge_expiry(judge, NULL, "your own certificate", view->client_expires_s, now_s);
         if (n_ruled > 0 || n_certified > 0 || judge->n_problems > 0)
-                judge_end(judge, "%zu machines with access.conf, %zu with certificates", n_ruled,
-                          n_certified);
+                judge_end(judge, "%zu machine%s with access.conf, %zu with certificates",
+                          JUDGE_COUNT(n_ruled), n_certified);
 }

@@ -71,7 +71,8 @@ void judge_end(Judge *judge, const char *format, ...) {
         if (judge->n_more > 0 && judge->error == 0) {
                 char more[64];
 
-                (void)snprintf(more, sizeof(more), "%zu more findings of this kind", judge->n_more);
+                (void)snprintf(more, sizeof(more), "%zu more finding%s of this kind",
+                               JUDGE_COUNT(judge->n_more));
                 add_finding(judge, &(Finding){ .what = more, .is_note = true });
         }
         checks = reallocarray(outcome->checks, outcome->n_checks + 1, sizeof(*checks));

@@ -31,6 +31,12 @@ static void judge_leader(Judge *judge, const CheckupView *view) {
         judge_end(judge, "%s", view->leader ? view->leader : "none");
 }
 
+const char *judge_remedy_unmoved(const CheckupView *view) {
+        if (view->asked == 0 || (view->store_outcome == 0 && view->status.is_full))
+                return "mend the store first: the leader cannot write to it";
+        return "wait for agent_ttl, then look at journalctl -u fleet on the leader's machine";
+}
+
 /* Records */
 
 /* What to do about a record that nothing explains; NULL = nothing. */
@@ -89,8 +95,9 @@ static void judge_records(Judge *judge, const CheckupView *view) {
         for (HashNode *node = hash_map_first(&view->files); node;
              node = hash_map_next(&view->files, node))
                 n_unused += !container_of(node, CheckupFile, node)->is_used;
-        judge_end(judge, "%zu units, %zu rows, %zu contents (%zu of them unused)",
-                  view->units.n_nodes, view->n_rows, view->files.n_nodes, n_unused);
+        judge_end(judge, "%zu unit%s, %zu row%s, %zu content%s (%zu of them unused)",
+                  JUDGE_COUNT(view->units.n_nodes), JUDGE_COUNT(view->n_rows),
+                  JUDGE_COUNT(view->files.n_nodes), n_unused);
 }
 
 /* Units */
@@ -117,7 +124,8 @@ static void judge_place(Judge *judge, const CheckupView *view, const CheckupUnit
                            "no machine fits: %s", why ? why : "-");
         else if (!is_present(view, id))
                 judge_find(judge, unit->name,
-                           "bring that machine back, or let the unit fit on another one",
+                           why ? "bring that machine back, or let the unit fit on another one"
+                               : judge_remedy_unmoved(view),
                            "it is on machine %s, which is not there%s%s", id, why ? ": " : "",
                            why ? why : "");
         else if (!unit->has_row_there)
@@ -261,8 +269,8 @@ static void judge_units(Judge *judge, const CheckupView *view, HashNode *const *
                 (void)file_is_there(view, view->rows[i].row.file);
                 judge_row(judge, view, &view->rows[i]);
         }
-        judge_end(judge, "%zu units, %zu of them to be loaded or launched", view->units.n_nodes,
-                  n_meant);
+        judge_end(judge, "%zu unit%s, %zu of them to be loaded or launched",
+                  JUDGE_COUNT(view->units.n_nodes), n_meant);
 }
 
 int checkup_judge(CheckupView *view, CheckupOutcome *ret_outcome) {
@@ -311,9 +319,9 @@ int checkup_judge_alone(const char *machine, const ReportRecord *report, bool is
                         : "look at etcd, or at the machine that serves the store, and at the way "
                           "to it from here; this machine joins by itself once it gets there. Ask "
                           "another machine's API how the rest of the cluster is",
-                "this machine is not in the cluster: %s. Its %llu units keep running",
-                report->why ? report->why : "it cannot reach etcd",
-                (unsigned long long)report->n_units);
+                "this machine is not in the cluster: %s. Its %zu unit%s %s running",
+                report->why ? report->why : "it cannot reach etcd", JUDGE_COUNT(report->n_units),
+                report->n_units == 1 ? "keeps" : "keep");
         judge_end(&judge, "%s", remedy ? "within reach" : is_closed ? "closed" : "out of reach");
         judge_begin(&judge, "machines");
         if (report->is_host_lost)

@@ -30,6 +30,12 @@ void judge_end(Judge *judge, const char *format, ...) __attribute__((format(prin
 /* Write "web1 (10.0.0.1)", as far as both are known, and return `text`. */
 const char *judge_label(const char *hostname, const char *address, char text[256]);
 
+/* The arguments for "%zu unit%s". */
+#define JUDGE_COUNT(n) (size_t)(n), (n) == 1 ? "" : "s"
+
+/* What to do about a unit that the leader has not taken off a lost machine, and has not said why. */
+const char *judge_remedy_unmoved(const CheckupView *view);
+
 /* checkup-access.c: access.conf and certificates. No check is added if no machine has either. */
 void judge_access(Judge *judge, const CheckupView *view, HashNode *const *answers);
 

@@ -47,6 +47,16 @@ static void judge_machine(Judge *judge, const CheckupView *view, const CheckupMa
                         "that evictions go on, or at once: fleetctl evict",
                         "the machine is not there and keeps its units, because too many machines "
                         "vanished together (eviction_limit)");
+        else if (machine->n_singles > machine->n_misfits)
+                judge_find(judge, machine->id, judge_remedy_unmoved(view),
+                           "the machine is not there, and the leader has not yet moved %zu unit%s "
+                           "off it",
+                           JUDGE_COUNT(machine->n_singles - machine->n_misfits));
+        else if (machine->n_singles == 1)
+                judge_find(judge, machine->id,
+                           "bring it back, or give the unit another machine that fits",
+                           "the machine is not there, and 1 unit that fits nowhere else stays "
+                           "scheduled to it");
         else if (machine->n_singles > 0)
                 judge_find(judge, machine->id,
                            "bring it back, or give the units another machine that fits",
@@ -55,9 +65,9 @@ static void judge_machine(Judge *judge, const CheckupView *view, const CheckupMa
                            machine->n_singles);
         else if (machine->n_rows > 0)
                 judge_find(judge, machine->id, NULL,
-                           "the machine is not there; %zu global units stay scheduled to it until "
+                           "the machine is not there; %zu global unit%s %s scheduled to it until "
                            "it is back, or for an hour",
-                           machine->n_rows);
+                           JUDGE_COUNT(machine->n_rows), machine->n_rows == 1 ? "stays" : "stay");
 }
 
 static void judge_orders(Judge *judge, const CheckupMachine *machine) {
@@ -65,9 +75,10 @@ static void judge_orders(Judge *judge, const CheckupMachine *machine) {
 
         (void)judge_label(machine->record.hostname, machine->record.address, label);
         if (machine->is_drained && machine->n_singles > 0)
-                judge_find(judge, machine->id, NULL,
-                           "%s is drained, but still has %zu units; fleetctl drain --wait says why",
-                           label, machine->n_singles);
+                judge_find(
+                        judge, machine->id, NULL,
+                        "%s is drained, but still has %zu unit%s; fleetctl drain --wait says why",
+                        label, JUDGE_COUNT(machine->n_singles));
         else if (machine->is_drained)
                 judge_find(judge, machine->id, NULL,
                            "%s is drained; it gets units again after fleetctl undrain", label);
@@ -102,10 +113,9 @@ static void judge_answer(Judge *judge, const CheckupAnswer *answer) {
                            label, (unsigned long long)report->disk_percent);
         if (report->n_late > 0)
                 judge_find(judge, id, "look at journalctl -u fleet there, and at the store",
-                           "%s could not report %llu of its %llu units for some seconds: what is "
+                           "%s could not report %llu of its %zu unit%s for some seconds: what is "
                            "shown of them is not what systemd says",
-                           label, (unsigned long long)report->n_late,
-                           (unsigned long long)report->n_units);
+                           label, (unsigned long long)report->n_late, JUDGE_COUNT(report->n_units));
 }
 
 static void judge_addresses(Judge *judge, const CheckupView *view) {
@@ -150,7 +160,8 @@ void judge_machines(Judge *judge, const CheckupView *view, HashNode *const *mach
         for (size_t i = 0; i < view->answers.n_nodes; i++)
                 judge_answer(judge, container_of(answers[i], CheckupAnswer, node));
         judge_addresses(judge, view);
-        judge_end(judge, "%zu machines, %zu answers", n_present, view->answers.n_nodes);
+        judge_end(judge, "%zu machine%s, %zu answer%s", JUDGE_COUNT(n_present),
+                  JUDGE_COUNT(view->answers.n_nodes));
 }
 
 /* The least by which this clock is ahead of ours, in ms; negative = behind. The answer was written
@@ -186,9 +197,9 @@ void judge_clocks(Judge *judge, const CheckupView *view, HashNode *const *answer
                         ms > 0 ? "ahead of" : "behind");
         }
         judge_end(judge,
-                  worst_ms > 0 ? "%zu clocks, one of them %lld ms off at least"
-                               : "%zu clocks, none seen to be off",
-                  view->answers.n_nodes, (long long)worst_ms);
+                  worst_ms > 0 ? "%zu clock%s, one of them %lld ms off at least"
+                               : "%zu clock%s, none seen to be off",
+                  JUDGE_COUNT(view->answers.n_nodes), (long long)worst_ms);
 }
 
 /* Compares the versions of one program, and adds a note if there are several. */
@@ -213,8 +224,8 @@ static void judge_program(Judge *judge, const CheckupView *view, HashNode *const
         }
         if (other)
                 judge_find(judge, program, NULL,
-                           "machines differ in %s: %zu have %s, %zu another version, such as %s",
-                           program, n_first, first, n_other, other);
+                           "machines differ in %s: %zu %s %s, %zu another version, such as %s",
+                           program, n_first, n_first == 1 ? "has" : "have", first, n_other, other);
 }
 
 static FeatureLevel level_needed(const CheckupView *view) {
@@ -265,6 +276,6 @@ void judge_versions(Judge *judge, const CheckupView *view, HashNode *const *mach
         judge_levels(judge, view, machines);
         judge_program(judge, view, answers, "fleetd", offsetof(ReportRecord, version));
         judge_program(judge, view, answers, "etcd", offsetof(ReportRecord, store_version));
-        judge_end(judge, "fleetd of %zu machines, and what serves them the store",
-                  view->answers.n_nodes);
+        judge_end(judge, "fleetd of %zu machine%s, and the store",
+                  JUDGE_COUNT(view->answers.n_nodes));
 }

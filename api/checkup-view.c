@@ -383,6 +383,7 @@ static int apply_row(CheckupView *view, const Record *record) {
         unit->n_lost_rows += !machine->is_present;
         if (unit->placement.machine && streq(unit->placement.machine, machine->id)) {
                 machine->n_singles++;
+                machine->n_misfits += !!unit->placement.why;
                 unit->has_row_there = true;
         }
         return record->is_bad ? view_bad(view, record)

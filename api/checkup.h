@@ -39,6 +39,7 @@ struct CheckupMachine {
         MachineRecord record;
         size_t n_rows;    /* rows of its schedule */
         size_t n_singles; /* of these, rows of units whose placement names it */
+        size_t n_misfits; /* of those, the ones whose placement says why they stay */
         size_t n_answers; /* answers of daemons that are members */
         bool is_present;  /* it has a record */
         bool is_bad;      /* ...which does not parse */

@@ -100,9 +100,9 @@ class Doctor(ClusterTest):
         self.cluster.start({"pinned.service": service(fleet_lines=[f"MachineID={victim.id}"]), "g.service": service(fleet_lines=["Global=true"])}).ok()
         victim.cut()
         wait_for(lambda: victim.id not in self.cluster.machine_ids(), 4 * TTL_S, "the machine is lost")
-        out = self.assert_found(rf"! {victim.id}: the machine is not there, and 1 units that fit nowhere else stay scheduled to it")
+        out = self.assert_found(rf"! {victim.id}: the machine is not there, and 1 unit that fits nowhere else stays scheduled to it")
         self.assertRegex(out, rf"! pinned.service: it is on machine {victim.id}, which is not there")
-        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.id}: this machine is not in the cluster: .*Its \d units keep running", victim)
+        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.id}: this machine is not in the cluster: .*Its \d units? keeps? running", victim)
         victim.heal()
         self.cluster.wait_for_machines(self.machines)
 

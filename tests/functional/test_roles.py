@@ -77,7 +77,7 @@ COMMANDS = [
     ("view", "events", "web.service"),
     ("view", "top", "web.service"),
     ("view", "ui", "http://127.0.0.1:"),
-    ("view", "doctor", "1 machines with access.conf"),
+    ("view", "doctor", "1 machine with access.conf"),
     ("operate", "drain m1", "being drained"),
     ("operate", "undrain m1", "takes units"),
     ("operate", "rebalance", "Nothing"),

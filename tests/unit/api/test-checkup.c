@@ -61,7 +61,7 @@ START_TEST(test_healthy) {
         ck_assert_msg(strstr(body, "\"findings\":[]"), "%s", body);
         ck_assert_ptr_nonnull(strstr(body, "\"name\":\"store\",\"problems\":0"));
         ck_assert_ptr_nonnull(strstr(body, "\"name\":\"clocks\",\"problems\":0"));
-        ck_assert_ptr_nonnull(strstr(body, "1 machines, 1 answers"));
+        ck_assert_ptr_nonnull(strstr(body, "1 machine, 1 answer\""));
         ck_assert_msg(strstr(body, " KiB, of which "), "%s", body);
         free(body);
         fixture_free(f);
@@ -206,6 +206,22 @@ START_TEST(test_older_machines_are_named) {
 }
 END_TEST
 
+/* Only the leader can say that a unit fits nowhere else. */
+START_TEST(test_units_of_a_lost_machine) {
+        Fixture *f = healthy();
+        char *body;
+
+        put(f, "/fleet/machine/m1", NULL);
+        body = checkup(f);
+        ck_assert_msg(!strstr(body, " fit"), "%s", body);
+        free(body);
+        put(f, "/fleet/placement/a.service",
+            "{\"generation\":4,\"machine\":\"m1\",\"why\":\"m2: is drained\"}");
+        expect_part(f, "1 unit that fits nowhere else stays scheduled to it");
+        fixture_free(f);
+}
+END_TEST
+
 /* One record that is wrong, and the expected finding. */
 static const struct {
         const char *key, *value; /* NULL = delete it */
@@ -220,8 +236,7 @@ static const struct {
           "know checkups (1.9)",
           false },
         { "/fleet/machine/m1", NULL, "m1",
-          "the machine is not there, and 1 units that fit nowhere else stay scheduled to it",
-          false },
+          "the machine is not there, and the leader has not yet moved 1 unit off it", false },
         { "/fleet/machine/m1",
           "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"leaving\":true,\"version\":\"2.0.0\"}",
           "m1", "web1 (10.0.0.1) leaves the cluster", true },
@@ -246,7 +261,7 @@ static const struct {
           "the leader has not looked at the last request yet", true },
         { "/fleet/engine/brake", "[]", "engine/brake", "", false },
         { "/fleet/schedule/m9/a.service", ROW, "m9",
-          "the machine is not there; 1 global units stay scheduled to it", true },
+          "the machine is not there; 1 global unit stays scheduled to it", true },
         { "/fleet/placement/a.service", "{\"generation\":4,\"machine\":\"m9\"}", "a.service",
           "it is on machine m9, which is not there", false },
         { "/fleet/placement/a.service", "{\"generation\":4,\"why\":\"web1: too small\"}",
@@ -411,7 +426,7 @@ START_TEST(test_versions) {
         put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\"}");
         answer(f, "/fleet/report/m2/2", 0, ",\"storeVersion\":\"3.5\"");
         body = checkup(f);
-        ck_assert_msg(strstr(body, "machines differ in etcd: 1 have 3, 1 another version, such as "
+        ck_assert_msg(strstr(body, "machines differ in etcd: 1 has 3, 1 another version, such as "
                                    "3.5"),
                       "%s", body);
         ck_assert_ptr_null(strstr(body, "remedy"));
@@ -594,7 +609,7 @@ START_TEST(test_several_pages) {
                         put(f, text, records[k][1]);
                 }
         body = checkup(f);
-        (void)snprintf(text, sizeof(text), "%d units, %d rows, 1 contents (0 of them unused)",
+        (void)snprintf(text, sizeof(text), "%d units, %d rows, 1 content (0 of them unused)",
                        STORE_PAGE_KEYS + 1, STORE_PAGE_KEYS + 1);
         ck_assert_msg(strstr(body, text) && strstr(body, "\"findings\":[]"), "%.900s", body);
         fixture_free(f);
@@ -617,6 +632,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_healthy,
                 test_finished_job,
+                test_units_of_a_lost_machine,
                 test_finished_global_job,
                 test_checkup_findings,
                 test_destroyed,
