@@ -95,6 +95,12 @@ class Draw:
     def accident(self):
         return [*self.maybe(0.2, f"{self.rng.choice(MOMENTS)} {self.machine()}"), *self.disturbance(self.rng.choice(self.apps)), *END]
 
+    def two_accidents(self):
+        app = self.rng.choice(self.apps)
+        begin, end = ([f"run {app}", "check"], [f"finish {app}", "check"]) if app.kind in RUNS else ([], [])
+        second = f"{self.rng.choice((*MOMENTS, *MOMENTS[:2], 'power-cut'))} {self.machine(app)}"
+        return [*begin, *self.absence(self.rng.choice(self.apps)), *self.maybe(0.7, "check"), second, *self.maybe(0.5, "check"), *END, *end]
+
     def command_then_accident(self):
         app, command = self.command("update-badly", "roll-back")
         return [command, "check", *self.disturbance(app), *END, "resume", "check"]
@@ -152,9 +158,9 @@ class Draw:
         return app and [f"update {self.app(*SERVICES)}", "check", f"restart-timer {app}", "check"]
 
     def paragraph(self):
-        weights = {self.accident: 3, self.command_then_accident: 3, self.command_during_accident: 3, self.accident_during_command: 2,
-                   self.accident_during_run: 4, self.accident_after_run: 2, self.sick_machine: 2, self.missing_program: 1, self.failure: 1,
-                   self.maintenance: 1, self.restore: 1, self.trouble_in_store: 1, self.timer_restart: 2}
+        weights = {self.accident: 2, self.two_accidents: 3, self.command_then_accident: 3, self.command_during_accident: 3,
+                   self.accident_during_command: 2, self.accident_during_run: 4, self.accident_after_run: 2, self.sick_machine: 2,
+                   self.missing_program: 1, self.failure: 1, self.maintenance: 1, self.restore: 1, self.trouble_in_store: 1, self.timer_restart: 2}
         return self.rng.choices(list(weights), list(weights.values()))[0]() or self.paragraph()
 
 
