@@ -63,6 +63,13 @@ typedef enum AgentReport {
         AGENT_REPORT_STALE, /* ...and the unit has changed since */
 } AgentReport;
 
+/* What the next run of the daemon must know of a unit, even without a state in the store (differing.c). */
+typedef enum AgentMark {
+        AGENT_MARK_NONE,
+        AGENT_MARK_DIFFERS, /* it runs later content than a restored store has */
+        AGENT_MARK_LOADED,  /* its request was only to load it, and is done */
+} AgentMark;
+
 /* A unit that is scheduled here, present on the host, or has a state in the store. */
 struct AgentUnit {
         HashNode node;            /* Agent.units, by name */
@@ -108,6 +115,7 @@ struct AgentUnit {
         AgentBar bar;
         AgentReport report;
         AgentJobKind job_kind;
+        AgentMark mark : 2;
         bool is_listed : 1;       /* the current listing contains the row */
         bool is_adopted : 1;      /* done_generation, reached and why come from an earlier run */
         bool must_restart : 1;    /* to get its new content: a reload is not enough */
@@ -121,10 +129,9 @@ struct AgentUnit {
         bool is_kept : 1;         /* its row only brings content, and the request before is done */
         bool has_bad_content : 1; /* `why` is only about the content that such a row brought */
         bool is_superseded : 1; /* its row is from a backup, and it ended well after a later request */
-        bool is_differing : 1; /* it runs later content than a restored store has */
-        bool was_stopped : 1;  /* for the generation of its row */
-        bool may_run_old : 1;  /* a connection may have started it just before its file changed */
-        bool owes_period : 1;  /* it has yet to be up for its healthy period */
+        bool was_stopped : 1; /* for the generation of its row */
+        bool may_run_old : 1; /* a connection may have started it just before its file changed */
+        bool owes_period : 1; /* it has yet to be up for its healthy period */
         bool has_stopped_service : 1; /* a socket, until its start has ended */
         bool awaits_socket : 1;       /* that service, until then */
         bool awaits_answer : 1;       /* its request seems fulfilled, and systemd was pinged */

@@ -6,6 +6,9 @@
  *
  * The next run of the daemon must know all that, and cannot ask the store. It is kept as the target of a
  * symbolic link ("17 950", or "12 804 differs"), which takes no block of /run. Without the link, that run replaces the unit.
+ *
+ * The link also says that a request to only load the unit has been carried out ("17 950 loaded"). The states say so, too,
+ * but end with the lease. Without it, the next run would stop a service that a socket, a path or another unit has started.
  */
 
 #include "agent/differing.h"
@@ -26,7 +29,11 @@
 
 enum { TARGET_BYTES = 56 };
 
-static const char differs_mark[] = " differs";
+static const char *const marks[] = {
+        [AGENT_MARK_NONE] = "",
+        [AGENT_MARK_DIFFERS] = " differs",
+        [AGENT_MARK_LOADED] = " loaded",
+};
 
 static bool link_path(const AgentUnit *unit, char ret_path[PATH_MAX]) {
         const char *folder = unit->agent->requests_path;
@@ -41,21 +48,23 @@ static void recall(AgentUnit *unit) {
                 return;
         unit->content_request = strtoull(target, &rest, 10);
         unit->content_written = strtoull(rest, &rest, 10);
-        unit->is_differing = streq(rest, differs_mark);
+        for (AgentMark mark = 0; mark < ELEMENTSOF(marks); mark++)
+                if (streq(rest, marks[mark]))
+                        unit->mark = mark;
 }
 
 /* A request of 0 forgets the unit. */
-static void remember(AgentUnit *unit, uint64_t request, uint64_t written, bool is_differing) {
+static void remember(AgentUnit *unit, uint64_t request, uint64_t written, AgentMark mark) {
         char path[PATH_MAX], target[TARGET_BYTES];
 
         if (unit->content_request == request && unit->content_written == written &&
-            unit->is_differing == is_differing)
+            unit->mark == mark)
                 return;
-        if (unit->is_differing != is_differing)
+        if (agent_is_differing(unit) != (mark == AGENT_MARK_DIFFERS))
                 agent_mark_state(unit);
         unit->content_request = request;
         unit->content_written = written;
-        unit->is_differing = is_differing;
+        unit->mark = mark;
         if (!link_path(unit, path))
                 return;
 
@@ -63,7 +72,7 @@ static void remember(AgentUnit *unit, uint64_t request, uint64_t written, bool i
         if (request == 0)
                 return;
         (void)snprintf(target, sizeof(target), "%" PRIu64 " %" PRIu64 "%s", request, written,
-                       is_differing ? differs_mark : "");
+                       marks[mark]);
         (void)mkdir(unit->agent->requests_path, 0700);
         if (symlink(target, path) < 0)
                 log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
@@ -71,26 +80,44 @@ static void remember(AgentUnit *unit, uint64_t request, uint64_t written, bool i
 
 /* The generation alone does not tell: a global unit gets its former one back with its former content. */
 static bool row_is_restored(const AgentUnit *unit, uint64_t request, uint64_t written) {
-        if (unit->is_differing)
+        if (agent_is_differing(unit))
                 return request <= unit->content_request;
         return request < unit->content_request && written < unit->content_written;
 }
 
+/* Has an earlier run carried out the row's request, although no state says so? */
+static bool was_loaded(const AgentUnit *unit) {
+        return unit->mark == AGENT_MARK_LOADED && unit->done_generation == 0 &&
+               agent_request(&unit->row) <= unit->content_request &&
+               unit->content_request <= unit->row.generation;
+}
+
+static bool is_loaded(const AgentUnit *unit, uint64_t request) {
+        return unit->row.desired == JOB_STATE_LOADED && unit->done_generation == request &&
+               !unit->why;
+}
+
 void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
         const ScheduleRecord *row = agent_row(unit);
-        const bool was_differing = unit->is_differing;
+        const bool was_differing = agent_is_differing(unit),
+                   is_recalled = unit->content_request == 0;
         uint64_t request, written;
 
-        if (unit->content_request == 0)
+        if (is_recalled)
                 recall(unit);
         if (!host_unit || (host_unit->hash[0] == '\0' && !agent_is_running(host_unit->active))) {
                 unit->is_superseded = false;
-                remember(unit, 0, 0, false);
+                remember(unit, 0, 0, AGENT_MARK_NONE);
                 return;
         }
         if (!row) {
-                remember(unit, unit->content_request, unit->content_written, false);
+                remember(unit, unit->content_request, unit->content_written, AGENT_MARK_NONE);
                 return;
+        }
+
+        if (is_recalled && was_loaded(unit) && agent_is_running(host_unit->active)) {
+                unit->reached = JOB_STATE_LOADED;
+                agent_set_done(unit, unit->content_request, NULL);
         }
 
         request = row->restart > row->generation ? row->restart : row->generation;
@@ -99,13 +126,15 @@ void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit) {
                 unit->is_superseded = row_is_restored(unit, request, written) &&
                                       streq(host_unit->active, "inactive");
         if (streq(host_unit->hash, row->file))
-                remember(unit, request, written, false);
+                remember(unit, request, written,
+                         is_loaded(unit, request) ? AGENT_MARK_LOADED : AGENT_MARK_NONE);
         else if (row_is_restored(unit, request, written) && agent_is_running(host_unit->active) &&
                  unit->bar == AGENT_BAR_NONE && !agent_lacks_lock(unit))
-                remember(unit, request, written, true);
+                remember(unit, request, written, AGENT_MARK_DIFFERS);
         else
-                remember(unit, unit->content_request, unit->content_written, false);
-        if (!unit->is_differing || (was_differing && unit->done_generation == row->generation))
+                remember(unit, unit->content_request, unit->content_written, AGENT_MARK_NONE);
+        if (!agent_is_differing(unit) ||
+            (was_differing && unit->done_generation == row->generation))
                 return;
 
         log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, health_why_differs);

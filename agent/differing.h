@@ -7,6 +7,11 @@
 
 #include "agent/agent-private.h"
 
-/* Call before each decision. Sets `is_differing`, and then counts the row's request as done.
+/* Call before each decision. Sets `mark`; if the unit differs, counts the row's request as done.
  * `host_unit` may be NULL. */
 void agent_differing_look(AgentUnit *unit, const HostUnit *host_unit);
+
+/* The result of the last look. */
+static inline bool agent_is_differing(const AgentUnit *unit) {
+        return unit->mark == AGENT_MARK_DIFFERS;
+}

@@ -18,6 +18,7 @@
 #include <syslog.h>
 
 #include "agent/agent-private.h"
+#include "agent/differing.h"
 #include "agent/exclusive.h"
 #include "agent/job.h"
 #include "agent/leave.h"
@@ -69,7 +70,7 @@ static const char *lack_text(const AgentUnit *unit) {
 static const char fell_text[] = "it did not keep running: systemd had to start it again";
 
 static const char *unit_waits(const AgentUnit *unit) {
-        if (unit->is_differing)
+        if (agent_is_differing(unit))
                 return health_why_differs;
         if (unit->wait)
                 return agent_wait_text(unit);
@@ -114,7 +115,7 @@ static StateRecord unit_state(const AgentUnit *unit, const HostUnit *host_unit) 
                 .why = unit->why,
                 .is_stuck = unit->is_stuck,
                 .is_provisional = agent_is_provisional(unit),
-                .is_differing = unit->is_differing,
+                .is_differing = agent_is_differing(unit),
                 .is_stale = unit->agent->is_stale,
                 .fell = is_there && host_unit->n_falls != unit->n_falls ? fell_text : NULL,
         };

@@ -128,7 +128,7 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .is_kept = unit->is_kept,
                 .is_under_way = agent_job_is_kept(unit),
                 .lacks_lock = agent_lacks_lock(unit),
-                .is_differing = unit->is_differing,
+                .is_differing = agent_is_differing(unit),
                 .was_stopped = unit->was_stopped,
                 .may_run_old = unit->may_run_old && unit->row.starts_once,
         };
@@ -173,6 +173,7 @@ static void unit_take_step(AgentUnit *unit, const HostUnit *host_unit, AgentStep
         }
         if (step == AGENT_STEP_DONE) {
                 unit_finish(unit);
+                agent_differing_look(unit, host_unit);
                 return;
         }
 

@@ -311,6 +311,41 @@ START_TEST(test_a_global_job_is_not_run_in_its_old_version) {
 }
 END_TEST
 
+/* The states end with the lease. A loaded service that systemd has started runs on all the same, whether that was
+ * before the daemon ended or after. A request that came meanwhile stops it. */
+START_TEST(test_an_activated_service_outlives_the_states) {
+        for (int i = 0; i < 3; i++) {
+                const bool starts_later = i == 1, is_stopped = i == 2;
+                char folder[160];
+                Sim sim;
+
+                sim_init(&sim, 1, 1, false);
+                (void)snprintf(folder, sizeof(folder), "%s/requests", sim.directory);
+                sim.machines[0].requests_path = folder;
+                restart_daemon(&sim);
+                sim_submit(&sim, "web.service", on_0, JOB_STATE_LOADED);
+                rig_run_ms(&sim.rig, 2000);
+                if (starts_later)
+                        sim_crash(&sim, 0);
+                fake_machine_unit_revive(sim.machines[0].fake, "web.service");
+                rig_run_ms(&sim.rig, 2000);
+                if (!starts_later)
+                        sim_crash(&sim, 0);
+                rig_run_ms(&sim.rig, 60000);
+                if (is_stopped)
+                        sim_submit(&sim, "web.service", on_0, JOB_STATE_LOADED);
+
+                sim_start(&sim, 0);
+                rig_run_ms(&sim.rig, 10000);
+                ck_assert_msg(runs_on_0(&sim, "web.service") == !is_stopped, "case %d", i);
+                sim_submit(&sim, "web.service", on_0, JOB_STATE_INACTIVE);
+                rig_run_ms(&sim.rig, 60000);
+                ck_assert_int_eq(rmdir(folder), 0);
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_a_later_unit_runs_on,
@@ -319,6 +354,7 @@ int main(void) {
                 test_machines_that_stay_out_are_lost,
                 test_later_content_runs_until_the_next_request,
                 test_a_global_job_is_not_run_in_its_old_version,
+                test_an_activated_service_outlives_the_states,
         };
 
         return tests_run("sim restored", tests, ELEMENTSOF(tests));
