@@ -93,8 +93,9 @@ class History:
         others = [other for other in self.alive.values() if self.world.app_of(other.unit) is app]
         if permit == Permit.NEVER:
             raise Broken("no healthy unit stops by accident", event.unit, f"was stopped on {event.machine}")
-        # Without Type=notify, systemd calls the successor active before it has logged anything.
-        if permit == Permit.MOVE and self.world.moves_freely(app) and app.options.get("Type") == "notify":
+        # Without Type=notify, systemd calls the successor active before it has logged anything. If its machine fails, too, nothing is promised.
+        is_sure = app.options.get("Type") == "notify" and all(self.world.permits.get(name) != Permit.STOP for name in self.world.conditions)
+        if permit == Permit.MOVE and is_sure and self.world.moves_freely(app):
             if not any(other.unit == event.unit for other in others):
                 raise Broken("a successor runs first", event.unit, f"was stopped on {event.machine} while it ran nowhere else")
         if permit == Permit.TURN and app.kind in ("replicas", "global"):

@@ -98,7 +98,7 @@ class World:
     def moves_freely(self, app):
         """Is there always a machine for a successor, which starts before its predecessor stops?"""
         if leader := self.partner(app, "MachineOf"):
-            return not app.is_exclusive and self.moves_freely(leader)
+            return app.kind == "service" and not app.is_exclusive and self.moves_freely(leader)
         is_restricted = any(option in app.options for option in ("MachineID", "MachineMetadata", "Data", "Exclusive"))
         is_tied = any(self.excludes(app, other) or (self.partner(other, "MachineOf") is app and other.is_exclusive) for other in self.apps.values())
         return app.kind in ("service", "replicas") and not is_restricted and not is_tied
