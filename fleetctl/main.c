@@ -45,7 +45,8 @@ static int run(Cli *cli) {
 static int flush_output(int code) {
         if (fflush(stdout) == 0 && !ferror(stdout))
                 return code;
-        return cli_fail("Error writing output: %s", strerror(errno));
+        /* The cause of an earlier failure is no longer known. */
+        return cli_fail("Error writing output: %s", strerror(errno ?: EIO));
 }
 
 /* If a standard descriptor is closed, the connection to fleet would get its number and receive our

@@ -181,7 +181,6 @@ static void remark(const Page *page, bool full) {
         const char *gap = "\n";
 
         tell_drained(page, full);
-        (void)fflush(stdout);
         for (size_t i = 0; i < page->n_machines; i++) {
                 const Machine *machine = &page->machines[i];
                 _cleanup_(buf_done) Buf line = buf_make(REMARK_MAX_BYTES);
@@ -190,6 +189,7 @@ static void remark(const Page *page, bool full) {
                     buf_append_string(&line, " is unhealthy: ") < 0 ||
                     text_append_flat(&line, machine->unhealthy) < 0)
                         continue;
+                (void)fflush(stdout);
                 (void)fprintf(stderr, "%s%s\n", gap, line.data);
                 gap = "";
         }
