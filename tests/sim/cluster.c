@@ -147,6 +147,7 @@ void sim_start(Sim *sim, size_t i) {
         ck_assert_int_eq(agent_new(&machine->agent, registry, machine->host, &agent_options), 0);
         ck_assert_int_eq(engine_new(&machine->engine, registry, &engine_options), 0);
         ck_assert_int_eq(api_new(&machine->server.api, registry, &api_options), 0);
+        machine->server.loop = machine->loop;
         machine_join(machine, registry);
         ck_assert_int_eq(agent_start(machine->agent), 0);
 }

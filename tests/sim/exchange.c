@@ -11,6 +11,8 @@ enum { REPLY_MAX_BYTES = 16 * 1024 * 1024 };
 
 struct HttpExchange {
         ListNode node; /* in ExchangeServer.open */
+        Loop *loop;
+        LoopDeferred *taken; /* borrowed; may be NULL */
         HttpMethod method;
         char *path;        /* owned */
         const char *query; /* in the memory of `path`, or NULL */
@@ -44,6 +46,7 @@ static HttpExchange *exchange_new(ExchangeServer *server, const char *method, co
         char *mark;
 
         ck_assert_ptr_nonnull(exchange);
+        exchange->loop = server->loop;
         exchange->method = method_of(method);
         exchange->path = strdup(target);
         exchange->body = strdup(body ? body : "");
@@ -178,17 +181,17 @@ void http_reply_begin(HttpExchange *exchange, int status, const char *content_ty
 }
 
 int http_reply_piece(HttpExchange *exchange, const void *bytes, size_t n_bytes) {
+        if (exchange->taken)
+                loop_defer(exchange->loop, exchange->taken);
         if (!exchange->client)
                 return buf_append(&exchange->reply, bytes, n_bytes);
         exchange->client->on_bytes(exchange->client, exchange->status, bytes, n_bytes);
         return 0;
 }
 
-/* Only readers of the journal wait for this, and simulated machines have none. */
+/* Simulated clients take each piece at once. */
 void http_reply_when_taken(HttpExchange *exchange, LoopDeferred *taken) {
-        (void)exchange;
-        (void)taken;
-        ck_abort();
+        exchange->taken = taken;
 }
 
 void http_reply_end(HttpExchange *exchange) {

@@ -11,10 +11,11 @@
  * answer. Runs once, and may send the next request. */
 typedef void (*ExchangeDone)(int status, const Buf *body, void *userdata);
 
-/* The connections to one daemon. Set `api`, and zero the rest. */
+/* The connections to one daemon. Set `api` and `loop`, and zero the rest. */
 typedef struct ExchangeServer {
-        Api *api;  /* borrowed */
-        List open; /* unanswered requests */
+        Api *api;   /* borrowed */
+        Loop *loop; /* borrowed: the daemon's */
+        List open;  /* unanswered requests */
 } ExchangeServer;
 
 /* Send a request; its arguments are copied. */
