@@ -211,6 +211,7 @@ def cancel(story, app):
 def drain(story, name):
     story.world.permit(name, Permit.MOVE)
     story.world.drained.add(name)
+    story.world.has_moves = True
     story.world.awaited.update(app for app in story.world.apps.values() if app.kind in ("job", "timer") and _hold(story, app).exists())
     _succeeds(story, "drain", name)
 

@@ -55,6 +55,7 @@ class History:
     def forget_permits(self):
         self.world.permits.clear()
         self.world.lapsed.clear()
+        self.world.has_moves = False
         self.seen_on = {(event.unit, event.machine) for event in self.alive.values()}
 
     def _judge(self, event):

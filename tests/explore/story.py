@@ -13,6 +13,7 @@ from witness import Witness
 from world import MACHINES, METADATA, STORE_MACHINE, TTL_S, Condition, World
 
 DEADLINE_S = 45  # for anything that fleet has to do: the longest is two ttl and the stop time of an Exclusive unit, on a busy host
+HEALTHY_FOR_MAX_S = 3
 QUOTA_BYTES = 8 << 20
 
 
@@ -113,6 +114,9 @@ class Story:
         scene.judge()
         if len(self.witness.events()) != n_events or self.witness.copies() != scene.copies:
             raise Broken("the cluster comes to rest", self.witness.events()[-1].unit, "keeps starting and ending")
+        # A move is taken back if the next accident comes within its healthy period.
+        if self.world.has_moves and self.world.is_well and time.time() < events[-1].time + HEALTHY_FOR_MAX_S + 1:
+            raise Broken("the cluster comes to rest", events[-1].unit, "keeps moving")
 
     def repair(self):
         """End all accidents."""

@@ -53,6 +53,7 @@ class World:
         self.repeatable = set()  # apps whose last run may be repeated, since its end could not be recorded
         self.permits = {}  # name of an app or a machine -> Permit; until everything is well again
         self.lapsed = set()  # machines whose lease may have lapsed; likewise
+        self.has_moves = False  # a drain has been ordered; likewise
         self.quiet_until = 0.0  # a check lasts at least until then
 
     def app_of(self, unit):
