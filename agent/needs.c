@@ -12,7 +12,7 @@
  * they are started again after it, as by `systemctl restart`. Until then their last request counts as
  * open in their reports, so that the next run of the daemon starts them if this one cannot.
  *
- * What a unit needs is read from its file when it is started. The units that an earlier run of the
+ * What a unit needs is read from its file when it is started; an alias stands for its unit. The units that an earlier run of the
  * daemon started are read when one is first stopped to be started again, or is moved by an order.
  */
 
@@ -50,6 +50,17 @@ void agent_needs_free(AgentUnit *unit) {
         free(needs);
 }
 
+static void resolve_aliases(const Host *host, StrList *names) {
+        for (size_t i = 0; i < names->n_items; i++) {
+                char *name = host_resolve_alias(host, names->items[i]);
+
+                if (name) {
+                        free(names->items[i]);
+                        names->items[i] = name;
+                }
+        }
+}
+
 /* Whatever the agent cannot read, systemd judges; without memory for the names, too. */
 bool agent_needs_read(AgentUnit *unit) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -73,6 +84,8 @@ bool agent_needs_read(AgentUnit *unit) {
                 return true;
         }
 
+        resolve_aliases(unit->agent->host, &names.to_start);
+        resolve_aliases(unit->agent->host, &names.part_of);
         unit->needs->unit = unit;
         unit->needs->names = names;
         list_append(&unit->agent->needing, &unit->needs->node);
@@ -156,6 +169,13 @@ static bool means(const char *name, const AgentUnit *unit) {
         return name && quadlet_is_same_service(name, unit->name);
 }
 
+/* The same for a name that may have become an alias since it was read. */
+static bool means_now(const char *name, const AgentUnit *unit) {
+        _cleanup_(freep) char *resolved = name ? host_resolve_alias(unit->agent->host, name) : NULL;
+
+        return means(resolved ?: name, unit);
+}
+
 void agent_needs_loaded(const AgentUnit *other) {
         List *needing = &other->agent->needing;
 
@@ -164,7 +184,7 @@ void agent_needs_loaded(const AgentUnit *other) {
 
                 if (means(needs->awaited, other))
                         agent_mark_work(needs->unit);
-                else if (means(needs->missing, other) && needs->unit->why && has_file(other))
+                else if (needs->unit->why && has_file(other) && means_now(needs->missing, other))
                         needs_begin_again(needs);
         }
 }

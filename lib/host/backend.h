@@ -87,6 +87,9 @@ typedef struct HostVtable {
         int (*guard_until)(Host *host, uint64_t until_us);
         uint64_t (*guarded_until_us)(const Host *host);
 
+        /* See host_resolve_alias(). NULL if units have no aliases. */
+        char *(*resolve_alias)(const Host *host, const char *name);
+
         /* See host_stamp_us() and host_set_stamp(). */
         uint64_t (*stamp_us)(const Host *host, const char *name);
         int (*set_stamp)(Host *host, const char *name, uint64_t wall_us);

@@ -595,6 +595,10 @@ uint64_t host_guarded_until_us(const Host *host) {
         return host->vtable->guarded_until_us(host);
 }
 
+char *host_resolve_alias(const Host *host, const char *name) {
+        return host->vtable->resolve_alias ? host->vtable->resolve_alias(host, name) : NULL;
+}
+
 uint64_t host_stamp_us(const Host *host, const char *name) {
         return host->vtable->stamp_us(host, name);
 }

@@ -165,6 +165,10 @@ int host_guard_until(Host *host, uint64_t until_us);
 /* The time set last, by this run of the daemon or an earlier one since boot; 0 = none. */
 uint64_t host_guarded_until_us(const Host *host);
 
+/* Returns the name, as systemd has it, of the loaded unit that has this Alias=. The caller frees it. NULL
+ * if there is none, or no memory. */
+char *host_resolve_alias(const Host *host, const char *name);
+
 /* The stamp of a persistent timer: when it last fired on this machine (env_wall_us()); 0 if that is
  * unknown. It outlives the unit's file and the boot. */
 uint64_t host_stamp_us(const Host *host, const char *name);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The links are those of `systemctl --runtime link` and `enable` (systemd.unit(5)). */
+/* The links are those of `systemctl --runtime link` and `enable` (systemd.unit(5)), except for aliases.
+ * systemd takes a link to a file outside its search path for a unit of its own, and would run a second
+ * copy. So an alias leads to the unit's link instead. */
 
 #include "lib/host/links.h"
 
@@ -69,15 +71,18 @@ static int list_option(const char *name, const UnitOption *option, StrList *list
         return r;
 }
 
-static int list_installed(const UnitLinks *links, StrList *list) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+static int file_of(const UnitLinks *links, UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;
-        int r;
+        int r = unit_directory_read(links->directory, links->name, &text, &n_bytes);
 
-        r = unit_directory_read(links->directory, links->name, &text, &n_bytes);
-        if (r == 0)
-                r = unit_file_parse(text, n_bytes, &file, NULL);
+        return r < 0 ? r : unit_file_parse(text, n_bytes, ret_file, NULL);
+}
+
+static int list_installed(const UnitLinks *links, StrList *list) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r = file_of(links, &file);
+
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = list_option(links->name, &file->options[i], list);
         return r;
@@ -95,6 +100,7 @@ static bool file_path(const UnitLinks *links, char ret_path[PATH_MAX]) {
 }
 
 static void link_make(const UnitLinks *links, const char *link) {
+        const bool is_alias = !strchr(link, '/') && !streq(link, links->name);
         char path[PATH_MAX], file[PATH_MAX], *slash;
 
         if (!link_path(links, link, path) || !file_path(links, file))
@@ -104,7 +110,7 @@ static void link_make(const UnitLinks *links, const char *link) {
         *slash = '\0';
         (void)mkdir(path, 0755);
         *slash = '/';
-        if (symlink(file, path) < 0 && errno != EEXIST)
+        if (symlink(is_alias ? links->name : file, path) < 0 && errno != EEXIST)
                 log_unit(LOG_DEBUG, links->name, "Leaving the link %s to systemd: %s", path,
                          strerror(errno));
 }
@@ -120,6 +126,51 @@ void unit_links_enable(const UnitLinks *links) {
                 return;
         for (size_t i = 0; i < list.n_items; i++)
                 link_make(links, list.items[i]);
+}
+
+/* Aliases */
+
+/* Returns false if there is no such link. */
+static bool link_read(int fd, const char *link, char ret_target[PATH_MAX]) {
+        const ssize_t n_bytes = readlinkat(fd, link, ret_target, PATH_MAX - 1);
+
+        ret_target[n_bytes < 0 ? 0 : n_bytes] = '\0';
+        return n_bytes > 0;
+}
+
+static bool has_alias(const UnitLinks *links) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return file_of(links, &file) == 0 && unit_file_get(file, "Install", "Alias");
+}
+
+void unit_links_fix_aliases(const UnitLinks *links) {
+        char file[PATH_MAX], target[PATH_MAX];
+        const struct dirent *item;
+        DIR *stream;
+
+        if (!links->link_directory || !file_path(links, file) || !has_alias(links))
+                return;
+        stream = opendir(links->link_directory);
+        if (!stream)
+                return;
+        while ((item = readdir(stream)))
+                if (!streq(item->d_name, links->name) &&
+                    link_read(dirfd(stream), item->d_name, target) && streq(target, file) &&
+                    unlinkat(dirfd(stream), item->d_name, 0) == 0)
+                        link_make(links, item->d_name);
+        (void)closedir(stream);
+}
+
+char *links_resolve_alias(const char *link_directory, const char *name) {
+        const UnitLinks links = { .link_directory = link_directory };
+        char path[PATH_MAX], target[PATH_MAX];
+
+        if (unit_name_check(name, NULL) < 0 || !link_path(&links, name, path) ||
+            !link_read(AT_FDCWD, path, target) || !link_path(&links, basename(target), path))
+                return NULL;
+        /* systemd 257 makes such links by itself, with the whole path. */
+        return !strchr(target, '/') || streq(target, path) ? strdup(basename(target)) : NULL;
 }
 
 /* Removing them */
@@ -169,12 +220,9 @@ static int remove_dependencies(int fd, const char *folder, const StrList *names)
 
 static int remove_alias(int fd, const char *link, const StrList *names) {
         char target[PATH_MAX];
-        ssize_t n_bytes = readlinkat(fd, link, target, sizeof(target) - 1);
 
-        if (n_bytes < 0)
-                return 0;
-        target[n_bytes] = '\0';
-        if (streq(basename(target), link) || !strlist_has(names, basename(target)))
+        if (!link_read(fd, link, target) || streq(basename(target), link) ||
+            !strlist_has(names, basename(target)))
                 return 0;
         return unlinkat(fd, link, 0) < 0 ? -errno : 0;
 }

@@ -24,6 +24,13 @@ void unit_links_link(const UnitLinks *links);
 /* Make the links that the file's [Install] section asks for. Replaces nothing. */
 void unit_links_enable(const UnitLinks *links);
 
+/* After systemd has enabled the unit: make each alias that it has linked to the file lead to the unit. */
+void unit_links_fix_aliases(const UnitLinks *links);
+
+/* Returns the name of the unit that has this alias, to be freed; NULL if it is none, or without memory.
+ * `link_directory` may be NULL. */
+char *links_resolve_alias(const char *link_directory, const char *name);
+
 /* Can links_disable() do for this unit what systemd would? */
 bool unit_links_can_disable(const UnitLinks *links);
 

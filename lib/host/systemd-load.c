@@ -351,11 +351,15 @@ static void load_fail_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error
 
 /* Continues a load or an unload after a stage that has succeeded. */
 static void load_continue(SystemdOp *op, SystemdStageId id) {
+        const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
+
         if (op->base.verb != HOST_VERB_LOAD) {
                 systemd_job_ask(op);
                 return;
         }
         op->has_reloaded |= id == SYSTEMD_STAGE_RELOAD;
+        if (id == SYSTEMD_STAGE_ENABLE)
+                unit_links_fix_aliases(&links);
         if (id == SYSTEMD_STAGE_LINK && op->has_install)
                 systemd_stage_add(op, SYSTEMD_STAGE_ENABLE);
         else if (op->needs_reload && !op->has_reloaded)

@@ -578,6 +578,11 @@ static int host_systemd_set_stamp(Host *base, const char *name, uint64_t wall_us
         return stamp_write(container_of(base, HostSystemd, base)->use_user_manager, name, wall_us);
 }
 
+static char *systemd_resolve_alias(const Host *base, const char *name) {
+        return links_resolve_alias(container_of(base, const HostSystemd, base)->link_directory,
+                                   name);
+}
+
 static int systemd_check_writable(Host *base) {
         return unit_directory_check(&container_of(base, HostSystemd, base)->directory);
 }
@@ -594,6 +599,7 @@ static const HostVtable host_systemd_vtable = {
         .attach = host_systemd_attach,
         .guard_until = host_systemd_guard_until,
         .guarded_until_us = host_systemd_guarded_until_us,
+        .resolve_alias = systemd_resolve_alias,
         .stamp_us = host_systemd_stamp_us,
         .set_stamp = host_systemd_set_stamp,
         .ask_end = systemd_end_begin,

@@ -134,6 +134,37 @@ class Lifecycle(ClusterTest):
         wait_for(lambda: not machine.unit_files())
         self.assertEqual(state(), ("no", 0))
 
+    def test_an_alias_is_another_name_of_the_same_unit(self):
+        """fleet makes the link of a plain service, and systemd those of an instance and of other types."""
+        machine = self.machines[0]
+        here = f"[X-Fleet]\nMachineID={machine.id}\n"
+        aliases = {"db.service": "sql.service", "cache@1.service": "kv@1.service", "base.target": "ground.target"}
+        needs = " ".join(aliases.values())
+
+        def count(command):
+            return int(machine.exec("pgrep", "-cxf", command).out)
+
+        self.cluster.start({"app.service": f"[Unit]\nRequires={needs}\nAfter={needs}\n[Service]\nExecStart=/bin/sleep 7000\n{here}"})
+        self.cluster.start({
+            "db.service": f"[Service]\nExecStart=/bin/sleep 7777\n[Install]\nAlias=sql.service\n{here}",
+            "cache@1.service": f"[Service]\nExecStart=/bin/sleep 7777\n[Install]\nAlias=kv@%i.service\n{here}",
+            "base.target": f"[Install]\nAlias=ground.target\n{here}",
+        }).ok()
+        wait_for(lambda: count("/bin/sleep 7000") == 1, what="the unit that failed for want of the aliases is started")
+        self.assertEqual({name: machine.show(alias, "Id") for name, alias in aliases.items()}, {name: name for name in aliases})
+        self.assertEqual(count("/bin/sleep 7777"), 2)
+
+        before = machine.main_pid("app.service")
+        self.cluster.put_unit("db.service", f"[Service]\nExecStart=/bin/sleep 7778\n[Install]\nAlias=sql.service\n{here}")
+        self.cluster.fleetctl("start", "--replace", "--healthy-for=0", "db.service").ok()
+        wait_for(lambda: machine.main_pid("app.service") not in (0, before), what="what stopped with it runs again")
+        self.assertEqual((count("/bin/sleep 7777"), count("/bin/sleep 7778")), (1, 1))
+
+        self.cluster.fleetctl("destroy", "app.service", *aliases).ok()
+        wait_for(lambda: not machine.unit_files())
+        self.assertEqual(count("/bin/sleep 7..."), 0)
+        self.assertEqual([alias for alias in aliases.values() if (machine.root / "run/systemd/system" / alias).is_symlink()], [])
+
     def test_replace_swaps_the_content(self):
         self.cluster.start({"swap.service": service("/bin/sleep 1001")}).ok()
         self.cluster.put_unit("swap.service", service("/bin/sleep 1002"))

@@ -4,6 +4,7 @@
 
 #include <glob.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "lib/host/links.h"
 #include "tests/unit/fault.h"
@@ -114,6 +115,37 @@ START_TEST(test_links_of_others_stay) {
 }
 END_TEST
 
+static void assert_resolves(const Place *place, const char *name, const char *expected) {
+        _cleanup_(freep) char *resolved = links_resolve_alias(place->links, name);
+
+        ck_assert_pstr_eq(resolved, expected);
+}
+
+/* An alias leads to its unit's link, whoever has made it; the unit's own link stays. */
+START_TEST(test_aliases) {
+        char file[64], link[96];
+        UnitLinks links;
+        Place place;
+
+        place_init(&place);
+        (void)install(&place, "a.service", "Alias=b.service");
+        assert_resolves(&place, "b.service", "a.service");
+        assert_resolves(&place, "a.service", NULL);
+        assert_resolves(&place, "c.service", NULL);
+        assert_resolves(&place, "../links/b.service", NULL);
+
+        links = install(&place, "a@1.socket", "Alias=b@.socket");
+        (void)snprintf(file, sizeof(file), "%s/a@1.socket", place.top);
+        (void)snprintf(link, sizeof(link), "%s/b@1.socket", place.links);
+        ck_assert_int_eq(symlink(file, link), 0);
+        assert_resolves(&place, "b@1.socket", NULL);
+        unit_links_fix_aliases(&links);
+        assert_resolves(&place, "b@1.socket", "a@1.socket");
+        assert_has(&place, "a.service a@1.socket b.service b@1.socket");
+        place_done(&place);
+}
+END_TEST
+
 START_TEST(test_links_of_several_units_are_removed) {
         char *names[] = { (char *)"a.service", (char *)"b.service" };
         Place place;
@@ -151,6 +183,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_install_sections,
                 test_links_of_others_stay,
+                test_aliases,
                 test_links_of_several_units_are_removed,
                 test_links_beyond_fleet,
         };
