@@ -74,17 +74,18 @@ struct AgentUnit {
         AgentReport report;
         AgentJobKind job_kind;
         AgentMark mark : 2;
-        bool is_listed : 1;       /* the current listing contains the row */
-        bool is_adopted : 1;      /* done_generation, reached and why come from an earlier run */
-        bool must_restart : 1;    /* to get its new content: a reload is not enough */
-        bool is_prepared : 1;     /* a Quadlet unit, for the generation of its row */
-        bool lacks : 1;           /* the last load failed for lack of a resource; it is retried */
-        bool knows_runs : 1;      /* no earlier run of the daemon can have started it unnoticed */
-        bool seems_well : 1;      /* it is up although its start failed; decided on again soon */
-        bool is_stuck : 1;        /* it is to leave the machine, and cannot be stopped */
-        bool was_down : 1;        /* a pod that was not up when the host last told of it */
-        bool may_start : 1;       /* we gave up waiting for a start that may still happen */
-        bool is_kept : 1;         /* its row only brings content, and the request before is done */
+        bool is_listed : 1;    /* the current listing contains the row */
+        bool is_adopted : 1;   /* done_generation, reached and why come from an earlier run */
+        bool must_restart : 1; /* to get its new content: a reload is not enough */
+        bool is_prepared : 1;  /* a Quadlet unit, for the generation of its row */
+        bool lacks : 1;        /* the last load failed for lack of a resource; it is retried */
+        bool lacks_alias : 1;  /* its start waits for the units that are being loaded (needs.c) */
+        bool knows_runs : 1;   /* no earlier run of the daemon can have started it unnoticed */
+        bool seems_well : 1;   /* it is up although its start failed; decided on again soon */
+        bool is_stuck : 1;     /* it is to leave the machine, and cannot be stopped */
+        bool was_down : 1;     /* a pod that was not up when the host last told of it */
+        bool may_start : 1;    /* we gave up waiting for a start that may still happen */
+        bool is_kept : 1;      /* its row only brings content, and the request before is done */
         bool has_bad_content : 1; /* `why` is only about the content that such a row brought */
         bool is_superseded : 1; /* its row is from a backup, and it ended well after a later request */
         bool was_stopped : 1; /* for the generation of its row */

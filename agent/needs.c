@@ -6,7 +6,8 @@
  * scheduled to this machine too, its file may still be on its way: it waits for its old machine, or
  * for its hold. So the start waits for the file; not for the other unit to run, because systemd
  * orders that, and units may need each other. If the other one is scheduled here only after the
- * start has failed for want of it, the unit is started again.
+ * start has failed for want of it, the unit is started again. Only its file says that a unit has an
+ * alias, so a start that lacks an unknown name waits for all units that are being loaded.
  *
  * When systemd stops a unit, it stops those that need it. If the agent stops it to start it again,
  * they are started again after it, as by `systemctl restart`. Until then their last request counts as
@@ -23,6 +24,7 @@
 
 #include "agent/job.h"
 #include "agent/leave.h"
+#include "agent/step.h"
 #include "agent/wait.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/quadlet.h"
@@ -108,6 +110,27 @@ static bool is_on_its_way(const AgentUnit *unit) {
         return agent_row(unit) && !has_file(unit) && !has_failed;
 }
 
+/* Units that wait for another machine, or for another try, do not count. */
+static bool is_any_loading(const Agent *agent) {
+        for (HashNode *node = hash_map_first(&agent->units); node;
+             node = hash_map_next(&agent->units, node)) {
+                const AgentUnit *unit = container_of(node, AgentUnit, node);
+
+                if (unit->op && !unit->why &&
+                    (unit->op->step == AGENT_STEP_LOAD || unit->op->step == AGENT_STEP_PREPARE))
+                        return true;
+        }
+        return false;
+}
+
+bool agent_needs_await_alias(AgentUnit *unit) {
+        const char *missing = unit->needs ? unit->needs->missing : NULL;
+
+        unit->lacks_alias = missing && !unit_find_meant(&unit->agent->units, missing) &&
+                            is_any_loading(unit->agent);
+        return unit->lacks_alias;
+}
+
 static void needs_look(AgentNeeds *needs) {
         const HashMap *units = &needs->unit->agent->units;
 
@@ -116,7 +139,8 @@ static void needs_look(AgentNeeds *needs) {
                 HashNode *node = unit_find_meant(units, name);
                 const AgentUnit *other = node ? container_of(node, AgentUnit, node) : NULL;
 
-                if (other && is_on_its_way(other))
+                if (other ? is_on_its_way(other)
+                          : needs->unit->lacks_alias && is_any_loading(needs->unit->agent))
                         needs->awaited = name;
                 else if (!other || !has_file(other))
                         needs->missing = name;
@@ -135,8 +159,10 @@ bool agent_needs_wait(AgentUnit *unit, bool is_to_start) {
         needs->awaited = NULL;
         if (is_to_start)
                 needs_look(needs);
-        if (!needs->awaited)
+        if (!needs->awaited) {
+                unit->lacks_alias = false;
                 return false;
+        }
 
         (void)snprintf(needs->text, sizeof(needs->text), "waits for %s, which it needs",
                        needs->awaited);
@@ -182,7 +208,7 @@ void agent_needs_loaded(const AgentUnit *other) {
         for (ListNode *node = list_first(needing); node; node = list_next(needing, node)) {
                 AgentNeeds *needs = container_of(node, AgentNeeds, node);
 
-                if (means(needs->awaited, other))
+                if (means(needs->awaited, other) || needs->unit->lacks_alias)
                         agent_mark_work(needs->unit);
                 else if (needs->unit->why && has_file(other) && means_now(needs->missing, other))
                         needs_begin_again(needs);

@@ -9,6 +9,10 @@
  * otherwise it stops waiting. The unit is marked for work when that file is there. */
 bool agent_needs_wait(AgentUnit *unit, bool is_to_start);
 
+/* systemd has refused the unit's start. Returns true if it may lack an alias of a unit that is being
+ * loaded; the next start then waits for that. */
+bool agent_needs_await_alias(AgentUnit *unit);
+
 /* What its start waits for, as text for people, borrowed; NULL if it does not wait. */
 const char *agent_needs_text(const AgentUnit *unit);
 

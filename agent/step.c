@@ -350,6 +350,11 @@ static void on_host_done(HostRequest *request, int status, const char *why) {
                 op_end(op);
                 break;
         case HOST_E_LOAD:
+                if (op->step == AGENT_STEP_START && agent_needs_await_alias(op->unit))
+                        op_end(op);
+                else
+                        op_fail(op, why);
+                break;
         case HOST_E_JOB:
         case HOST_E_NO_UNIT:
                 op_fail(op, why);
