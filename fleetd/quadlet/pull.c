@@ -140,12 +140,14 @@ static void add_program(Command *command) {
 static void add_settings(Command *command) {
         _cleanup_(strlist_done) StrList args = read_list(command, command->section, "PodmanArgs");
 
-        for (size_t i = 0; i < ELEMENTSOF(settings); i++) {
-                const char *value = unit_file_get_last(command->source->file, command->section,
-                                                       settings[i].option);
-                const char *flag = settings[i].flag;
+        for (size_t i = 0; command->error == 0 && i < ELEMENTSOF(settings); i++) {
+                _cleanup_(freep) char *option = NULL;
+                const char *flag = settings[i].flag, *value;
                 bool is_switch = streq(flag, "--tls-verify");
 
+                command->error = quadlet_get(command->source->file, command->section,
+                                             settings[i].option, &option);
+                value = option;
                 if (value && is_switch)
                         value = boolean_parse(value) > 0 ? "true" : "false";
                 for (size_t k = 0; k < args.n_items; k++)
@@ -161,8 +163,8 @@ static void add_settings(Command *command) {
 }
 
 static bool has_policy(const Source *source, const char *policy) {
-        return streq_optional(unit_file_get_last(source->file, "Container", "Pull"), policy) ||
-               streq_optional(unit_file_get_last(source->file, "Image", "Policy"), policy);
+        return quadlet_says(source->file, "Container", "Pull", policy) ||
+               quadlet_says(source->file, "Image", "Policy", policy);
 }
 
 /* Is a variable or specifier left in podman's arguments? */

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "lib/unit/specifier.h"
 
@@ -20,6 +21,16 @@ static const struct {
         [QUADLET_NETWORK] = { "network", "Network", "-network" },
         [QUADLET_VOLUME] = { "volume", "Volume", "-volume" },
         [QUADLET_IMAGE] = { "image", "Image", "-image" },
+};
+
+static const struct {
+        char suffix[10];
+        char header[12];
+        char advice[64];
+} unsupported[] = {
+        { ".artifact", "[Artifact]", "pull the artifact in ExecStartPre=" },
+        { ".build", "[Build]", "build and push the image, and name it in Image=" },
+        { ".kube", "[Kube]", "write a .pod file, and a .container file for each container" },
 };
 
 /* An option that can name files. */
@@ -111,6 +122,139 @@ const char *quadlet_twin(const char *name, size_t i, QuadletName *room) {
         return NULL;
 }
 
+static int find_unsupported(const char *name) {
+        for (size_t i = 0; i < ELEMENTSOF(unsupported); i++)
+                if (streq_optional(strrchr(name, '.'), unsupported[i].suffix))
+                        return (int)i;
+        return -1;
+}
+
+const char *quadlet_unsupported_header(const char *name) {
+        int i = find_unsupported(name);
+
+        return i < 0 ? NULL : unsupported[i].header;
+}
+
+int quadlet_check_supported(const char *name, Diag *diag) {
+        int i = find_unsupported(name);
+
+        return i < 0 ? 0
+                     : diag_set(diag, -EOPNOTSUPP, "fleet does not support %s files: %s",
+                                unsupported[i].suffix, unsupported[i].advice);
+}
+
+/* Text */
+
+/* Consumes a line. Returns it without the white space at its ends. */
+static const char *take_line(const char **next, const char *end, size_t *ret_n_bytes) {
+        const char *line = *next, *stop = memchr(line, '\n', (size_t)(end - line)) ?: end;
+
+        *next = stop + (stop < end);
+        while (line < stop && strchr(" \t\r", *line))
+                line++;
+        while (line < stop && strchr(" \t\r", stop[-1]))
+                stop--;
+        *ret_n_bytes = (size_t)(stop - line);
+        return line;
+}
+
+/* Parses with lines joined as by podman 5: a backslash continues a line even if blanks follow it or
+ * another precedes it, across empty lines, and nothing takes its place. An empty line is added for
+ * each that is joined, so that lines keep their numbers. */
+static int parse_joined(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag) {
+        _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES + 1);
+        size_t n_lines = 0, n_complete_bytes = 0;
+        int r = 0;
+
+        for (const char *next = text, *end = text + n_bytes; r == 0 && next < end;) {
+                size_t n;
+                const char *line = take_line(&next, end, &n);
+                bool is_comment = n == 0 || *line == '#' || *line == ';';
+                bool has_backslash = !is_comment && line[n - 1] == '\\';
+
+                n_lines++;
+                if (!is_comment)
+                        r = buf_append(&out, line, n - has_backslash);
+                if (is_comment ? out.n_bytes > n_complete_bytes : has_backslash && next < end)
+                        continue;
+                for (; r == 0 && n_lines > 0; n_lines--)
+                        r = buf_append(&out, "\n", 1);
+                n_complete_bytes = out.n_bytes;
+        }
+        /* podman drops an option that is still waiting for its next line. */
+        return r < 0 ? r : unit_file_parse(out.data, n_complete_bytes, ret_file, diag);
+}
+
+/* Would podman read the options `meant` from the canonical form of `file`? Returns 1, 0 or
+ * -ENOMEM. */
+static int prints_as(const UnitFile *file, const UnitFile *meant) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        _cleanup_(unit_file_freep) UnitFile *read = NULL;
+        char read_hash[UNIT_HASH_BYTES], meant_hash[UNIT_HASH_BYTES];
+        int r = buf_append_string(&text, "");
+
+        if (r == 0)
+                r = unit_file_print(file, &text);
+        if (r == 0)
+                r = parse_joined(text.data, text.n_bytes, &read, NULL);
+        if (r == 0)
+                r = unit_file_hash(read, read_hash);
+        if (r == 0)
+                r = unit_file_hash(meant, meant_hash);
+        return r == -ENOMEM ? r : r == 0 && streq(read_hash, meant_hash);
+}
+
+/* systemd's reading is preferred wherever podman makes the same of it. It keeps the author's layout,
+ * and the hash that such a file has in existing clusters. */
+int quadlet_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL, *joined = NULL;
+        int r;
+
+        if (n_bytes > UNIT_FILE_MAX_BYTES || !memchr(text, '\\', n_bytes))
+                return unit_file_parse(text, n_bytes, ret_file, diag);
+
+        r = parse_joined(text, n_bytes, &joined, NULL);
+        if (r < 0)
+                return r == -ENOMEM ? r : unit_file_parse(text, n_bytes, ret_file, diag);
+
+        r = unit_file_parse(text, n_bytes, &file, NULL);
+        if (r == 0)
+                r = prints_as(file, joined);
+        if (r == -ENOMEM)
+                return r;
+        *ret_file = r > 0 ? TAKE(file) : TAKE(joined);
+        return 0;
+}
+
+/* Values */
+
+/* Returns the length of what quadlet_get() copies. */
+static size_t find_value(const UnitFile *file, const char *section, const char *name,
+                         const char **ret_value) {
+        const char *value = unit_file_get_last(file, section, name) ?: "";
+        size_t n_bytes = strlen(value);
+        bool is_quoted = n_bytes >= 2 && value[0] == '"' && value[n_bytes - 1] == '"';
+
+        *ret_value = value + is_quoted;
+        return is_quoted ? n_bytes - 2 : n_bytes;
+}
+
+int quadlet_get(const UnitFile *file, const char *section, const char *name, char **ret_value) {
+        const char *value;
+        size_t n_bytes = find_value(file, section, name, &value);
+
+        *ret_value = n_bytes > 0 ? strndup(value, n_bytes) : NULL;
+        return n_bytes > 0 && !*ret_value ? -ENOMEM : 0;
+}
+
+bool quadlet_says(const UnitFile *file, const char *section, const char *name,
+                  const char *keyword) {
+        const char *value;
+        size_t n_bytes = find_value(file, section, name, &value);
+
+        return n_bytes == strlen(keyword) && strncasecmp(value, keyword, n_bytes) == 0;
+}
+
 /* What a file names */
 
 static bool is_option(const Naming *naming, const UnitOption *option) {
@@ -182,13 +326,13 @@ int quadlet_named(const UnitFile *file, const char *name, StrList *ret_names) {
 /* Health */
 
 bool quadlet_awaits_health(const UnitFile *file) {
-        return streq_optional(unit_file_get_last(file, "Container", "Notify"), "healthy");
+        return quadlet_says(file, "Container", "Notify", "healthy");
 }
 
 bool quadlet_checks_health(const UnitFile *file) {
-        const char *command = unit_file_get_last(file, "Container", "HealthCmd");
-
-        return command ? !streq(command, "none") : quadlet_awaits_health(file);
+        if (quadlet_says(file, "Container", "HealthCmd", ""))
+                return quadlet_awaits_health(file);
+        return !quadlet_says(file, "Container", "HealthCmd", "none");
 }
 
 /* Rules */

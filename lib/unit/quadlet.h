@@ -52,6 +52,26 @@ bool quadlet_is_same_service(const char *a, const char *b);
 /* The `i`-th other name, from 0, that makes the same service, in `room`; NULL after the last. */
 const char *quadlet_twin(const char *name, size_t i, QuadletName *room);
 
+/* Is it a Quadlet file of a type that fleet does not take? Returns the header by which such a file
+ * is told from others with its suffix, "[Kube]", or NULL. Static. */
+const char *quadlet_unsupported_header(const char *name);
+
+/* For such a name, set a message that says what to do, and return -EOPNOTSUPP; else return 0. */
+int quadlet_check_supported(const char *name, Diag *diag);
+
+/* Parse a Quadlet file, or a drop-in of one, as people write it: podman continues lines that
+ * systemd does not. The result prints as text that means the same to podman. Returns as
+ * unit_file_parse(). */
+int quadlet_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
+
+/* `ret_value` = the value of an option of podman's that has only one: the last, without the double
+ * quotes around it. NULL if there is none or it is empty. The caller frees it. Returns 0 or
+ * -ENOMEM. */
+int quadlet_get(const UnitFile *file, const char *section, const char *name, char **ret_value);
+
+/* Is that value this keyword, in either case? */
+bool quadlet_says(const UnitFile *file, const char *section, const char *name, const char *keyword);
+
 /* Can this option name another Quadlet file? */
 bool quadlet_option_can_name(const UnitOption *option);
 

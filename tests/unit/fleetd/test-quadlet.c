@@ -21,7 +21,11 @@ static const char *const pulls[][3] = {
           "[Container]\nImage=a\nPodmanArgs=-t --authfile /f/%n/k --os=x\n[X-Fleet]\nFile=k " HASH
           "\n",
           "env|--|podman|pull|--quiet|--authfile=/f/a.service/." HASH "|--os=x|--|a|" },
+        { "a.image",
+          "[Image]\nImage=\"a\"\nAuthFile=\"/a b\"\nCertDir=\"\"\nCreds=u:p\"\nTLSVerify=\"yes\"\n",
+          "env|--|podman|pull|--quiet|--authfile=/a b|--creds=u:p\"|--tls-verify=true|--|a|" },
         { "a.container", "[Container]\nImage=a\nPull=never\n" },
+        { "a.container", "[Container]\nImage=a\nPull=\"never\"\n" },
         { "a.container", "[Container]\nImage=a:${TAG}\n" },
         { "a.container", "[Container]\nImage=a.image\n" },
 };

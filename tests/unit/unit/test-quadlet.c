@@ -59,6 +59,53 @@ START_TEST(test_what_a_quadlet_file_names) {
 }
 END_TEST
 
+/* A text, and its canonical form; none if that is the one that systemd's rules give. */
+static const char *const continued[][2] = {
+        { "[C]\nA=a \\ \n  b\nB=c\n", "[C]\nA=a b\nB=c\n" },
+        { "[C]\r\nA=a \\\t\r\n# x\r\n  b\\ \r\n c\r\n", "[C]\nA=a bc\n" },
+        { "[C]\nA=a \\\n\n  b\nB=c\n", "[C]\nA=a b\nB=c\n" },
+        { "[C]\nA=a\\\\\nb\n", "[C]\nA=a\\b\n" },
+        { "[C]\nA=sh -c \\ \n '[ -e x ]' \\ \n [y\n", "[C]\nA=sh -c '[ -e x ]' [y\n" },
+        { "[C]\nA=a \\\n", "[C]\nA=a\n" },
+        { "[C]\n# x \\\nA=a \\\n  b\n" },
+        { "[C]\nA=--a \\ \n  --b=c\nB=c\n" },
+        { "[C]\nA=--a \\\n\n  --b=c\n" },
+        { "# \\\n" },
+};
+
+static int read_continued(void *context) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL, *expected = NULL;
+        const char *const *row = context, *form = row[1] ?: row[0];
+        int r = quadlet_parse(row[0], strlen(row[0]), &file, NULL);
+
+        if (r == 0)
+                r = unit_file_parse(form, strlen(form), &expected, NULL);
+        fault_assert(r < 0 || unit_file_equals(file, expected));
+        return r;
+}
+
+START_TEST(test_lines_are_continued_as_by_podman) {
+        static const char text[] = "[C]\nA=a \\ \n b\n\nB=c\nx\n";
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        for (size_t i = 0; i < ELEMENTSOF(continued); i++)
+                (void)fault_sweep(read_continued, (void *)continued[i]);
+
+        ck_assert_int_eq(quadlet_parse(text, strlen(text), &file, NULL), 0);
+        ck_assert_uint_eq(file->options[1].line, 5);
+        ck_assert_uint_eq(file->ignored_line, 6);
+}
+END_TEST
+
+START_TEST(test_health_options_may_be_quoted) {
+        _cleanup_(unit_file_freep) UnitFile *awaits = parse("[Container]\nNotify=\"healthy\"\n");
+        _cleanup_(unit_file_freep) UnitFile *none = parse("[Container]\nHealthCmd=\"none\"\n");
+
+        ck_assert(quadlet_awaits_health(awaits) && quadlet_checks_health(awaits));
+        ck_assert(!quadlet_awaits_health(none) && !quadlet_checks_health(none));
+}
+END_TEST
+
 START_TEST(test_refused_quadlet_files) {
         static const char *const rows[][3] = {
                 { "a.container", "[Container]\nExec=x\n", "Image=" },
@@ -120,9 +167,12 @@ START_TEST(test_what_a_container_implies) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_quadlet_services_and_twins,
-                                       test_what_a_quadlet_file_names, test_refused_quadlet_files,
-                                       test_quadlet_limits, test_what_a_container_implies };
+        const TTest *const tests[] = {
+                test_quadlet_services_and_twins,   test_what_a_quadlet_file_names,
+                test_refused_quadlet_files,        test_lines_are_continued_as_by_podman,
+                test_health_options_may_be_quoted, test_quadlet_limits,
+                test_what_a_container_implies
+        };
 
         return tests_run("unit quadlet", tests, ELEMENTSOF(tests));
 }
