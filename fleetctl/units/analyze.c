@@ -5,7 +5,10 @@
  * systemd would merely ignore the option it complains about.
  *
  * Versions before 250 have no option to leave out the faults of other units, so they are run again
- * without it. */
+ * without it.
+ *
+ * Its messages quote values, which may be secret: whole or in part, unescaped, at any place in the
+ * sentence. So a message about a line of a file is replaced, unless it is known to quote none. */
 
 #include "fleetctl/units/analyze.h"
 
@@ -16,6 +19,7 @@
 
 #include "fleetctl/ssh/child.h"
 #include "lib/base/macro.h"
+#include "lib/unit/unit-name.h"
 
 static void closep(int *fd) {
         if (*fd >= 0)
@@ -25,6 +29,7 @@ static void closep(int *fd) {
 /* Reads to the end. Output that exceeds the buffer's limit is read and dropped. */
 static int read_output(int fd, Buf *text) {
         char chunk[4096];
+        int r = 0;
         ssize_t n;
 
         while ((n = read(fd, chunk, sizeof(chunk))) != 0) {
@@ -32,8 +37,10 @@ static int read_output(int fd, Buf *text) {
                         continue;
                 if (n < 0)
                         return -errno;
-                if (buf_append(text, chunk, (size_t)n) == -ENOMEM)
-                        return -ENOMEM;
+                if (r == 0)
+                        r = buf_append(text, chunk, (size_t)n);
+                if (r == -ENOMEM)
+                        return r;
         }
         return 0;
 }
@@ -99,8 +106,95 @@ static int make_search_path(const StrList *places, Buf *ret_path) {
         return r;
 }
 
+static bool quotes_no_value(const char *message) {
+        static const char *const beginnings[] = {
+                "Assignment outside of section",
+                "Missing '='",
+                "Missing key name",
+                "Special user nobody",
+                "Standard output type",
+                "Support for option ",
+                "Unit uses ",
+                "Unknown key ",
+                "Unknown lvalue ",
+                "Unknown section ",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(beginnings); i++)
+                if (begins_with(message, beginnings[i]))
+                        return true;
+        return false;
+}
+
+static const char *paraphrase(const char *message) {
+        static const char *const causes[][2] = {
+                { "Failed to resolve",
+                  "a specifier cannot be resolved: write %% for a percent sign" },
+                { "Unbalanced quoting", "a quote is not closed" },
+                { "Invalid syntax", "a quote is not closed, or an escape sequence is unknown" },
+                { "Ignoring unknown escape", "an escape sequence is unknown" },
+                { "Invalid environment assignment", "a word is not NAME=VALUE: quote blanks" },
+                { "path is not absolute", "the path is not absolute" },
+                { "Failed to parse", "the value cannot be parsed" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(causes); i++)
+                if (strstr(message, causes[i][0]))
+                        return causes[i][1];
+        return "systemd objects to the value";
+}
+
+/* The message of "/PATH:LINE: MESSAGE", or NULL. */
+static const char *find_message(const char *line) {
+        for (const char *colon = line; (colon = strchr(colon, ':')); colon++) {
+                size_t n_digits = strspn(colon + 1, "0123456789");
+
+                if (n_digits > 0 && begins_with(colon + 1 + n_digits, ": "))
+                        return colon + 1 + n_digits + strlen(": ");
+        }
+        return NULL;
+}
+
+/* "web.service: ..." or "Unit web.service ..." */
+static bool is_about_unit(const char *line) {
+        const char *start = begins_with(line, "Unit ") ? line + strlen("Unit ") : line;
+        _cleanup_(freep) char *name = strndup(start, strcspn(start, ": "));
+
+        return name && unit_name_check(name, NULL) == 0;
+}
+
+/* A value with a newline in it goes on in the next lines: `in_value` says that these may follow. */
+static int append_line(const char *line, bool *in_value, Buf *out) {
+        const char *message = find_message(line), *command = strstr(line, ": Command ");
+
+        if (command && (!message || command < message)) {
+                *in_value = false;
+                return buf_printf(out,
+                                  "%.*s: a program that it runs is not executable: it is missing "
+                                  "here, or lacks the permission\n",
+                                  (int)(command - line), line);
+        }
+        if (message && !quotes_no_value(message)) {
+                *in_value = true;
+                return buf_printf(out, "%.*s%s ('systemd-analyze verify' shows the value)\n",
+                                  (int)(message - line), line, paraphrase(message));
+        }
+        *in_value = *in_value && !message && !is_about_unit(line);
+        return *in_value || !*line ? 0 : buf_printf(out, "%s\n", line);
+}
+
+static int append_without_values(char *text, Buf *out) {
+        bool in_value = false;
+        const char *line;
+        int r = 0;
+
+        while (r == 0 && (line = strsep(&text, "\n")))
+                r = append_line(line, &in_value, out);
+        return r == -ENOMEM ? r : ANALYZE_E_FINDINGS;
+}
+
 int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag) {
-        _cleanup_(buf_done) Buf path = buf_make(SIZE_MAX / 4);
+        _cleanup_(buf_done) Buf path = buf_make(SIZE_MAX / 4), said = buf_make(ret_text->max_bytes);
         char *environment[] = { NULL, NULL };
         int r;
 
@@ -111,11 +205,11 @@ int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Di
                 environment[0] = path.data;
         }
 
-        r = analyze(paths, true, environment, ret_text, diag);
-        if (r == ANALYZE_E_FINDINGS && ret_text->n_bytes > 0 &&
-            strstr(ret_text->data, "--recursive-errors")) {
-                buf_clear(ret_text);
-                r = analyze(paths, false, environment, ret_text, diag);
+        r = analyze(paths, true, environment, &said, diag);
+        if (r == ANALYZE_E_FINDINGS && said.n_bytes > 0 &&
+            strstr(said.data, "--recursive-errors")) {
+                buf_clear(&said);
+                r = analyze(paths, false, environment, &said, diag);
         }
-        return r;
+        return r == ANALYZE_E_FINDINGS ? append_without_values(said.data, ret_text) : r;
 }

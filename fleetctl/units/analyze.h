@@ -15,6 +15,6 @@ enum {
 
 /* Verify the units whose files are at `paths`, and wait for the result. An instance needs no file if
  * that of its template is in the same folder. Drop-ins are also looked for in `places`. The output
- * is appended to `ret_text` in whole lines. Returns 0, one of the above, or a negative errno with a
+ * is appended to `ret_text` in whole lines, without the values of options. Returns 0, one of the above, or a negative errno with a
  * message. */
 int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag);

@@ -1080,14 +1080,14 @@ class Verify(CommandTest):
 
     def test_verify_findings(self):
         """All findings in all files are printed, each with the name of its file."""
-        env = self.analyze('echo "/x/${5##*/}:2: systemd does not like it" >&2\n')
+        env = self.analyze('echo "/x/${5##*/}:2: Unknown key A" >&2\n')
         self.file("a.service", PLAIN + "[X-Fleet]\nConflict=x\nGlobal=1\nMachineID=abc\n")
         self.file("b.service", "[Service\n")
         self.check("verify a b c", code=1, **env,
                    err="a.service: MachineID cannot be used with Global\n"
                        'a.service: unrecognized requirement in [X-Fleet] section: "Conflict"; did you mean Conflicts?\n'
                        "a.service: MachineID=abc: it is not a machine ID: 32 digits of 0-9a-f, or the first 8 of them\n"
-                       "/x/a.service:2: systemd does not like it\n"
+                       "/x/a.service:2: Unknown key A\n"
                        "b.service: line 1: unable to find end of section\nc.service: there is no such file\n")
 
     def test_verify_instances(self):
@@ -1096,6 +1096,19 @@ class Verify(CommandTest):
         self.file("d/web@.service", PLAIN)
         self.check("verify d/web@{1..2}", err="d/web@.service: seen\n" * 2, code=1, **env)
         self.check("verify x@1", err="x@.service: there is no such file\n", code=1, **env)
+
+    def test_values_are_left_out(self):
+        """In any place of a message, also of one that fleet does not know, and on the lines that follow it."""
+        env = self.analyze("echo '/d/a.service:3: Failed to resolve specifiers in A=secret%z, ignoring: Invalid slot'\n"
+                           "echo '/d/a.service.d/b.conf:4: New secret here'; echo 'more secret'; echo 'Unit a.service has a bad setting.'\n"
+                           "echo 'a.service: Command secret:1: x is not executable: No such file'\n")
+        self.file("d/a.service", PLAIN)
+        how = " ('systemd-analyze verify' shows the value)\n"
+        err = ("/d/a.service:3: a specifier cannot be resolved: write %% for a percent sign" + how +
+               "/d/a.service.d/b.conf:4: systemd objects to the value" + how + "Unit a.service has a bad setting.\n")
+        self.check("verify d", code=1, err=err, **env)
+        self.check("verify d/a", code=1, **env,
+                   err=err + "a.service: a program that it runs is not executable: it is missing here, or lacks the permission\n")
 
     def test_silent_failure(self):
         self.file("a.service", PLAIN)
