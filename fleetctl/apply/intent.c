@@ -69,6 +69,8 @@ static int warn(const Changes *changes) {
                         continue;
                 path = change->path;
                 r = unit_check_spelling(change->name, change->file, &findings);
+                if (r == 0)
+                        r = unit_check_warnings(change->name, change->file, &findings);
                 for (size_t k = 0; k < findings.n_items; k++)
                         log_line(LOG_WARNING, "%s: %s", path, findings.items[k]);
                 strlist_done(&findings);

@@ -16,11 +16,13 @@
 
 enum { OUTPUT_MAX_BYTES = 1024 * 1024 }; /* output of systemd-analyze */
 
-static int check_unit(const FolderUnit *unit, StrList *ret_findings) {
+static int check_unit(const FolderUnit *unit,
+                      int (*check)(const char *, const UnitFile *, StrList *),
+                      StrList *ret_findings) {
         _cleanup_(strlist_done) StrList findings = { 0 };
         int r;
 
-        r = unit_check(unit->name, unit->file, &findings);
+        r = check(unit->name, unit->file, &findings);
         for (size_t i = 0; r == 0 && i < findings.n_items; i++)
                 r = faults_add(ret_findings, unit->path, "%s", findings.items[i]);
         return r;
@@ -69,18 +71,23 @@ static int ask_systemd(const char *path, const Folder *folder, StrList *ret_find
                                                            : 0;
 }
 
-int verify_folder(const char *path, StrList *ret_findings, bool *ret_lacks_systemd) {
+int verify_folder(const char *path, StrList *ret_findings, StrList *ret_warnings,
+                  bool *ret_lacks_systemd) {
         _cleanup_(folder_done) Folder folder = { 0 };
         int r;
 
         r = folder_read(path, &folder, ret_findings);
         if (r == 0 && folder.n_units == 0)
                 return faults_add(ret_findings, path, "there are no unit files here");
-        for (size_t i = 0; r >= 0 && i < folder.n_units; i++)
-                r = check_unit(&folder.units[i], ret_findings);
+        for (size_t i = 0; r >= 0 && i < folder.n_units; i++) {
+                r = check_unit(&folder.units[i], unit_check, ret_findings);
+                if (r == 0)
+                        r = check_unit(&folder.units[i], unit_check_warnings, ret_warnings);
+        }
         if (r < 0)
                 return r;
 
         faults_sort(ret_findings);
+        faults_sort(ret_warnings);
         return ask_systemd(path, &folder, ret_findings, ret_lacks_systemd);
 }

@@ -53,10 +53,14 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
 
 /* Reports fleet's own findings. Returns 0 or -ENOMEM. */
 static int check_file(const char *name, const char *path, const UnitFile *file, Verdict *verdict) {
-        _cleanup_(strlist_done) StrList findings = { 0 };
+        _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
         int r;
 
-        r = unit_check(name, file, &findings);
+        r = unit_check_warnings(name, file, &warnings);
+        for (size_t i = 0; i < warnings.n_items; i++)
+                (void)cli_fail("warning: %s: %s", path, warnings.items[i]);
+        if (r == 0)
+                r = unit_check(name, file, &findings);
         for (size_t i = 0; i < findings.n_items; i++)
                 tell(verdict, path, findings.items[i]);
         return r;
@@ -91,6 +95,11 @@ static int verify(const char *name, const char *path, Verdict *verdict) {
         r = load(name, path, &real_path, &file, &diag);
         if (r == -ENOMEM)
                 return r;
+        if (r == -ENOENT && beside_check_supported(path, &diag) < 0) {
+                verdict->has_findings = true;
+                (void)cli_fail("%s", diag.message);
+                return 0;
+        }
         if (r < 0) {
                 tell(verdict, real_path, diag.message);
                 return 0;
@@ -116,10 +125,12 @@ static bool is_folder(const char *word) {
 
 /* Returns 0 or -ENOMEM. */
 static int verify_in_folder(const char *path, Verdict *verdict) {
-        _cleanup_(strlist_done) StrList findings = { 0 };
+        _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
         int r;
 
-        r = verify_folder(path, &findings, &verdict->lacks_systemd);
+        r = verify_folder(path, &findings, &warnings, &verdict->lacks_systemd);
+        for (size_t i = 0; i < warnings.n_items; i++)
+                (void)cli_fail("warning: %s", warnings.items[i]);
         for (size_t i = 0; i < findings.n_items; i++)
                 (void)cli_fail("%s", findings.items[i]);
         verdict->has_findings |= findings.n_items > 0;
@@ -164,7 +175,8 @@ const Command cmd_verify = {
                        "have been meant, and whatever 'systemd-analyze verify' finds, if\n"
                        "it is installed. It also reports programs as missing that are\n"
                        "installed only on the machines of the cluster. Prints nothing, and\n"
-                       "succeeds, if there is nothing to report.\n"
+                       "succeeds, if there is nothing to report. Warnings do not make it\n"
+                       "fail. The values that systemd's messages quote are left out.\n"
                        "\n"
                        "A FOLDER is checked with its drop-ins and instances, for CI jobs:\n"
                        "programs that this machine lacks are not reported.\n",

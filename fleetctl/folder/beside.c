@@ -3,13 +3,16 @@
 #include "fleetctl/folder/beside.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "fleetctl/folder/drop-ins.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/macro.h"
+#include "lib/unit/quadlet.h"
 
 /* Reads the drop-ins of one owner from the folder of `path`. */
 static int read_owner(const char *path, const char *owner, DropIns *ret_drop_ins,
@@ -100,4 +103,16 @@ int beside_add_own(const char *path, const char *name, const UnitFile *file, Uni
         if (r == 0)
                 *ret_file = TAKE(own);
         return r;
+}
+
+int beside_check_supported(const char *path, Diag *diag) {
+        const char *dot = strrchr(path, '.');
+        char typed[PATH_MAX];
+
+        if (!streq_optional(dot, ".service"))
+                return 0;
+        (void)snprintf(typed, sizeof(typed), "%.*s", (int)(dot - path), path);
+        if (access(typed, F_OK) < 0 || quadlet_check_supported(typed, diag) == 0)
+                return 0;
+        return diag_wrap(diag, -EOPNOTSUPP, "%s", typed);
 }

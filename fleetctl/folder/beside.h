@@ -16,3 +16,8 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
  * does not have already. Returns 0, -ENOMEM, or -EBADMSG with what is wrong with them. */
 int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
                    Diag *diag);
+
+/* There is no unit file at `path`. If that is because "shop.kube" was completed to
+ * "shop.kube.service", and is a Quadlet file that fleet does not take, return -EOPNOTSUPP with a
+ * message that names it. Else 0. */
+int beside_check_supported(const char *path, Diag *diag);

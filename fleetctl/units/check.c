@@ -164,6 +164,65 @@ int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_fin
         return r < 0 ? r : check_ignored_line(file, ret_findings);
 }
 
+/* --- warnings --- */
+
+static bool has_specifier(const char *value, const char *letters) {
+        for (const char *c = value; (c = strchr(c, '%')) && c[1]; c += 2)
+                if (strchr(letters, c[1]))
+                        return true;
+        return false;
+}
+
+/* %t and WantedBy=default.target are no signs: they serve root as well. */
+static const char *find_rootless_sign(const UnitOption *option) {
+        const char *value = option->value;
+
+        if (has_specifier(value, "h"))
+                return "%h is /root: write the path out";
+        if (has_specifier(value, "uUgG"))
+                return "%u, %U, %g and %G mean root: write the user or group out";
+        if (strstr(value, "/run/user/"))
+                return "/run/user/ exists only for users who are logged in: use %t";
+        if ((streq(option->name, "UserNS") || strstr(value, "--userns")) &&
+            strstr(value, "keep-id"))
+                return "keep-id keeps the ID of root: set User=, or UserNS=auto";
+        if (strstr(value, "podman-user-wait-network-online"))
+                return "podman's user units do not exist: use network-online.target";
+        return NULL;
+}
+
+static int check_origin(const UnitOption *option, StrList *ret_warnings) {
+        const char *sign = find_rootless_sign(option);
+        Diag warning = { 0 };
+
+        if (!sign || streq(option->section, fleet_section) || streq(option->name, "Description"))
+                return 0;
+        (void)diag_set(&warning, 0,
+                       "%.100s= looks written for rootless podman, but fleet runs podman as root, "
+                       "where %s",
+                       option->name, sign);
+        return add(ret_warnings, &warning);
+}
+
+int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
+        QuadletKind kind = quadlet_kind(name);
+        _cleanup_(freep) char *image = NULL;
+        Diag warning = { 0 };
+        int r;
+
+        if (kind == QUADLET_NONE)
+                return 0;
+
+        r = quadlet_get(file, quadlet_section(kind), "Image", &image);
+        if (image && !strpbrk(image, "/:") && quadlet_check_supported(image, &warning) < 0) {
+                (void)diag_wrap(&warning, 0, "it will not start, because of its Image=");
+                r = add(ret_warnings, &warning);
+        }
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                r = check_origin(&file->options[i], ret_warnings);
+        return r;
+}
+
 /* --- values --- */
 
 static int find_bad_glob(const StrList *globs, Diag *finding) {

@@ -14,6 +14,11 @@ enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */
  * that systemd refuses, and the first line that is no option. Returns 0 or -ENOMEM. */
 int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings);
 
-/* Append the same findings and everything else that is wrong with a unit of this name: what the
+/* Append to `ret_warnings` what suggests that a Quadlet file will not work in a cluster as it did
+ * elsewhere: signs that it was written for rootless podman, and an image from a file that fleet
+ * does not take. These are no reason to fail. Returns 0 or -ENOMEM. */
+int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings);
+
+/* Append the findings of unit_check_spelling() and everything else that is wrong with a unit of this name: what the
  * server would refuse, and values in [X-Fleet] that can never apply. Returns 0 or -ENOMEM. */
 int unit_check(const char *name, const UnitFile *file, StrList *ret_findings);

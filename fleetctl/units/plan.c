@@ -311,6 +311,8 @@ static int find_source(Plan *plan, PlanEntry *entry, bool replace, const UnitFil
                 *ret_file = entry->local;
                 return 0;
         }
+        if (!entry->local && !entry->current.name && beside_check_supported(entry->path, diag) < 0)
+                return -ENOENT;
         if (unit_name_is_instance(entry->name))
                 return find_template(plan, entry, replace, ret_file, diag);
         if (!entry->current.name)
@@ -441,6 +443,8 @@ static int note_spelling(Plan *plan, const PlanEntry *entry) {
         int r;
 
         r = unit_check_spelling(entry->name, entry->content, &findings);
+        if (r == 0)
+                r = unit_check_warnings(entry->name, entry->content, &findings);
         for (size_t i = 0; r == 0 && i < findings.n_items; i++)
                 r = add_note(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
         return r;

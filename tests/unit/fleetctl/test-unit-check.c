@@ -85,6 +85,32 @@ START_TEST(test_unit_check_findings) {
 }
 END_TEST
 
+START_TEST(test_warnings) {
+        static const char *const rows[][3] = {
+                { "a.container", "[Container]\nVolume=%h/a:/a\nVolume=%h/b:/b\n", "%h is /root" },
+                { "a.container", "[Container]\nUser=%U\n", "mean root" },
+                { "a.container", "[Container]\nVolume=/run/user/1000/a:/a\n", "use %t" },
+                { "a.pod", "[Pod]\nUserNS=keep-id:uid=1\n", "keep-id" },
+                { "a.container", "[Container]\nPodmanArgs=--userns keep-id\n", "keep-id" },
+                { "a.pod", "[Unit]\nAfter=podman-user-wait-network-online.service\n",
+                  "user units" },
+                { "a.container", "[Container]\nImage=\"a.build\"\n", ".build files" },
+                { "a.container",
+                  "[Container]\nImage=a:1.build\nExec=date +%%h %\nVolume=%t/a:/a\n" },
+                { "a.service", "[Service]\nExecStart=%h/a\n" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(unit_file_freep) UnitFile *file = parse(rows[i][1]);
+                _cleanup_(strlist_done) StrList warnings = { 0 };
+
+                ck_assert_int_eq(unit_check_warnings(rows[i][0], file, &warnings), 0);
+                ck_assert_uint_eq(warnings.n_items, rows[i][2] != NULL);
+                ck_assert(!rows[i][2] || strstr(warnings.items[0], rows[i][2]));
+        }
+}
+END_TEST
+
 /* A name that the server would refuse is also a finding. */
 START_TEST(test_name) {
         _cleanup_(unit_file_freep) UnitFile *file = parse("[Unit]\nA=b\n");
@@ -129,7 +155,7 @@ START_TEST(test_unit_check_survives_oom) {
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_unit_check_findings, test_name,
+        const TTest *const tests[] = { test_unit_check_findings, test_warnings, test_name,
                                        test_findings_are_limited, test_unit_check_survives_oom };
 
         return tests_run("unit-check", tests, ELEMENTSOF(tests));

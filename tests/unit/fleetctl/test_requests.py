@@ -212,6 +212,22 @@ class Status(RequestTest):
             self.assertEqual([state["machineID"] for state in row["states"]], machines)
 
 
+class Quadlet(RequestTest):
+    def test_unsupported_file_is_refused_by_its_name(self):
+        self.file("d/a.kube", "[Kube]\nYaml=a.yaml\n")
+        for command in ("verify", "submit", "start"):
+            self.refused(command + " d/a.kube", "d/a.kube: fleet does not support .kube files: write a .pod")
+        self.file("d/a.kube.service", PLAIN)
+        self.do("submit d/a.kube")
+
+    def test_rootless_file_gets_a_warning(self):
+        self.file("d/a.container", "[Container]\nImage=a\nVolume=%h/secret:/a\n")
+        for command, code in (("verify d", 0), ("verify d/a.container", 0), ("plan d", 0), ("submit d/a.container", 0)):
+            err = self.do(command, code).stderr
+            self.assertIn("a.container: Volume= looks written for rootless podman", err)
+            self.assertNotIn("secret", err)
+
+
 if __name__ == "__main__":
     test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
     unittest.main()
