@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/folder/checkout.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
@@ -41,6 +42,9 @@ static int name_one(UnitOption *option, const char *path, size_t *io_n_bytes, Di
                                 ATTACHED_MAX_BYTES);
         if (r < 0)
                 return diag_set(diag, r, "cannot read %.300s: %s", source, strerror(-r));
+        r = checkout_check_file(source, text, n_bytes, diag);
+        if (r < 0)
+                return r;
 
         unit_text_hash(text, n_bytes, hash);
         if (asprintf(&value, "%s %s", name, hash) < 0)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "fleetctl/folder/attached.h"
+#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
@@ -60,6 +61,26 @@ static int open_file(const char *path, int *ret_fd, Diag *diag) {
         return 0;
 }
 
+static bool has_section(const char *text) {
+        for (; *text; text += strcspn(text, "\r\n")) {
+                text += strspn(text, " \t\r\n\xef\xbb\xbf");
+                if (*text == '[')
+                        return true;
+        }
+        return false;
+}
+
+/* systemd would ignore such a file, and run the unit without what it was meant to say. */
+static int refuse_stray_text(const char *path, const Buf *text, unsigned line, Diag *diag) {
+        int r = checkout_check_file(path, text->data, text->n_bytes, diag);
+
+        return r < 0 ? r
+                     : diag_set(diag, -EBADMSG,
+                                "line %u: the file has text but no section: add one, or if it is a "
+                                "link, check it out with git's core.symlinks=true",
+                                line);
+}
+
 static int read_file(const char *path, UnitFile **ret_file, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
@@ -78,6 +99,8 @@ static int read_file(const char *path, UnitFile **ret_file, Diag *diag) {
                 return fail(r, diag);
 
         r = unit_file_parse(text.data ? text.data : "", text.n_bytes, &file, diag);
+        if (r == 0 && file->n_options == 0 && file->ignored_line > 0 && !has_section(text.data))
+                r = refuse_stray_text(path, &text, file->ignored_line, diag);
         if (r == 0)
                 r = requirements_spell_out(file);
         if (r == 0)
@@ -117,6 +140,7 @@ static int compare(const void *a, const void *b) {
 int source_list(const char *path, StrList *ret_names, Diag *diag) {
         _cleanup_(closedirp) DIR *folder = opendir(path);
         struct dirent *entry;
+        bool is_empty = true;
         int r = 0;
 
         if (!folder && (errno == ENOENT || errno == ENOTDIR || errno == ENAMETOOLONG))
@@ -128,11 +152,16 @@ int source_list(const char *path, StrList *ret_names, Diag *diag) {
                 if (ret_names->n_items >= SOURCE_MAX_ENTRIES)
                         return diag_set(diag, -E2BIG, "it has more than %d entries",
                                         SOURCE_MAX_ENTRIES);
+                if (!streq(entry->d_name, ".") && !streq(entry->d_name, "..") &&
+                    !streq(entry->d_name, ".git"))
+                        is_empty = false;
                 if (entry->d_name[0] != '.')
                         r = strlist_add(ret_names, entry->d_name);
         }
         if (r == 0 && errno != 0)
                 return fail(-errno, diag);
+        if (is_empty)
+                return checkout_check_empty(path, diag);
         if (ret_names->n_items > 0)
                 qsort(ret_names->items, ret_names->n_items, sizeof(*ret_names->items), compare);
         return r;

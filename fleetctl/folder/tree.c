@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
@@ -154,16 +155,29 @@ static bool is_namesake(const char *path, const struct stat *status) {
         QuadletKind kind = quadlet_kind(path);
         _cleanup_(freep) char *text = NULL;
         char header[16];
+        size_t n_bytes;
         int r;
 
         if (kind == QUADLET_NONE || kind == QUADLET_CONTAINER || status->st_size == 0)
                 return false;
-        r = file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL);
+        r = file_read(path, UNIT_FILE_MAX_BYTES, &text, &n_bytes);
         if (r < 0)
                 return r == -EFBIG;
+        if (checkout_stands_for_unit(path, text, n_bytes))
+                return false;
 
         (void)snprintf(header, sizeof(header), "[%s]", quadlet_section(kind));
         return strstr(text, "[Match]") || (!strstr(text, header) && !strstr(text, "[Unit]"));
+}
+
+static int check_other(Walk *walk, const char *path, const char *name, const struct stat *status) {
+        Diag diag = { 0 };
+        int r;
+
+        if (!S_ISREG(status->st_mode))
+                return 0;
+        r = checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag);
+        return r == -EBADMSG ? faults_add(walk->faults, path, "%s", diag.message) : r;
 }
 
 static int read_entry(Walk *walk, const char *name, const Level *level) {
@@ -192,7 +206,7 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
         case ENTRY_SET:
                 return read_set(walk, path, &status, level);
         case ENTRY_OTHER:
-                return 0;
+                return check_other(walk, path, name, &status);
         }
         return 0;
 }

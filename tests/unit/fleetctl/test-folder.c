@@ -13,8 +13,20 @@
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/scratch-tree.h"
 
-#define SERVICE "[Service]\nExecStart=/bin/true\n"
-#define TIMER   "[Timer]\nOnCalendar=daily\n"
+#define SERVICE    "[Service]\nExecStart=/bin/true\n"
+#define TIMER      "[Timer]\nOnCalendar=daily\n"
+#define POINTER    "version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize "
+
+#define IS_POINTER "it is a pointer of Git LFS, not the file: run 'git lfs pull'\n"
+#define IS_LINK                                                                                   \
+        "it is a link that was checked out as text: check it out with git's core.symlinks=true, " \
+        "or end it with a newline if it is no link\n"
+#define IS_STRAY                                                                                  \
+        "the file has text but no section: add one, or if it is a link, check it out with git's " \
+        "core.symlinks=true\n"
+#define IS_MODULE                                                                      \
+        "it is a submodule that is not checked out: run 'git submodule update --init " \
+        "--recursive'\n"
 
 /* A folder, and what it means. */
 typedef struct Case {
@@ -164,6 +176,47 @@ static const Case cases[] = {
           "Requires= or, in [Install], WantedBy=\n"
           "in/timer.d: these drop-ins have no effect: there is no *.timer\n"
           "in/wbe.service.d: these drop-ins have no effect: there is no wbe.service\n" },
+        { "a drop-in with text needs a section",
+          { { "in/a.service", SERVICE },
+            { "in/a.service.d/1.conf", "../../common/user.conf" },
+            { "in/a.service.d/2.conf", POINTER "20\n" },
+            { "in/a.service.d/3.conf", "#[Service]\nUser=daemon\n" },
+            { "in/a.service.d/4.conf", "\xef\xbb\xbf# nothing\r\n\r\n" },
+            { "in/a.service.d/5.conf", "stray\n [Service]\n" },
+            { "in/a.service.d/6.conf", "-> /dev/null" } },
+          "a.service launched a.service\n",
+          "in/a.service.d/1.conf: " IS_LINK "in/a.service.d/2.conf: " IS_POINTER
+          "in/a.service.d/3.conf: line 2: " IS_STRAY },
+        { "a pointer or a link as text is no Quadlet file, and no other program's",
+          { { "in/a.container", POINTER "20\n" },
+            { "in/b.network", POINTER "20\n" },
+            { "in/c.volume", "../out/c" },
+            { "in/d.pod", "/srv/d.pod" },
+            { "in/disk.image", POINTER "4000000000\n" } },
+          "",
+          "in/a.container: " IS_POINTER "in/b.network: " IS_POINTER "in/c.volume: " IS_LINK
+          "in/d.pod: line 1: " IS_STRAY },
+        { "a link as text is a fault if a folder is missing for it",
+          { { "out/a.service", SERVICE },
+            { "in/more", "../out" },
+            { "in/lost", "../gone" },
+            { "in/service.d", "v2" },
+            { "in/v2/b.service", SERVICE },
+            { "in/current", "v2" },
+            { "in/README", "../out/a.service" },
+            { "in/notes", "../out\n" } },
+          "b.service launched v2/b.service\n",
+          "in/lost: " IS_LINK "in/more: " IS_LINK "in/service.d: " IS_LINK },
+        { "an empty folder is a fault if it is a submodule",
+          { { ".gitmodules", "[submodule \"a\"]\r\n\tpath = in/a\r\n[submodule \"b\"]\n"
+                             "path=\"in/service.d\"\n[submodule \"c\"]\n\tpath = in/c\n" },
+            { "in/a", NULL },
+            { "in/service.d/.git", "gitdir: x\n" },
+            { "in/c/.gitmodules", "[submodule \"d\"]\n\tpath = d\n" },
+            { "in/c/d", NULL },
+            { "in/plain", NULL } },
+          "",
+          "in/a: " IS_MODULE "in/c/d: " IS_MODULE "in/service.d: " IS_MODULE },
         { "without a folder there is a fault, too",
           { { "out", NULL } },
           "",

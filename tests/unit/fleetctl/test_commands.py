@@ -1162,7 +1162,8 @@ class Verify(CommandTest):
         self.file("web/broken.service", "x")
         env = self.analyze('[ "$5" = web.service ] || echo "$*"\n')
         self.check("verify web", **env)
-        self.check("verify web/", code=1, err="web/broken.service: the file sets no options\n", **env)
+        self.check("verify web/", code=1, err="web/broken.service: line 1: the file has text but no section: add one, or if it is a link, "
+                   "check it out with git's core.symlinks=true\n", **env)
 
     def test_nothing_to_verify(self):
         self.check("verify", err="No unit files given\n", code=1)

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Git is not asked: a CI job often has a copy of the files without the repository. */
+
+#include "fleetctl/folder/checkout.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "lib/base/file.h"
+#include "lib/base/macro.h"
+#include "lib/unit/unit-file.h"
+
+enum {
+        POINTER_MAX_BYTES = 1024, /* by the specification of Git LFS */
+        MODULES_MAX_BYTES = 1024 * 1024,
+};
+
+/* What a text is, taken as a link. */
+typedef enum Link {
+        LINK_NONE,
+        LINK_TO_FILE,
+        LINK_TO_FOLDER,
+        LINK_TO_NOWHERE,
+} Link;
+
+static bool is_pointer(const char *text, size_t n_bytes) {
+        return n_bytes < POINTER_MAX_BYTES &&
+               begins_with(text, "version https://git-lfs.github.com/spec/") &&
+               strstr(text, "\noid ");
+}
+
+/* Git writes the target of a link without a newline. */
+static bool is_one_path(const char *text, size_t n_bytes) {
+        return n_bytes > 0 && n_bytes < PATH_MAX && strcspn(text, "\r\n") == n_bytes;
+}
+
+/* A password has no newline either, so it takes more: something is there, or the text leads
+ * upwards. An absolute path is more likely a setting than a link in a repository. */
+static Link link_of(const char *path, const char *text, size_t n_bytes) {
+        const char *slash = strrchr(path, '/');
+        char target[2 * PATH_MAX];
+        struct stat status;
+
+        if (!is_one_path(text, n_bytes) || *text == '/' || streq(text, slash ? slash + 1 : path))
+                return LINK_NONE;
+        (void)snprintf(target, sizeof(target), "%.*s%s", slash ? (int)(slash - path + 1) : 0, path,
+                       text);
+        if (stat(target, &status) == 0)
+                return S_ISDIR(status.st_mode) ? LINK_TO_FOLDER : LINK_TO_FILE;
+        return begins_with(text, "../") ? LINK_TO_NOWHERE : LINK_NONE;
+}
+
+static int refuse_link(Diag *diag) {
+        return diag_set(diag, -EBADMSG,
+                        "it is a link that was checked out as text: check it out with git's "
+                        "core.symlinks=true, or end it with a newline if it is no link");
+}
+
+int checkout_check_file(const char *path, const char *text, size_t n_bytes, Diag *diag) {
+        Link link = link_of(path, text, n_bytes);
+
+        if (is_pointer(text, n_bytes))
+                return diag_set(diag, -EBADMSG,
+                                "it is a pointer of Git LFS, not the file: run 'git lfs pull'");
+        return link == LINK_TO_FILE || link == LINK_TO_NOWHERE ? refuse_link(diag) : 0;
+}
+
+bool checkout_stands_for_unit(const char *path, const char *text, size_t n_bytes) {
+        const char *size = strstr(text, "\nsize "), *suffix = strrchr(text, '.');
+
+        if (is_pointer(text, n_bytes))
+                return !size || strtoull(size + strlen("\nsize "), NULL, 10) <= UNIT_FILE_MAX_BYTES;
+        return link_of(path, text, n_bytes) != LINK_NONE ||
+               (is_one_path(text, n_bytes) && suffix && streq_optional(suffix, strrchr(path, '.')));
+}
+
+int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *diag) {
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+        Link link;
+        int r;
+
+        r = file_read(path, PATH_MAX, &text, &n_bytes);
+        if (r < 0)
+                return r == -ENOMEM ? r : 0;
+        if (is_named_like_drop_ins && is_one_path(text, n_bytes))
+                return refuse_link(diag);
+
+        /* This folder is read in any case, and so is one below it that is not hidden. */
+        if (streq(text, ".") || (*text != '.' && !strstr(text, "/.")))
+                return 0;
+        link = link_of(path, text, n_bytes);
+        return link == LINK_TO_FOLDER || link == LINK_TO_NOWHERE ? refuse_link(diag) : 0;
+}
+
+/* Has the text of a .gitmodules, which is modified, the line "path = FOLDER"? */
+static bool lists_module(char *text, const char *folder) {
+        char *line;
+
+        while ((line = strsep(&text, "\n"))) {
+                char *key = strsep(&line, "="), *value;
+
+                if (!line || !streq(text_trim(key), "path"))
+                        continue;
+                value = text_trim(line);
+                if (*value == '"') {
+                        value++;
+                        value[strcspn(value, "\"")] = '\0';
+                }
+                if (streq(value, folder))
+                        return true;
+        }
+        return false;
+}
+
+int checkout_check_empty(const char *path, Diag *diag) {
+        _cleanup_(freep) char *real_path = realpath(path, NULL);
+
+        if (!real_path)
+                return errno == ENOMEM ? -ENOMEM : 0;
+
+        for (const char *slash = real_path; slash; slash = strchr(slash + 1, '/')) {
+                _cleanup_(freep) char *text = NULL;
+                char modules[PATH_MAX + sizeof("/.gitmodules")];
+                struct stat status;
+                int r;
+
+                (void)snprintf(modules, sizeof(modules), "%.*s/.gitmodules",
+                               (int)(slash - real_path), real_path);
+                if (stat(modules, &status) < 0 || !S_ISREG(status.st_mode))
+                        continue;
+                r = file_read(modules, MODULES_MAX_BYTES, &text, NULL);
+                if (r == -ENOMEM)
+                        return r;
+                if (r == 0 && lists_module(text, slash + 1))
+                        return diag_set(diag, -EBADMSG,
+                                        "it is a submodule that is not checked out: run 'git "
+                                        "submodule update --init --recursive'");
+        }
+        return 0;
+}
