@@ -6,12 +6,15 @@
  * one.
  *
  * Of the files that units bring along it has the paths, in a section of its own. Their hashes are in
- * the units, so one that has changed since is noticed. */
+ * the units, so one that has changed since is noticed, and one that has moved with its checkout is
+ * recognised. */
 
 #include "fleetctl/apply/kept.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -200,8 +203,76 @@ static bool is_as_planned(const Intent *intent, const Change *change) {
                streq(change->replaces, change->becomes);
 }
 
-int kept_check(const Intent *intent) {
+static bool has_content(const char *path, const char *hash) {
+        _cleanup_(freep) char *text = NULL;
+        char found[UNIT_HASH_BYTES];
+        struct stat status;
+        size_t n_bytes;
+
+        if (stat(path, &status) < 0 || !S_ISREG(status.st_mode) ||
+            file_read(path, ATTACHED_MAX_BYTES, &text, &n_bytes) < 0)
+                return false;
+        unit_text_hash(text, n_bytes, found);
+        return streq(found, hash);
+}
+
+/* Looks for the file that was at `source` in a checkout that holds `start`. Where the checkout begins
+ * is known of neither, so each end of the old path is tried in each folder from `start` upwards. */
+static bool find_moved(const char *start, const char *source, const char *hash,
+                       char ret_path[PATH_MAX]) {
+        char folder[PATH_MAX];
+
+        if (!realpath(start, folder))
+                return false;
+        for (char *end = strchr(folder, '\0'); end; end = strrchr(folder, '/')) {
+                *end = '\0';
+                for (const char *tail = strchr(source, '/'); tail; tail = strchr(tail + 1, '/'))
+                        if (snprintf(ret_path, PATH_MAX, "%s%s", folder, tail) < PATH_MAX &&
+                            has_content(ret_path, hash))
+                                return true;
+        }
+        return false;
+}
+
+/* Points the option at a file with the planned content. Returns 0, -ENOMEM, or -ESTALE after
+ * printing that there is none. */
+static int find_source(const Intent *intent, const char *unit, UnitOption *option) {
+        char path[PATH_MAX];
+        AttachedFile file;
+
+        if (!option->source || attached_read(option, &file, NULL) < 0 ||
+            has_content(option->source, file.hash))
+                return 0;
+        if (!find_moved(".", option->source, file.hash, path) &&
+            !find_moved(intent->name, option->source, file.hash, path)) {
+                (void)cli_fail("%s: %s has changed since the plan was made, or is missing. If the "
+                               "checkout has moved, run apply in it",
+                               unit, option->source);
+                return -ESTALE;
+        }
+        free(option->source);
+        option->source = strdup(path);
+        if (!option->source)
+                (void)cli_fail_because(unit, -ENOMEM, NULL);
+        return option->source ? 0 : -ENOMEM;
+}
+
+static int find_sources(Intent *intent) {
         int r = 0;
+
+        for (size_t i = 0; r == 0 && i < intent->changes.n_items; i++) {
+                const Change *change = &intent->changes.items[i];
+
+                if (!change_brings_content(change))
+                        continue;
+                for (size_t k = 0; r == 0 && k < change->file->n_options; k++)
+                        r = find_source(intent, change->name, &change->file->options[k]);
+        }
+        return r;
+}
+
+int kept_check(Intent *intent) {
+        int r = find_sources(intent);
 
         for (size_t i = 0; i < intent->changes.n_items; i++)
                 if (!is_as_planned(intent, &intent->changes.items[i])) {

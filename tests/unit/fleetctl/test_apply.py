@@ -93,7 +93,7 @@ class Plan(ApplyTest):
         n_writes = len(self.writes())
         done = self.run_raw("apply", "kept")
         self.assertEqual(done.returncode, 1)
-        self.assertIn("db.env has just been changed", str(done.stderr))
+        self.assertIn("db.env has changed since the plan was made", str(done.stderr))
         self.assertEqual(len(self.writes()), n_writes)
 
 

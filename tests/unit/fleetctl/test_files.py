@@ -48,6 +48,36 @@ class Files(RequestTest):
             self.unit("a.service", name)
             self.refused("submit a", why)
 
+    def test_what_stands_for_a_file_is_not_sent(self):
+        self.unit("d/a.service", "env")
+        self.file("d/real", "1")
+        for text, why in (("version https://git-lfs.github.com/spec/v1\noid sha256:4d7a\nsize 9\n", "a pointer of Git LFS"),
+                          ("real", "a link that was checked out as text"), ("../common/env", "a link that was checked out as text")):
+            self.file("d/env", text)
+            self.refused("apply d", "line 4: File=env: it is " + why)
+        for text in ("real\n", "secret", "env", "/bin/sh", "."):
+            self.file("d/env", text)
+            self.do("plan d")
+
+    def test_a_kept_plan_finds_them_in_a_checkout_that_has_moved(self):
+        self.attach("one/repo/d/env", "1")
+        self.attach("one/repo/common/env2", "2")
+        self.unit("one/repo/d/a.service", "env", "../common/env2")
+        self.do("plan --out=kept one/repo/d")
+        self.do("plan --out=one/repo/d/kept one/repo/d")
+        top = self.directory
+        os.rename(top + "/one/repo", top + "/two")
+        self.refused("apply kept", "/one/repo/d/env has changed since the plan was made, or is missing")
+        for folder, plan in (("/two", "../kept"), ("/two/d", "../../kept"), ("/one", "../two/d/kept")):
+            self.cluster.units.clear()
+            self.directory = top + folder
+            self.do("apply " + plan)
+            self.assertEqual([body for method, path, body in self.cluster.requests if "/files/" in path], [1, 2])
+        self.directory = top
+        self.cluster.units.clear()
+        self.attach("two/common/env2", "3")
+        self.refused("apply two/d/kept", "/common/env2 has changed since the plan was made")
+
     def test_the_limit_is_for_all_together(self):
         self.unit("a.service", "large", "small", "last")
         self.attach("large", "1".ljust(MIB - 2))
