@@ -114,6 +114,7 @@ static int load_config(Config *ret_config, const char *path, Diag *diag) {
         log_set_max_priority(ret_config->verbosity > 0 ? LOG_DEBUG : LOG_INFO);
         for (size_t i = 0; i < notices.n_items; i++)
                 log_line(LOG_NOTICE, "%s", notices.items[i]);
+        config_log_warnings(ret_config);
         return 0;
 }
 

@@ -13,6 +13,7 @@
 #include "fleetctl/options/suggest.h"
 #include "lib/base/config-text.h"
 #include "lib/base/file.h"
+#include "lib/base/log.h"
 #include "lib/base/macro.h"
 
 enum { FILE_MAX_BYTES = 64 * 1024 };
@@ -21,6 +22,7 @@ enum { FILE_MAX_BYTES = 64 * 1024 };
 typedef struct Reader {
         Settings *settings;
         const char *path, *home;
+        bool warns; /* log what looks like a mistake */
 } Reader;
 
 static const Flag *flag_of(const char *name, Diag *diag) {
@@ -52,15 +54,18 @@ static char *value_resolve(const Reader *reader, const Flag *flag, const char *v
         return asprintf(&path, "%.*s/%s", n_folder_bytes, reader->path, value) < 0 ? NULL : path;
 }
 
-static int on_assignment(const char *name, const char *value, unsigned line, void *userdata,
-                         Diag *diag) {
+static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *diag) {
+        const char *name = assignment->key, *value = assignment->value;
+        const char *warning = config_text_warning(assignment, false);
         const Reader *reader = userdata;
         const Flag *flag = flag_of(name, diag);
         _cleanup_(freep) char *resolved = NULL;
 
-        (void)line;
         if (!flag || flag_assign(flag, value, &(Options){ 0 }, diag) < 0)
                 return -EINVAL;
+        if (warning && reader->warns)
+                log_line(LOG_WARNING, "%s:%u: %s: %s", reader->path, assignment->line, name,
+                         warning);
 
         resolved = value_resolve(reader, flag, value);
         if (!resolved || strlist_add(&reader->settings->values, resolved) < 0)
@@ -71,7 +76,7 @@ static int on_assignment(const char *name, const char *value, unsigned line, voi
 int settings_parse(Settings *settings, const char *path, const char *home, char *text,
                    size_t n_bytes, Diag *diag) {
         return config_text_parse(path, text, n_bytes, on_assignment,
-                                 &(Reader){ settings, path, home }, diag);
+                                 &(Reader){ settings, path, home, false }, diag);
 }
 
 static const char *folder_in(const char *variable) {
@@ -98,7 +103,8 @@ int settings_load(Settings *settings, Diag *diag) {
         r = file_read(path, FILE_MAX_BYTES, &text, &n_bytes);
         if (r < 0)
                 return diag_set(diag, r, "unable to read %s: %s", path, strerror(-r));
-        return settings_parse(settings, path, home, text, n_bytes, diag);
+        return config_text_parse(path, text, n_bytes, on_assignment,
+                                 &(Reader){ settings, path, home, true }, diag);
 }
 
 void settings_apply(const Settings *settings, Options *options) {

@@ -24,6 +24,7 @@
 #include "fleetd/setup/config-value.h"
 #include "lib/base/config-text.h"
 #include "lib/base/file.h"
+#include "lib/base/log.h"
 #include "lib/base/macro.h"
 
 enum {
@@ -80,9 +81,23 @@ static int key_apply(const ConfigKey *key, ConfigReader *reader, const char *whe
                           key->name, key->unused);
 }
 
-static int on_assignment(const char *name, const char *value, unsigned line, void *userdata,
-                         Diag *diag) {
+/* Only metadata can have a comment after it: a password may well contain " #". */
+static int check_form(ConfigReader *reader, const ConfigKey *key, ConfigAssignment *assignment) {
+        const bool is_metadata = key->kind == KIND_METADATA;
+        const char *warning;
+
+        if (is_metadata)
+                config_text_cut_comment(assignment);
+        warning = config_text_warning(assignment, is_metadata);
+        return warning ? notice_add(&reader->config->warnings, "%s:%u: %s: %s", reader->path,
+                                    assignment->line, key->name, warning)
+                       : 0;
+}
+
+static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *diag) {
         ConfigReader *reader = userdata;
+        const char *name = assignment->key;
+        const unsigned line = assignment->line;
         const ConfigKey *key = key_find(name);
         char where[512];
         int r;
@@ -101,7 +116,9 @@ static int on_assignment(const char *name, const char *value, unsigned line, voi
         reader->lines[key - config_keys] = line;
 
         (void)snprintf(where, sizeof(where), "%s:%u", reader->path, line);
-        r = key_apply(key, reader, where, value, diag);
+        r = check_form(reader, key, assignment);
+        if (r == 0)
+                r = key_apply(key, reader, where, assignment->value, diag);
         return r == -EINVAL ? diag_wrap(diag, r, "%s", name) : r;
 }
 
@@ -343,6 +360,11 @@ int config_load(Config *ret_config, const char *path, char *const *environment, 
                            diag);
 }
 
+void config_log_warnings(const Config *config) {
+        for (size_t i = 0; i < config->warnings.n_items; i++)
+                log_line(LOG_WARNING, "%s", config->warnings.items[i]);
+}
+
 void config_done(Config *config) {
         strlist_done(&config->store_listen);
         free(config->store_certfile);
@@ -365,5 +387,6 @@ void config_done(Config *config) {
         metadata_done(&config->metadata);
         free(config->units_directory);
         free(config->unused.text);
+        strlist_done(&config->warnings);
         *config = (Config){ 0 };
 }

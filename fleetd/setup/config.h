@@ -67,6 +67,8 @@ typedef struct Config {
                 bool flag;
                 char *text;
         } unused; /* receives the values of keys that are validated but have no effect */
+
+        StrList warnings; /* about values of the file that look like mistakes */
 } Config;
 
 /* Read the configuration. `path` is the file, or NULL for CONFIG_DEFAULT_PATH if that exists.
@@ -93,6 +95,9 @@ void config_replace(Config *config, Config *next);
 
 /* Free the members (zeroed afterwards). */
 void config_done(Config *config);
+
+/* Log the warnings. */
+void config_log_warnings(const Config *config);
 
 /* A key of the configuration, for documentation. All strings are static. */
 typedef struct ConfigKeyInfo {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Parses the lines of a configuration file. A value is taken literally: there are no escapes, no
- * continuation lines and no trailing comments, so a password or a metadata value may contain any of
+ * continuation lines and no trailing comments, so a password may contain any of
  * these characters. Quotes are removed only if they enclose the whole value. An opening quote
  * without a closing one is an error, unless the value is a list in brackets: its quotes are part of
  * it.
@@ -34,6 +34,58 @@ static int unquote(char *value, char **ret_value) {
         return 0;
 }
 
+/* The first `mark` after a blank in an unquoted value, or NULL. */
+static char *find_comment(const ConfigAssignment *assignment, char mark) {
+        char *value = assignment->value;
+
+        for (char *c = value; !assignment->is_quoted && *c; c++)
+                if (*c == mark &&
+                    (c == value ? assignment->follows_blank : isblank((unsigned char)c[-1])))
+                        return c;
+        return NULL;
+}
+
+void config_text_cut_comment(ConfigAssignment *assignment) {
+        char *comment = find_comment(assignment, '#');
+
+        if (!comment)
+                return;
+        *comment = '\0';
+        assignment->value = text_trim(assignment->value);
+}
+
+static bool begins_with_assignment(const char *text) {
+        size_t n = 0;
+
+        while (isalnum((unsigned char)text[n]) || (text[n] && strchr("_-.", text[n])))
+                n++;
+        return n > 0 && text[n + strspn(text + n, " \t")] == '=';
+}
+
+static bool has_second_assignment(const char *value, bool has_pairs) {
+        bool is_in_value = !has_pairs;
+
+        for (const char *c = value; *c; c++)
+                if (has_pairs && (*c == ',' || *c == '='))
+                        is_in_value = *c == '=';
+                else if (is_in_value && (isspace((unsigned char)*c) || (has_pairs && *c == ';')) &&
+                         begins_with_assignment(c + 1))
+                        return true;
+        return false;
+}
+
+const char *config_text_warning(const ConfigAssignment *assignment, bool has_pairs) {
+        if (find_comment(assignment, '#') || find_comment(assignment, ';'))
+                return "what looks like a comment is part of the value: give it a line of its "
+                       "own, or quote the value if it is meant";
+        if (assignment->is_quoted || !has_second_assignment(assignment->value, has_pairs))
+                return NULL;
+        return has_pairs ? "what looks like another KEY=VALUE is part of the value before it: "
+                           "separate pairs with commas, or quote the list if it is meant"
+                         : "what looks like a second KEY=VALUE is part of the value: give it a "
+                           "line of its own, or quote the value if it is meant";
+}
+
 /* Who gets the assignments. */
 typedef struct Receiver {
         ConfigTextFn fn;
@@ -42,6 +94,7 @@ typedef struct Receiver {
 
 static int parse_assignment(char *line, unsigned number, void *userdata, Diag *diag) {
         const Receiver *receiver = userdata;
+        ConfigAssignment assignment = { .line = number };
         char *key = line, *value, *equals;
 
         if (*key == '[')
@@ -58,12 +111,16 @@ static int parse_assignment(char *line, unsigned number, void *userdata, Diag *d
         if (*key == '\0')
                 return diag_set(diag, -EINVAL, "there is no key before \"=\"");
 
-        if (unquote(text_trim(equals + 1), &value) < 0)
+        value = text_trim(equals + 1);
+        if (unquote(value, &assignment.value) < 0)
                 return diag_set(diag, -EINVAL,
                                 "%s: the quote that the value begins with must close at its end, "
                                 "and only there",
                                 key);
-        return receiver->fn(key, value, number, receiver->userdata, diag);
+        assignment.key = key;
+        assignment.is_quoted = assignment.value != value;
+        assignment.follows_blank = value > equals + 1;
+        return receiver->fn(&assignment, receiver->userdata, diag);
 }
 
 int config_text_parse(const char *path, char *text, size_t n_bytes, ConfigTextFn fn, void *userdata,

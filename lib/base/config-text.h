@@ -6,14 +6,29 @@
  * docs/compatibility.md). Which keys exist is up to the caller.
  */
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/diag.h"
 
-/* Receives each assignment, in order. `line` counts from 1. A nonzero return value stops the
- * parser, which returns it. */
-typedef int (*ConfigTextFn)(const char *key, const char *value, unsigned line, void *userdata,
-                            Diag *diag);
+/* One KEY=VALUE. The strings lie in the text that is parsed. */
+typedef struct ConfigAssignment {
+        const char *key;
+        char *value;   /* without its quotes */
+        unsigned line; /* counts from 1 */
+        bool is_quoted;
+        bool follows_blank; /* there is a blank between the "=" and the value */
+} ConfigAssignment;
+
+/* Receives each assignment, in order. A nonzero return value stops the parser, which returns it. */
+typedef int (*ConfigTextFn)(ConfigAssignment *assignment, void *userdata, Diag *diag);
+
+/* End an unquoted value where a blank and '#' begin a comment. */
+void config_text_cut_comment(ConfigAssignment *assignment);
+
+/* What looks like a mistake in an unquoted value, as words that can follow the key and do not reveal
+ * the value; or NULL. With `has_pairs`, the value is itself a list KEY=VALUE,KEY=VALUE. */
+const char *config_text_warning(const ConfigAssignment *assignment, bool has_pairs);
 
 /* Parse `text`, which is modified and must have a NUL at text[n_bytes]. Returns 0, what `fn`
  * returned, or -EINVAL with a message that begins with "<path>:<line>: ". */

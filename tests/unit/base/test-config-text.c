@@ -10,11 +10,11 @@
 #include "tests/unit/fault.h"
 
 /* Records each assignment as "LINE:KEY=<VALUE>;". A key "stop" ends parsing. */
-static int on_assignment(const char *key, const char *value, unsigned line, void *userdata,
-                         Diag *diag) {
-        if (streq(key, "stop"))
+static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *diag) {
+        if (streq(assignment->key, "stop"))
                 return diag_set(diag, -EINVAL, "told to stop");
-        return buf_printf(userdata, "%u:%s=<%s>;", line, key, value);
+        return buf_printf(userdata, "%u:%s=<%s>;", assignment->line, assignment->key,
+                          assignment->value);
 }
 
 static int parse(const char *text, size_t n_bytes, Buf *seen, Diag *diag) {

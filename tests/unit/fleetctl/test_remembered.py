@@ -45,6 +45,12 @@ class Remembered(CommandTest):
         done = self.run_with(f"endpoint=http://127.0.0.1:{server.getsockname()[1]},{self.stub.endpoint}\n", "list-units", "--request-timeout=2")
         self.assertEqual((done.returncode, self.cluster.requests), (1, []))
 
+    def test_a_comment_after_a_value_gets_a_warning(self):
+        done = self.run_with(f"endpoint={self.stub.endpoint}\nssh-username=zz # mine\n", "list-units")
+        self.assertEqual(done.returncode, 0)
+        self.assertRegex(done.stderr, r"WARN .*fleetctl.conf:2: ssh-username: what looks like a comment")
+        self.assertNotIn("zz #", done.stderr)
+
     def test_mistakes_in_the_file_are_named(self):
         for text, why in (("\nca_file=x", r'fleetctl.conf:2: "ca_file" is no global flag.*\nDid you mean this\?\n\tca-file'),
                           ("debug=maybe", "fleetctl.conf:1: .*expected true or false"), ("endpoint", "is no KEY=VALUE"),

@@ -363,6 +363,50 @@ START_TEST(test_set_twice) {
 }
 END_TEST
 
+/* A comment can follow unquoted metadata. Other values stay whole, with a warning that hides them. */
+START_TEST(test_comments_and_second_assignments) {
+        static const struct {
+                const char *line, *value, *warning; /* the password, or the metadata "a" */
+        } rows[] = {
+                { "metadata=a=zz # b=2, and more", "zz", NULL },
+                { "metadata = b = 1, disk type=ssd, a = zz\t#c\r", "zz", NULL },
+                { "metadata= # a=zz", NULL, NULL },
+                { "metadata=#b=1,a=zz#1=2", "zz#1=2", NULL },
+                { "metadata='a=zz # b=2'", "zz # b=2", NULL },
+                { "metadata=a=zz ; c", "zz ; c", "a comment" },
+                { "metadata=a=zz b=2 # c", "zz b=2", "commas" },
+                { "metadata=a=zz;b=2", "zz;b=2", "commas" },
+                { "etcd_password=zz # c", "zz # c", "a comment" },
+                { "etcd_password= #zz", "#zz", "a comment" },
+                { "etcd_password=zz verbosity = 1", "zz verbosity = 1", "a second KEY=VALUE" },
+                { "etcd_password = zz==", "zz==", NULL },
+                { "etcd_password=#zz;b=1 c", "#zz;b=1 c", NULL },
+                { "etcd_password=\"zz # b=2\"", "zz # b=2", NULL },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(config_done) Config config = { 0 };
+                _cleanup_(strlist_done) StrList notices = { 0 };
+                const char *value, *warning;
+                char text[128];
+
+                (void)snprintf(text, sizeof(text), "etcd_username=u\n%s\n", rows[i].line);
+                ck_assert_msg(load(&config, text, &notices, NULL) == 0, "%s", text);
+                value = *config.etcd_password ? config.etcd_password
+                                              : metadata_get(&config.metadata, "a");
+                ck_assert_pstr_eq(value, rows[i].value);
+                ck_assert_msg(config.warnings.n_items == (rows[i].warning ? 1U : 0U), "%s", text);
+                if (!rows[i].warning)
+                        continue;
+                ck_assert(begins_with(config.warnings.items[0], path));
+                warning = config.warnings.items[0] + strlen(path);
+                ck_assert_msg(begins_with(warning, ":2: ") && strstr(warning, rows[i].warning) &&
+                                      !strstr(warning, "zz"),
+                              "%s", warning);
+        }
+}
+END_TEST
+
 /* The environment overrides the file; unrelated variables are ignored. */
 START_TEST(test_config_environment) {
         static char ttl[] = "FLEET_AGENT_TTL=3s", ip[] = "FLEET_PUBLIC_IP=",
@@ -606,6 +650,7 @@ int main(void) {
                 test_unused_keys,
                 test_reload,
                 test_set_twice,
+                test_comments_and_second_assignments,
                 test_config_environment,
                 test_bad_variables,
                 test_missing_file,

@@ -110,7 +110,7 @@ class Settings(DaemonTest):
         self.submit("b.service")
         self.becomes(self.leads, True)
 
-        self.reload("public_ip=127.0.0.7\nmetadata=a=1\ntoken_limit=1\ndisable_engine=yes\nverbosity=1\n")
+        self.reload("public_ip=127.0.0.7\nmetadata=a=1 # rack\nverify_units=zz # old\ntoken_limit=1\ndisable_engine=yes\nverbosity=1\n")
         self.becomes(self.machines, [("127.0.0.7", {"a": "1"})])
         self.becomes(self.leads, False)
         self.assertEqual(self.units(), ["a.service"])
@@ -125,6 +125,7 @@ class Settings(DaemonTest):
         self.becomes(lambda: (self.folder / "run/lease").read_text() != lease, True)
         log = self.end()
         self.assertIn("public_ip is set again", log)
+        self.assertRegex(log, r"WARN .*fleet.conf:\d+: verify_units: what looks like a comment")
         self.assertIn("DEBUG", log)
 
     def test_the_doctor_hears_of_this_daemon(self):
