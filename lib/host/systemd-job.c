@@ -33,6 +33,7 @@
 #include "lib/host/systemd-helper.h"
 #include "lib/host/systemd-outcome.h"
 #include "lib/host/systemd-private.h"
+#include "lib/unit/unit-name.h"
 
 const SystemdJobWords *systemd_job_words(const SystemdOp *op) {
         static const SystemdJobWords words[] = {
@@ -162,6 +163,30 @@ static int status_of_start_error(const sd_bus_error *error) {
         return HOST_E_JOB;
 }
 
+/* systemd names the unit that it lacks only in its message. Returns false for other errors, and if
+ * that is the unit itself. */
+static bool end_by_missing_unit(SystemdOp *op, const char *what, const sd_bus_error *error) {
+        static const char before[] = "Unit ", after[] = " not found.";
+        char name[UNIT_NAME_MAX_BYTES + 1];
+        const char *end;
+
+        if (!sd_bus_error_has_name(error, "org.freedesktop.systemd1.NoSuchUnit") ||
+            !error->message || !begins_with(error->message, before))
+                return false;
+        end = strchrnul(error->message + strlen(before), ' ');
+        (void)snprintf(name, sizeof(name), "%.*s", (int)(end - error->message - strlen(before)),
+                       error->message + strlen(before));
+        if (!streq(end, after) || streq(name, host_op_name(&op->base)))
+                return false;
+
+        systemd_op_abandon(&systemd_of_op(op)->base, &op->base);
+        host_op_end(&op->base, HOST_E_LOAD,
+                    "%s: %s If the cluster has it, the two may be apart: add MachineOf=%s to "
+                    "[X-Fleet] (for a Quadlet file or an alias, the name of its file)",
+                    what, error->message, name);
+        return true;
+}
+
 static int on_job_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         SystemdOp *op = userdata;
         bool is_stop = op->base.verb == HOST_VERB_STOP;
@@ -181,8 +206,10 @@ static int on_job_asked(sd_bus_message *reply, void *userdata, sd_bus_error *ret
 
                 (void)snprintf(what, sizeof(what), "systemd does not %s the unit",
                                systemd_job_words(op)->verb);
-                systemd_op_end_by_error(op, is_stop ? HOST_E_JOB : status_of_start_error(error),
-                                        what, error);
+                if (!end_by_missing_unit(op, what, error))
+                        systemd_op_end_by_error(op,
+                                                is_stop ? HOST_E_JOB : status_of_start_error(error),
+                                                what, error);
                 return 0;
         }
 

@@ -140,6 +140,30 @@ START_TEST(test_errors_of_jobs) {
 }
 END_TEST
 
+START_TEST(test_a_missing_unit_may_be_elsewhere) {
+        static const char *const rows[][2] = {
+                { "Unit db.service not found.", "add MachineOf=db.service to [X-Fleet]" },
+                { "Unit a.service not found." },
+                { "Unit db.service not loaded." },
+                { "Unit " },
+        };
+        Harness *harness = open_with("a.service", plain);
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Ask start = { 0 };
+
+                ask_start(harness, &start, "a.service");
+                fake_answer_error(harness->systemd, intercept(harness, "StartUnit"),
+                                  "org.freedesktop.systemd1.NoSuchUnit", "%s", rows[i][0]);
+                ck_assert_int_eq(harness_wait(harness, &start), HOST_E_LOAD);
+                ck_assert(strstr(start.why, rows[i][0]));
+                ck_assert(rows[i][1] ? !!strstr(start.why, rows[i][1])
+                                     : !strstr(start.why, "MachineOf"));
+        }
+        harness_close(harness);
+}
+END_TEST
+
 START_TEST(test_errors_that_may_pass) {
         static const int lacks[] = { ENOSPC, EDQUOT, EMFILE, ENFILE, ENOMEM, ENOBUFS, EROFS, EIO };
 
@@ -505,6 +529,7 @@ int main(void) {
                 test_load_states_after_a_load,
                 test_load_is_verified_once,
                 test_errors_of_jobs,
+                test_a_missing_unit_may_be_elsewhere,
                 test_errors_that_may_pass,
                 test_own_job_among_early_ones,
                 test_jobs_that_cannot_be_awaited,
