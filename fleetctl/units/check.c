@@ -16,8 +16,10 @@
 #include "fleetctl/options/suggest.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
+#include "lib/unit/attached.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
+#include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 #include "lib/unit/update.h"
 
@@ -104,14 +106,16 @@ static bool is_alike(const char *alias, const char *name) {
 
 static int check_install_name(const char *name, const UnitOption *option, const char *other,
                               StrList *ret_findings) {
+        QuadletName room;
+        const char *service = quadlet_service(name, &room);
         Diag finding = { 0 };
 
         if (strchr(other, '%') || streq(other, "\\"))
                 return 0;
         if (unit_name_check(other, &finding) == 0) {
-                if (!streq(option->name, "Alias") || is_alike(other, name))
+                if (!streq(option->name, "Alias") || is_alike(other, service))
                         return 0;
-                (void)diag_set(&finding, 0, "%.256s is a unit of another kind", name);
+                (void)diag_set(&finding, 0, "%.256s is a unit of another kind", service);
         }
         (void)diag_wrap(&finding, 0, "the unit can be started, but systemd cannot enable it: %s=%s",
                         option->name, other);
@@ -204,7 +208,111 @@ static int check_origin(const UnitOption *option, StrList *ret_warnings) {
         return add(ret_warnings, &warning);
 }
 
+/* With NULL: does it bring any file? */
+static bool brings(const UnitFile *file, const char *name) {
+        AttachedFile attached;
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (attached_is_option(&file->options[i]) &&
+                    attached_read(&file->options[i], &attached, NULL) == 0 &&
+                    (!name || (strlen(name) == attached.n_name_bytes &&
+                               memcmp(name, attached.name, attached.n_name_bytes) == 0)))
+                        return true;
+        return false;
+}
+
+/* On the machine, a relative path leads into one directory with the files of File=. */
+static int check_relative(const UnitFile *file, const char *key, const char *path,
+                          StrList *ret_warnings) {
+        const char *or_directory = streq(key, "EnvironmentFile")
+                                           ? ""
+                                           : "; for a directory, use an absolute path or a .volume";
+        const char *base;
+        Diag warning = { 0 };
+
+        while (begins_with(path, "./"))
+                path += 1 + strspn(path + 1, "/");
+        base = strrchr(path, '/') ? strrchr(path, '/') + 1 : path;
+        if (strpbrk(path, "%$") || brings(file, !*path || streq(path, ".") ? NULL : path))
+                return 0;
+
+        if (base[strspn(base, ".")] == '\0')
+                (void)diag_set(&warning, 0,
+                               "File= takes no directories: use an absolute path or a .volume");
+        else if (!attached_name_is_valid(base, strlen(base)))
+                (void)diag_set(&warning, 0,
+                               "rename it to letters, digits and \"-_.+@\" without a leading dot, "
+                               "and name it with File= in [X-Fleet]%s",
+                               or_directory);
+        else if (base == path)
+                (void)diag_set(&warning, 0, "add File=%s to [X-Fleet]%s", path, or_directory);
+        else if (brings(file, base))
+                (void)diag_set(&warning, 0,
+                               "File= brings it without its folder: write ./%s instead", base);
+        else
+                (void)diag_set(&warning, 0, "write ./%s instead, and add File=%s to [X-Fleet]%s",
+                               base, path, or_directory);
+        (void)diag_wrap(&warning, 0, "%s= names ./%.150s, which its machine will not have", key,
+                        path);
+        return add(ret_warnings, &warning);
+}
+
+/* Cuts the next path that podman takes as relative out of an option's value; NULL after the last. */
+static const char *cut_relative(const char *key, char **io_rest) {
+        const bool is_list = streq(key, "EnvironmentFile");
+        const char *word;
+
+        if (streq(key, "Volume")) {
+                char *value = TAKE(*io_rest);
+
+                return value && *value == '.' && strchr(value, ':') ? strsep(&value, ":") : NULL;
+        }
+        while (*io_rest) {
+                const bool is_quoted = is_list && **io_rest == '"';
+
+                *io_rest += is_quoted;
+                word = strsep(io_rest, is_quoted ? "\"" : is_list ? " \t" : ",\"");
+                if (is_list && *word && !strchr("/%", *word))
+                        return word;
+                if (!is_list && (begins_with(word, "source=.") || begins_with(word, "src=.")))
+                        return strchr(word, '=') + 1;
+        }
+        return NULL;
+}
+
+/* An empty value resets the list. The specifiers of a template stay. */
+static int check_paths(const char *name, const UnitFile *file, const char *key,
+                       StrList *ret_warnings) {
+        const char *section = quadlet_section(quadlet_kind(name));
+        _cleanup_(strlist_done) StrList paths = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+                _cleanup_(freep) char *value = NULL;
+                const char *path;
+
+                if (!streq(option->section, section) || !streq(option->name, key))
+                        continue;
+                if (!*option->value)
+                        strlist_done(&paths);
+                r = specifier_expand(option->value, NULL, &value);
+                for (char *rest = value; r == 0 && (path = cut_relative(key, &rest));)
+                        r = strlist_add(&paths, path);
+        }
+        for (size_t i = 0; r == 0 && i < paths.n_items; i++) {
+                _cleanup_(freep) char *path = NULL;
+
+                r = specifier_expand(paths.items[i], unit_name_is_template(name) ? NULL : name,
+                                     &path);
+                if (r == 0)
+                        r = check_relative(file, key, path, ret_warnings);
+        }
+        return r;
+}
+
 int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
+        static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
         _cleanup_(freep) char *image = NULL;
         Diag warning = { 0 };
@@ -220,6 +328,8 @@ int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_war
         }
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = check_origin(&file->options[i], ret_warnings);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(with_paths); i++)
+                r = check_paths(name, file, with_paths[i], ret_warnings);
         return r;
 }
 

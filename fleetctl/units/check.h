@@ -15,8 +15,8 @@ enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */
 int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings);
 
 /* Append to `ret_warnings` what suggests that a Quadlet file will not work in a cluster as it did
- * elsewhere: signs that it was written for rootless podman, and an image from a file that fleet
- * does not take. These are no reason to fail. Returns 0 or -ENOMEM. */
+ * elsewhere: signs that it was written for rootless podman, an image from a file that fleet
+ * does not take, and relative paths that no File= matches. These are no reason to fail. Returns 0 or -ENOMEM. */
 int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings);
 
 /* Append the findings of unit_check_spelling() and everything else that is wrong with a unit of this name: what the
