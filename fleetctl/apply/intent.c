@@ -10,10 +10,12 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "fleetctl/apply/apart.h"
 #include "fleetctl/apply/forecast.h"
 #include "fleetctl/apply/kept.h"
 #include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"
+#include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/log.h"
@@ -78,6 +80,17 @@ static int warn(const Changes *changes) {
         return r;
 }
 
+/* Also for units that do not change: the other one may be new, or may have moved. */
+static int warn_apart(const Intent *intent) {
+        _cleanup_(strlist_done) StrList warnings = { 0 };
+        int r = apart_find(&intent->folder, &intent->cluster, &intent->changes, &warnings);
+
+        faults_sort(&warnings);
+        for (size_t i = 0; i < warnings.n_items; i++)
+                log_line(LOG_WARNING, "%s", warnings.items[i]);
+        return r;
+}
+
 static int compare(const Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         const char *prune = cli->options.prune;
@@ -96,6 +109,8 @@ static int compare(const Cli *cli, Intent *intent) {
 
         if (r == 0)
                 r = warn(&intent->changes);
+        if (r == 0)
+                r = warn_apart(intent);
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("%s", faults.items[i]);
         if (r == CHANGES_E_FAULTS)

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/apply/apart.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/units/analyze.h"
@@ -84,6 +85,8 @@ int verify_folder(const char *path, StrList *ret_findings, StrList *ret_warnings
                 if (r == 0)
                         r = check_unit(&folder.units[i], unit_check_warnings, ret_warnings);
         }
+        if (r >= 0)
+                r = apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings);
         if (r < 0)
                 return r;
 

@@ -1,0 +1,415 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Units that share a machine by their options form a group. A warning joins two groups as its line
+ * would, so that no more lines are asked for than are needed. */
+
+#include "fleetctl/apply/apart.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/folder/faults.h"
+#include "lib/base/hash-map.h"
+#include "lib/unit/activation.h"
+#include "lib/unit/data.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/requirements.h"
+#include "lib/unit/specifier.h"
+
+typedef struct Node Node;
+
+/* A unit, or only a name that units mention. */
+struct Node {
+        HashNode link;
+        const UnitFile *file;       /* NULL if it is only a name */
+        const char *path;           /* NULL unless it is in the folder */
+        Requirements *requirements; /* owned; NULL without a file */
+        StrList named;              /* the Quadlet files that it names */
+        Node *parent;               /* towards the root of its group; NULL for the root */
+        Node *alias_of;             /* the unit that has this name in Alias=, or NULL */
+        Node *anchor;       /* of a network or volume: the user that the others should join */
+        bool is_pinned;     /* of a root: the group has a MachineID */
+        bool needs_machine; /* not if it is only stored, or if instances stand for it */
+        char name[];
+};
+
+typedef struct Graph {
+        HashMap nodes;
+        HashNode **sorted; /* owned; the nodes from before any was added for a mere name */
+        size_t n_sorted;
+        StrList *warnings;
+} Graph;
+
+static void graph_done(Graph *graph) {
+        for (HashNode *link = hash_map_first(&graph->nodes), *next; link; link = next) {
+                Node *node = container_of(link, Node, link);
+
+                next = hash_map_next(&graph->nodes, link);
+                requirements_free(node->requirements);
+                strlist_done(&node->named);
+                free(node);
+        }
+        hash_map_done(&graph->nodes);
+        free(graph->sorted);
+}
+
+static Node *find(const Graph *graph, const char *name) {
+        HashNode *link = hash_map_get(&graph->nodes, name);
+
+        return link ? container_of(link, Node, link) : NULL;
+}
+
+/* Returns NULL if there is no memory. */
+static Node *find_or_add(Graph *graph, const char *name) {
+        Node *node = find(graph, name);
+
+        if (node)
+                return node;
+        node = calloc(1, sizeof(*node) + strlen(name) + 1);
+        if (!node)
+                return NULL;
+        memcpy(node->name, name, strlen(name) + 1);
+        if (hash_map_put(&graph->nodes, &node->link, node->name) == 0)
+                return node;
+        free(node);
+        return NULL;
+}
+
+/* The name of an instance or template with another instance in it, in `room`. */
+static const char *with_instance(const char *name, const char *instance, QuadletName *room) {
+        UnitNameParts parts;
+
+        if (unit_name_split(name, &parts) < 0 || !parts.instance)
+                return name;
+        (void)snprintf(room->text, sizeof(room->text), "%.*s@%s.%s", (int)parts.prefix_bytes,
+                       parts.prefix, instance, parts.suffix);
+        return room->text;
+}
+
+static Node *find_template(const Graph *graph, const char *name) {
+        QuadletName room;
+
+        return unit_name_is_instance(name) ? find(graph, with_instance(name, "", &room)) : NULL;
+}
+
+/* The unit that systemd knows by this name, or NULL. */
+static Node *find_meant(const Graph *graph, const char *name) {
+        Node *exact = find(graph, name), *node = exact;
+        const char *twin;
+        QuadletName room;
+
+        for (size_t i = 0; !(node && node->file) && (twin = quadlet_twin(name, i, &room)); i++)
+                node = find(graph, twin);
+        return node && node->file ? node : exact ? exact->alias_of : NULL;
+}
+
+/* Appends the words of all options of this name, with their specifiers. */
+static int read_words(const UnitFile *file, const char *section, const char *key,
+                      StrList *ret_words) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
+                _cleanup_(freep) char *value = NULL;
+                char *word;
+
+                if (!streq(file->options[i].section, section) || !streq(file->options[i].name, key))
+                        continue;
+                r = specifier_expand(file->options[i].value, NULL, &value);
+                for (char *rest = value; r == 0 && (word = strsep(&rest, " \t\""));)
+                        r = *word ? strlist_add(ret_words, word) : 0;
+        }
+        return r;
+}
+
+/* --- the units --- */
+
+static int add_unit(Graph *graph, const char *name, const char *path, const UnitFile *file,
+                    bool needs_machine) {
+        Node *node = find_or_add(graph, name);
+
+        if (!node || quadlet_named(file, name, &node->named) == -ENOMEM)
+                return -ENOMEM;
+        node->file = file;
+        node->path = path;
+        node->needs_machine = needs_machine && !quadlet_is_resource(quadlet_kind(name));
+        return requirements_new(&node->requirements, file, name);
+}
+
+static int add_units(Graph *graph, const Folder *folder, const Snapshot *cluster,
+                     const Changes *changes) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
+                r = add_unit(graph, folder->units[i].name, folder->units[i].path,
+                             folder->units[i].file, true);
+        for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
+                Node *template = find_template(graph, folder->units[i].name);
+
+                if (template)
+                        template->needs_machine = false;
+        }
+        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+                if (changes->items[i].kind == CHANGE_PRUNE &&
+                    !find_or_add(graph, changes->items[i].name))
+                        r = -ENOMEM;
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+                const Unit *unit = &cluster->units.units[i];
+
+                if (unit->options && !find(graph, unit->name))
+                        r = add_unit(graph, unit->name, NULL, unit->options,
+                                     unit_desired(unit) != JOB_STATE_INACTIVE);
+        }
+        graph->n_sorted = graph->nodes.n_nodes;
+        return r < 0 ? r : hash_map_sorted(&graph->nodes, &graph->sorted);
+}
+
+static int add_aliases(Graph *graph, Node *unit) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = read_words(unit->file, "Install", "Alias", &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items; i++) {
+                _cleanup_(freep) char *name = NULL;
+                Node *alias;
+
+                r = specifier_expand(words.items[i], unit->name, &name);
+                alias = r == 0 ? find_or_add(graph, name) : NULL;
+                if (!alias)
+                        return -ENOMEM;
+                alias->alias_of = unit;
+        }
+        return r;
+}
+
+/* --- groups --- */
+
+static Node *root_of(Node *node) {
+        for (; node->parent; node = node->parent)
+                node->parent = node->parent->parent ?: node->parent;
+        return node;
+}
+
+static void join(Node *a, Node *b) {
+        a = root_of(a);
+        b = root_of(b);
+        if (a == b)
+                return;
+        a->parent = b;
+        b->is_pinned |= a->is_pinned;
+}
+
+static bool is_global(const Node *node) {
+        return node->requirements && node->requirements->global;
+}
+
+/* Two units that follow a global one may follow different copies of it. */
+static int join_peers(Graph *graph, Node *unit) {
+        const Requirements *requirements = unit->requirements;
+        char id[sizeof("/01234567")]; /* the short form, as no unit can be named */
+        Node *peer;
+
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++) {
+                peer = find_or_add(graph, requirements->machine_of.items[i]);
+                if (!peer)
+                        return -ENOMEM;
+                if (!is_global(peer))
+                        join(unit, peer);
+        }
+        if (!requirements->machine_id)
+                return 0;
+
+        (void)snprintf(id, sizeof(id), "/%.8s", requirements->machine_id);
+        peer = find_or_add(graph, id);
+        if (!peer)
+                return -ENOMEM;
+        join(unit, peer);
+        root_of(unit)->is_pinned = true;
+        return 0;
+}
+
+static bool are_pinned(Node *a, Node *b) {
+        return root_of(a)->is_pinned && root_of(b)->is_pinned;
+}
+
+static bool conflict(const Node *a, const Node *b) {
+        return requirements_conflict(a->name, a->requirements, b->name, b->requirements);
+}
+
+/* --- warnings --- */
+
+static bool have_same_instance(const char *a, const char *b) {
+        UnitNameParts of_a, of_b;
+
+        return unit_name_split(a, &of_a) == 0 && unit_name_split(b, &of_b) == 0 && of_a.instance &&
+               of_b.instance && of_a.instance_bytes == of_b.instance_bytes &&
+               memcmp(of_a.instance, of_b.instance, of_a.instance_bytes) == 0;
+}
+
+/* `other` as the file of `unit` has to name it. `by_instance`: each instance has a partner of its own. */
+static const char *name_for(const Node *unit, const Node *other, bool by_instance,
+                            QuadletName *room) {
+        return unit_name_is_template(other->name) ||
+                               (by_instance && have_same_instance(unit->name, other->name))
+                       ? with_instance(other->name, "%i", room)
+                       : other->name;
+}
+
+/* MachineOf cannot be combined with Global or MachineID. */
+static void advise(Node *unit, Node *other, bool by_instance, Diag *ret_advice) {
+        const char *first = conflict(unit, other) ? "remove the Conflicts= between them, and " : "";
+        QuadletName room, own_room;
+        const char *name = name_for(unit, other, by_instance, &room);
+
+        if (is_global(unit)) {
+                (void)diag_set(ret_advice, 0, "add Global=true to [X-Fleet] of %s", name);
+                return;
+        }
+        if (are_pinned(unit, other)) {
+                (void)diag_set(ret_advice, 0, "give both the same MachineID=");
+                return;
+        }
+        if (root_of(unit)->is_pinned)
+                (void)diag_set(ret_advice, 0, "%sadd MachineOf=%s to [X-Fleet] of %s", first,
+                               name_for(other, unit, by_instance, &own_room), name);
+        else
+                (void)diag_set(ret_advice, 0, "%sadd MachineOf=%s to [X-Fleet]", first, name);
+        join(unit, other);
+}
+
+/* Returns 1 if `a` is the timer, socket or path of `b`, else 0, or -ENOMEM. */
+static int activates(const Graph *graph, const Node *a, const Node *b) {
+        _cleanup_(freep) char *name = NULL;
+        int r = unit_activates(a->file, a->name, &name);
+
+        return r < 0 ? r : name && find_meant(graph, name) == b;
+}
+
+static int check_dependency(Graph *graph, Node *unit, const char *key, const char *word) {
+        _cleanup_(freep) char *name = NULL;
+        Diag advice = { 0 };
+        Node *other;
+        int r = specifier_expand(word, unit->name, &name);
+
+        other = r == 0 ? find_meant(graph, name) : NULL;
+        if (!other || is_global(other) || root_of(other) == root_of(unit) ||
+            quadlet_is_resource(quadlet_kind(other->name)) ||
+            (unit_name_is_template(other->name) && !unit_name_is_template(unit->name)))
+                return r;
+        r = activates(graph, unit, other) ?: activates(graph, other, unit);
+        if (r != 0)
+                return r < 0 ? r : 0;
+
+        advise(unit, other, strchr(word, '%'), &advice);
+        return faults_add(graph->warnings, unit->path,
+                          "%s=%s works only on the same machine, but they may be apart: %s", key,
+                          word, advice.message);
+}
+
+static int check_dependencies(Graph *graph, Node *unit) {
+        static const char *const keys[] = { "Requires", "BindsTo", "Requisite" };
+        int r = 0;
+
+        for (size_t k = 0; r == 0 && unit->path && unit->needs_machine && k < ELEMENTSOF(keys);
+             k++) {
+                _cleanup_(strlist_done) StrList words = { 0 };
+
+                r = read_words(unit->file, "Unit", keys[k], &words);
+                for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                        r = check_dependency(graph, unit, keys[k], words.items[i]);
+        }
+        return r;
+}
+
+/* Does the unit use this network or volume, and would it get another one on another machine? */
+static bool uses_local(const Graph *graph, const Node *unit, const Node *resource) {
+        const Node *source = resource->file ? resource : find_template(graph, resource->name);
+        const UnitFile *file = source ? source->file : NULL;
+
+        if (!unit->needs_machine || is_global(unit))
+                return false;
+        if (quadlet_kind(resource->name) == QUADLET_VOLUME)
+                return !streq_optional(unit_file_get_last(unit->file, "X-Fleet", "Data"), "shared");
+        return quadlet_kind(resource->name) == QUADLET_NETWORK &&
+               !(file && (quadlet_says(file, "Network", "Driver", "macvlan") ||
+                          quadlet_says(file, "Network", "Driver", "ipvlan")));
+}
+
+/* The others should go to the unit that is hardest to move, and best to one that has one name. */
+static unsigned anchor_rank(Node *unit) {
+        return 16U * !unit_name_is_template(unit->name) + 8U * root_of(unit)->is_pinned +
+               4U * !strchr(unit->name, '@') + 2U * !unit->path + unit_data_is_local(unit->file);
+}
+
+static int choose_anchors(Graph *graph, Node *unit) {
+        for (size_t i = 0; i < unit->named.n_items; i++) {
+                Node *resource = find_or_add(graph, unit->named.items[i]);
+
+                if (!resource)
+                        return -ENOMEM;
+                if (uses_local(graph, unit, resource) &&
+                    (!resource->anchor || anchor_rank(unit) > anchor_rank(resource->anchor)))
+                        resource->anchor = unit;
+        }
+        return 0;
+}
+
+/* Replicas join a network to reach others, not one another. */
+static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
+        QuadletName room_a, room_b;
+
+        return are_pinned(a, b) || conflict(a, b) ||
+               (streq(with_instance(a->name, "", &room_a), with_instance(b->name, "", &room_b)) &&
+                (shared == QUADLET_NETWORK || a->requirements->spread.n_items > 0));
+}
+
+static int check_shared(Graph *graph, Node *unit, QuadletKind kind) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && unit->path && i < unit->named.n_items; i++) {
+                const Node *resource = find(graph, unit->named.items[i]);
+                const bool by_instance = have_same_instance(unit->name, resource->name);
+                Node *other = resource->anchor;
+                QuadletName room, other_room;
+                Diag advice = { 0 };
+
+                if (quadlet_kind(resource->name) != kind || !uses_local(graph, unit, resource) ||
+                    root_of(other) == root_of(unit) || are_meant_apart(unit, other, kind))
+                        continue;
+                advise(unit, other, by_instance, &advice);
+                r = faults_add(graph->warnings, unit->path,
+                               "it shares %s with %s only on the same machine, but they may be "
+                               "apart: %s%s",
+                               name_for(unit, resource, by_instance, &room),
+                               name_for(unit, other, by_instance, &other_room), advice.message,
+                               kind == QUADLET_VOLUME
+                                       ? ", or Data=shared if the volume is on NFS or the like"
+                                       : "");
+        }
+        return r;
+}
+
+static int check_volumes(Graph *graph, Node *unit) {
+        return check_shared(graph, unit, QUADLET_VOLUME);
+}
+
+static int check_networks(Graph *graph, Node *unit) {
+        return check_shared(graph, unit, QUADLET_NETWORK);
+}
+
+int apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+               StrList *ret_warnings) {
+        /* The checks go from the surest sign to the weakest. */
+        static int (*const passes[])(Graph *, Node *) = {
+                add_aliases,    join_peers,    check_dependencies,
+                choose_anchors, check_volumes, check_networks,
+        };
+        _cleanup_(graph_done) Graph graph = { .warnings = ret_warnings };
+        int r = add_units(&graph, folder, cluster, changes);
+
+        for (size_t k = 0; k < ELEMENTSOF(passes); k++)
+                for (size_t i = 0; r == 0 && i < graph.n_sorted; i++) {
+                        Node *node = container_of(graph.sorted[i], Node, link);
+
+                        r = node->file ? passes[k](&graph, node) : 0;
+                }
+        return r;
+}

@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""test_hints.py FLEETCTL: what verify, plan and apply say of a folder that works on one machine, but may not in a cluster."""
+
+import glob
+import os
+import sys
+import unittest
+
+import test_commands
+from request_test import IDS, RequestTest
+from test_commands import PLAIN
+
+EXAMPLES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../units/examples")
+BOX = "[Container]\nImage=a\n"
+NET, VOLUME = BOX + "Network=n.network\n", BOX + "Volume=v.volume:/v\n"
+OF_DB = "apart: add MachineOf=db.container to [X-Fleet]"
+
+
+def fleet(*lines):
+    return "[X-Fleet]\n" + "".join(line + "\n" for line in lines)
+
+
+def needs(name, key="Requires"):
+    return "[Unit]\n%s=%s\n%s" % (key, name, PLAIN)
+
+
+class HintTest(RequestTest):
+    n_folders = 0
+
+    def folder(self, files):
+        self.n_folders += 1
+        for name, text in files.items():
+            self.file("d%d/%s" % (self.n_folders, name), text)
+        return "d%d" % self.n_folders
+
+    def hints(self, command):
+        """The command succeeds. Returns what it says, without systemd-analyze."""
+        return [line for line in self.do(command, PATH="/nowhere").stderr.splitlines() if "systemd-analyze" not in line]
+
+    def expect(self, files, *parts, command="verify"):
+        """There is a line for each part, and no other."""
+        lines = self.hints(command + " " + self.folder(files))
+        self.assertEqual(len(lines), len(parts), (files, lines))
+        for line, part in zip(lines, parts):
+            self.assertIn(part, line + "\n")
+
+
+class Apart(HintTest):
+    def test_every_command_gives_the_line(self):
+        files = {"web.service": needs("db.service"), "db.container": BOX, "a.container": NET, "b.container": NET,
+                 "n.network": "[Network]\nInternal=true\n"}
+        for command in ("verify", "plan", "apply", "plan"):
+            self.expect(files, "/b.container: it shares n.network with a.container only on the same machine, but they may be apart: "
+                        "add MachineOf=a.container to [X-Fleet]\n",
+                        "/web.service: Requires=db.service works only on the same machine, but they may be " + OF_DB + "\n", command=command)
+
+    def test_dependencies(self):
+        for key in ("Requires", "BindsTo", "Requisite"):
+            self.expect({"web.service": needs("x.mount \\\n sql.service", key), "db.container": BOX + "[Install]\nAlias=sql.service\n"}, OF_DB)
+        self.expect({"web.service": needs("db.service", "Wants"), "db.container": BOX})
+        self.expect({"web.service": needs("n-network.service"), "n.network": "[Network]\nInternal=true\n"})
+        self.expect({"a.service": needs("a.socket"), "a.socket": "[Socket]\nListenStream=1\n",
+                     "b.service": PLAIN, "b.timer": "[Unit]\nRequires=b.service\n[Timer]\nOnCalendar=daily\n"})
+
+    def test_instances(self):
+        for count in ("", fleet("Instances=3")):
+            self.expect({"web@.service": needs("db@%i.service") + count, "db@.service": PLAIN + count}, "add MachineOf=db@%i.service to")
+            self.expect({"web@.service": needs("db@1.service") + count, "db@1.service": PLAIN}, "add MachineOf=db@1.service to")
+            self.expect({"app@.container": NET + count, "db.container": NET}, OF_DB)
+            self.expect({"app@.container": NET + count})
+            own = BOX + "Volume=v@%i.volume:/v\n" + count
+            self.expect({"a@.container": own, "b@.container": own}, "add MachineOf=a@%i.container to")
+        self.expect({"a@.container": VOLUME + fleet("Instances=3")}, "add MachineOf=a@1.container to")
+        self.expect({"a@.container": VOLUME + fleet("Instances=3", "Spread=zone")})
+
+    def test_options_that_put_them_together(self):
+        here, there = "MachineID=" + IDS[0], "MachineID=" + IDS[1]
+        for web, db, *parts in (
+                ("MachineOf=db.container", ""), ("", "MachineOf=web.service"), ("MachineOf=between.service", ""),
+                ("MachineOf=other.service", "MachineOf=other.service"), (here, here[:18]), ("", "Global=true"),
+                ("MachineOf=db.service", "", OF_DB), ("MachineOf=all.service", "MachineOf=all.service", OF_DB), ("", here, OF_DB),
+                (here, "", "add MachineOf=web.service to [X-Fleet] of db.container\n"), (here, there, "the same MachineID="),
+                ("Global=true", "", "add Global=true to [X-Fleet] of db.container\n"), ("Conflicts=db.*", "", "remove the Conflicts=")):
+            self.expect({"web.service": needs("db.service") + fleet(web), "db.container": BOX + fleet(db),
+                         "between.service": PLAIN + fleet("MachineOf=db.container"), "all.service": PLAIN + fleet("Global=true")}, *parts)
+
+    def test_networks_and_volumes(self):
+        both = NET + "Volume=v.volume:/v\n"
+        self.expect({"db.container": both, "web.container": both}, "v.volume with db.container")
+        self.expect({"app.container": NET, "db.container": both}, OF_DB)
+        self.expect({"db.container": NET, "p.pod": "[Pod]\nNetwork=n.network\n"}, OF_DB)
+        self.expect({"db.container": NET, "web.container": NET, "n.network": "[Network]\nDriver=macvlan\n"})
+        self.expect({"a.container": VOLUME + "Pod=p.pod\n", "b.container": VOLUME + "Pod=p.pod\n", "p.pod": "[Pod]\nPodName=p\n"})
+        for option in ("Data=shared", "Global=true", "Conflicts=db.container", "MachineOf=db.container"):
+            self.expect({"db.container": VOLUME, "web.container": VOLUME + fleet(option)})
+
+    def test_units_that_only_the_cluster_has(self):
+        self.hints("apply --set=s " + self.folder({"db.container": VOLUME}))
+        for files in ({"web.service": needs("db.service")}, {"app.container": BOX + "Volume=v.volume:/w\n"}):
+            self.expect(files)
+            self.expect(files, OF_DB, command="plan")
+        self.expect({"app.container": VOLUME}, command="plan --set=s --prune=all")
+
+
+class Files(HintTest):
+    def test_relative_paths(self):
+        for line, brought, *parts in (
+                ("EnvironmentFile=a.env", "", "add File=a.env to [X-Fleet]\n"),
+                ('EnvironmentFile=/x "./a.env" b.env', "File=a.env", "add File=b.env to"),
+                ("EnvironmentFile=./a.env", "File=conf/a.env"),
+                ("EnvironmentFile=%N.env\nEnvironmentFile=./%N.env\nEnvironmentFile=./${X}", "", "add File=a.env to"),
+                ("EnvironmentFile=b.env\nEnvironmentFile=", ""),
+                ("EnvironmentFile=.env", "", "rename"),
+                ("Volume=./a.env:/a:ro", "", "add File=a.env to [X-Fleet]; for a directory"),
+                ("Mount=type=bind,src=./a.env,dst=/a", "", "add File=a.env to"),
+                ("Volume=./conf/a.env:/a", "", "write ./a.env instead, and add File=conf/a.env to"),
+                ("Volume=./conf/a.env:/a", "File=conf/a.env", "File= brings it without its folder: write ./a.env instead\n"),
+                ("Volume=./conf/:/a", "", "no directories"),
+                ("Volume=.:/a\nVolume=./a.env:/b\nVolume=data:/c\nVolume=/d:/d", "File=a.env")):
+            files = {"a.container": BOX + line + "\n" + fleet(brought), "a.env": "", "conf/a.env": ""}
+            for command in ("verify", "plan"):
+                self.expect(files, *parts, command=command)
+
+
+class Aliases(HintTest):
+    def test_the_alias_of_a_quadlet_file_is_that_of_its_service(self):
+        for command in ("verify", "plan"):
+            self.expect({"db.container": BOX + "[Install]\nAlias=sql.service\n", "p.pod": "[Pod]\nPodName=p\n[Install]\nAlias=q.service\n"},
+                        command=command)
+        self.expect({"db.container": BOX + "[Install]\nAlias=sql.socket\n"}, "db.service is a unit of another kind", command="plan")
+
+
+class Examples(HintTest):
+    def test_examples_get_no_hint(self):
+        for path in glob.glob(EXAMPLES + "/*.service"):
+            with open(path) as file:
+                self.file("single/" + os.path.basename(path), file.read())
+        for name in ("balancer", "network", "pull", "shop", "site"):
+            os.symlink(os.path.join(EXAMPLES, name), os.path.join(self.directory, name))
+        for name in os.listdir(self.directory):
+            if os.path.isdir(os.path.join(self.directory, name)):
+                self.assertEqual(self.hints("verify " + name + "/"), [])
+
+
+if __name__ == "__main__":
+    test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
+    unittest.main()
