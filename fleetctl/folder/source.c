@@ -81,7 +81,7 @@ static int refuse_stray_text(const char *path, const Buf *text, unsigned line, D
                                 line);
 }
 
-static int read_file(const char *path, UnitFile **ret_file, Diag *diag) {
+static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(closep) int fd = -1;
@@ -98,7 +98,8 @@ static int read_file(const char *path, UnitFile **ret_file, Diag *diag) {
         if (r < 0)
                 return fail(r, diag);
 
-        r = unit_file_parse(text.data ? text.data : "", text.n_bytes, &file, diag);
+        r = (kind == QUADLET_NONE ? unit_file_parse : quadlet_parse)(text.data ? text.data : "",
+                                                                     text.n_bytes, &file, diag);
         if (r == 0 && file->n_options == 0 && file->ignored_line > 0 && !has_section(text.data))
                 r = refuse_stray_text(path, &text, file->ignored_line, diag);
         if (r == 0)
@@ -121,7 +122,7 @@ int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r;
 
-        r = read_file(path, &file, diag);
+        r = read_file(path, quadlet_kind(path), &file, diag);
         if (r == 0)
                 r = keep_section(file, quadlet_kind(path));
         if (r != 0)
@@ -180,7 +181,8 @@ static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_i
         Diag diag = { 0 };
         int r;
 
-        r = read_file(path, &file, &diag);
+        /* The owner is a unit, or only a type. */
+        r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), &file, &diag);
         if (r == -ENOMEM)
                 return r;
         if (r == SOURCE_E_NO_FILE)
