@@ -41,6 +41,8 @@ static int read_folder(Cli *cli, Intent *intent) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         int r = folder_read(intent->name, &intent->folder, &faults);
 
+        for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
+                log_line(LOG_WARNING, "%s", intent->folder.warnings.items[i]);
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("%s", faults.items[i]);
         if (r == 0 && intent->folder.n_units == 0 && !wants_all_gone(cli)) {

@@ -78,6 +78,9 @@ int verify_folder(const char *path, StrList *ret_findings, StrList *ret_warnings
         int r;
 
         r = folder_read(path, &folder, ret_findings);
+        for (size_t i = 0; r >= 0 && i < folder.warnings.n_items; i++)
+                if (strlist_add(ret_warnings, folder.warnings.items[i]) < 0)
+                        return -ENOMEM;
         if (r == 0 && folder.n_units == 0)
                 return faults_add(ret_findings, path, "there are no unit files here");
         for (size_t i = 0; r >= 0 && i < folder.n_units; i++) {

@@ -43,6 +43,7 @@ void folder_done(Folder *folder) {
         free(folder->set);
         strlist_done(&folder->drop_in_places);
         strlist_done(&folder->counted);
+        strlist_done(&folder->warnings);
         *folder = (Folder){ 0 };
 }
 
@@ -309,6 +310,8 @@ int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
         ret_folder->set = TAKE(builder.tree.set);
         ret_folder->drop_in_places = builder.tree.drop_in_places;
         builder.tree.drop_in_places = (StrList){ 0 };
+        ret_folder->warnings = builder.tree.warnings;
+        builder.tree.warnings = (StrList){ 0 };
         tree_done(&builder.tree);
         if (r == -ENOMEM)
                 return r;

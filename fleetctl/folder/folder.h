@@ -34,6 +34,7 @@ typedef struct Folder {
         size_t n_units;         /* may be 0 */
         StrList drop_in_places; /* the folders that contain folders with drop-ins */
         StrList counted;        /* the templates that have Instances= */
+        StrList warnings;       /* what is no reason to refuse the folder, each as "PATH: ..." */
 } Folder;
 
 /* Read the folder at `path`. Returns 0, -ENOMEM, or FOLDER_E_FAULTS with everything that is wrong

@@ -52,6 +52,7 @@ void tree_done(Tree *tree) {
         free(tree->files);
         drop_ins_done(&tree->drop_ins);
         strlist_done(&tree->drop_in_places);
+        strlist_done(&tree->warnings);
         free(tree->set);
         *tree = (Tree){ 0 };
 }
@@ -170,6 +171,19 @@ static bool is_namesake(const char *path, const struct stat *status) {
         return strstr(text, "[Match]") || (!strstr(text, header) && !strstr(text, "[Unit]"));
 }
 
+/* The header tells it from a namesake, such as meson.build. */
+static int warn_unsupported(Walk *walk, const char *path) {
+        const char *header = quadlet_unsupported_header(path);
+        _cleanup_(freep) char *text = NULL;
+        Diag diag = { 0 };
+        int r = header ? file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) : -ENOENT;
+
+        if (r < 0 || !strstr(text, header))
+                return r == -ENOMEM ? r : 0;
+        (void)quadlet_check_supported(path, &diag);
+        return faults_add(&walk->tree->warnings, path, "it is left out, because %s", diag.message);
+}
+
 static int check_other(Walk *walk, const char *path, const char *name, const struct stat *status) {
         Diag diag = { 0 };
         int r;
@@ -177,6 +191,8 @@ static int check_other(Walk *walk, const char *path, const char *name, const str
         if (!S_ISREG(status->st_mode))
                 return 0;
         r = checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag);
+        if (r == 0)
+                return warn_unsupported(walk, path);
         return r == -EBADMSG ? faults_add(walk->faults, path, "%s", diag.message) : r;
 }
 

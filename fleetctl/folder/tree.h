@@ -28,6 +28,7 @@ typedef struct Tree {
         size_t n_files;
         DropIns drop_ins;       /* not sorted */
         StrList drop_in_places; /* the folders that contain folders with drop-ins */
+        StrList warnings;       /* as "PATH: what is left out" */
         char *set;              /* owned; from fleet.set, or NULL */
 } Tree;
 

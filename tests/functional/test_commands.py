@@ -63,13 +63,15 @@ class Words(ClusterTest):
     def test_verify_asks_systemd(self):
         machine = self.machines[0]
         machine.put_unit("good.service", service(fleet_lines=["Global=true"]))
-        machine.put_unit("bad.service", service(service_lines=["Restrat=always"], fleet_lines=["MachineMeta=a=b"]))
+        machine.put_unit("bad.service", service(service_lines=["Restrat=always", "Environment=A=%zsecret"], fleet_lines=["MachineMeta=a=b"]))
         done = machine.fleetctl("verify", "good")
         self.assertEqual((done.rc, done.out, done.err), (0, "", ""))
         done = machine.fleetctl("verify", "bad")
         self.assertEqual((done.rc, done.out), (1, ""))
         self.assertIn('bad.service: unrecognized requirement in [X-Fleet] section: "MachineMeta"; did you mean MachineMetadata?\n', done.err)
         self.assertIn("Restrat", done.err)
+        self.assertRegex(done.err, r"bad.service:\d+: a specifier cannot be resolved")
+        self.assertNotIn("secret", done.err)
 
 
 class Replace(ClusterTest):

@@ -213,6 +213,25 @@ class Status(RequestTest):
 
 
 class Quadlet(RequestTest):
+    def test_blank_after_a_backslash(self):
+        """It continues the line in a Quadlet file and in its drop-ins, and not for systemd."""
+        for name in ("a.container", "a.container.d/1.conf", "container.d/2.conf", "b.service"):
+            self.file(name, "[Container]\nExec=sleep \\ \n  1000\nImage=a\n")
+        self.do("submit a.container b.service")
+        self.assertEqual([[option["value"] for option in options] for options in self.asked("options")],
+                         [["sleep 1000", "a"] * 3, ["sleep \\ ", "a"]])
+
+    def test_unsupported_files_of_a_folder_are_named(self):
+        self.file("d/a.container", "[Container]\nImage=a.build\n")
+        self.file("d/a.build", "[Build]\nImageTag=a\n")
+        self.file("d/b.kube", "[Kube]\nYaml=b.yaml\n")
+        self.file("d/meson.build", "project('a')\n")
+        for command in ("verify d", "plan d"):
+            err = self.do(command).stderr
+            for warning in ("d/a.build: it is left out", "d/b.kube: it is left out", "d/a.container: it will not start"):
+                self.assertIn(warning, err)
+            self.assertNotIn("meson", err)
+
     def test_unsupported_file_is_refused_by_its_name(self):
         self.file("d/a.kube", "[Kube]\nYaml=a.yaml\n")
         for command in ("verify", "submit", "start"):
