@@ -2,6 +2,7 @@
 
 #include "lib/unit/comparison.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "lib/base/macro.h"
@@ -57,24 +58,47 @@ const char *comparison_sign(const MetadataComparison *comparison) {
         return signs[comparison->kind];
 }
 
-static bool read_integer(const char *text, long long *ret_number) {
+/* Reads an integer, or the next part of a version, and moves `text` past it. At the end it is 0. */
+static bool take_number(const char **text, long long *ret_number) {
+        const char *start = *text;
         char *end;
 
         errno = 0;
-        *ret_number = strtoll(text, &end, 10);
-        return errno == 0 && end != text && *end == '\0';
+        *ret_number = strtoll(start, &end, 10);
+        *text = end;
+        if (isdigit((unsigned char)*start) && *end == '.' && isdigit((unsigned char)end[1]))
+                (*text)++;
+        else if (*end)
+                return false;
+        return errno == 0;
 }
 
-bool comparison_lacks_integer(const MetadataComparison *comparison) {
-        long long number;
+/* Returns false unless each is an integer or a version. The order is signed like strcmp(3)'s. */
+static bool compare(const char *a, const char *b, int *ret_order) {
+        *ret_order = 0;
+        if (!*a || !*b)
+                return false;
+        while (*a || *b) {
+                long long x, y;
+
+                if (!take_number(&a, &x) || !take_number(&b, &y))
+                        return false;
+                if (*ret_order == 0)
+                        *ret_order = (x > y) - (x < y);
+        }
+        return true;
+}
+
+bool comparison_lacks_number(const MetadataComparison *comparison) {
+        int order;
 
         return (comparison->kind == COMPARISON_AT_LEAST ||
                 comparison->kind == COMPARISON_AT_MOST) &&
-               !read_integer(comparison->value, &number);
+               !compare(comparison->value, "0", &order);
 }
 
 bool comparison_holds(const MetadataComparison *comparison, const char *value) {
-        long long has, bound;
+        int order;
 
         if (comparison->kind == COMPARISON_PRESENT)
                 return value;
@@ -82,7 +106,7 @@ bool comparison_holds(const MetadataComparison *comparison, const char *value) {
                 return streq_optional(value, comparison->value);
         if (comparison->kind == COMPARISON_UNEQUAL)
                 return !streq_optional(value, comparison->value);
-        if (!value || !read_integer(value, &has) || !read_integer(comparison->value, &bound))
+        if (!value || !compare(value, comparison->value, &order))
                 return false;
-        return comparison->kind == COMPARISON_AT_LEAST ? has >= bound : has <= bound;
+        return comparison->kind == COMPARISON_AT_LEAST ? order >= 0 : order <= 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* One comparison of MachineMetadata: "disk=ssd", "arch!=arm64", "cores>=8", "memory<=4096". */
+/* One comparison of MachineMetadata: "disk=ssd", "arch!=arm64", "cores>=8", "podman<=5.4.2". */
 
 #include <stdbool.h>
 
@@ -9,7 +9,7 @@
 typedef enum ComparisonKind {
         COMPARISON_EQUAL,
         COMPARISON_UNEQUAL,  /* also holds if the machine does not have the key */
-        COMPARISON_AT_LEAST, /* of decimal integers of 64 bits; holds for nothing else */
+        COMPARISON_AT_LEAST, /* of integers of 64 bits and of versions; holds for nothing else */
         COMPARISON_AT_MOST,  /* likewise */
         COMPARISON_PRESENT, /* the machine has the key; implied, never written: no sign, no value */
 } ComparisonKind;
@@ -31,8 +31,8 @@ void comparison_done(MetadataComparison *comparison);
 /* "=", "!=", ">=" or "<=". Static. */
 const char *comparison_sign(const MetadataComparison *comparison);
 
-/* Does it compare integers, although its own value is none? Then it never holds. */
-bool comparison_lacks_integer(const MetadataComparison *comparison);
+/* Does it compare integers or versions, although its own value is neither? Then it never holds. */
+bool comparison_lacks_number(const MetadataComparison *comparison);
 
 /* Does it hold for a machine's value? NULL = the machine does not have the key. */
 bool comparison_holds(const MetadataComparison *comparison, const char *value);

@@ -444,10 +444,11 @@ static int check_comparisons(const Requirements *requirements, Diag *diag) {
         for (size_t i = 0; i < requirements->n_metadata; i++) {
                 const MetadataComparison *wanted = &requirements->metadata[i];
 
-                if (comparison_lacks_integer(wanted) && !strchr(wanted->value, '%'))
+                if (comparison_lacks_number(wanted) && !strchr(wanted->value, '%'))
                         return diag_set(diag, -EINVAL,
-                                        "MachineMetadata=%.100s%s%.100s: only integers can be "
-                                        "compared, as in memory>=8192",
+                                        "MachineMetadata=%.100s%s%.100s: only integers and "
+                                        "versions can be compared, as in memory>=8192 or "
+                                        "podman>=5.4",
                                         wanted->key, comparison_sign(wanted), wanted->value);
         }
         return 0;

@@ -20,17 +20,17 @@ START_TEST(test_values_that_are_compared) {
                 const char *text, *value;
                 bool holds;
         } rows[] = {
-                { "a=b", "b", true },
-                { "a=b", NULL, false },
-                { "a= b", "b", false },
-                { "a!=b", NULL, true },
-                { "a\t!= b", "b", false },
-                { "a>=-2", "-1", true },
-                { "a>=9", "010", true },
-                { "a<=5", "", false },
-                { "a<=5", NULL, false },
-                { "a<=5", "1.5", false },
-                { "a>=5", "99999999999999999999", false },
+                { "a=b", "b", true },         { "a=b", NULL, false },
+                { "a= b", "b", false },       { "a!=b", NULL, true },
+                { "a\t!= b", "b", false },    { "a>=-2", "-1", true },
+                { "a>=9", "010", true },      { "a<=5", "", false },
+                { "a<=5", NULL, false },      { "a>=5", "5.4.2", true },
+                { "a>=5", "4.9.3", false },   { "a<=5", "5.0.0", true },
+                { "a<=5", "5.0.1", false },   { "a>=5.4", "5.10", true },
+                { "a>=5.4", "5", false },     { "a>=5.4.2", "6.0", true },
+                { "a>=5", "6.", false },      { "a>=5", "6..1", false },
+                { "a>=5", "6.1-rc1", false }, { "a>=-1", "-1.5", false },
+                { "a>=+5", " 5", true },      { "a>=5", "99999999999999999999", false },
                 { "a>=x", "1", false },
         };
 
@@ -51,7 +51,9 @@ START_TEST(test_preferences_that_are_refused) {
                 const char *key, *value, *message;
         } rows[] = {
                 { "MachineMetadata", "memory>=8G",
-                  "MachineMetadata=memory>=8G: only integers can be compared, as in memory>=8192" },
+                  "MachineMetadata=memory>=8G: only integers and versions can be compared, as in "
+                  "memory>=8192 or podman>=5.4" },
+                { "MachineMetadata", "podman>=5.4", "" },
                 { "MachineMetadata", "cores<=%i", "" },
                 { "MachineMetadata", "arch!=arm64", "" },
                 { "Spread", "a b c", "" },
