@@ -10,6 +10,7 @@
 #include "fleetd/quadlet/task.h"
 #include "lib/base/file.h"
 #include "lib/host/generated.h"
+#include "lib/unit/specifier.h"
 
 static int make_empty(const char *folder) {
         int r = tidy_folder(folder);
@@ -78,8 +79,8 @@ static int run_generator(const Task *task, const char *input, const char *output
         return diag_set(diag, -EBADMSG, "podman refuses it: %s", find_complaint(said.data));
 }
 
-static int read_service(const Task *task, const Source *source, const char *output, Buf *out) {
-        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+static int read_service(const Task *task, const Source *source, const char *output,
+                        UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         char path[PATH_MAX];
         QuadletName room;
@@ -89,18 +90,42 @@ static int read_service(const Task *task, const Source *source, const char *outp
         r = file_read(task_join(output, ".", quadlet_service(source->name, &room), path),
                       UNIT_FILE_MAX_BYTES, &text, &n_bytes);
         if (r == 0)
-                r = unit_file_parse(text, n_bytes, &file, NULL);
-        if (r == 0)
-                r = adapt_service(task, source, file);
-        return r < 0 ? r : unit_file_print(file, out);
+                r = unit_file_parse(text, n_bytes, ret_file, NULL);
+        return r < 0 ? r : adapt_service(task, source, *ret_file);
+}
+
+/* A network's service stays active when "podman system prune" removes the network. So its command,
+ * which leaves an existing network alone, also comes first in each start of a unit that names it,
+ * a timer's and Restart='s included. Variables, and specifiers that are left, may have other
+ * values there. */
+static int print_network_command(const Task *task, const Source *network, const char *output,
+                                 Buf *out) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(freep) char *expanded = NULL;
+        const char *command;
+        int r = read_service(task, network, output, &file);
+
+        if (r < 0)
+                return r;
+        command = unit_file_get_last(file, "Service", "ExecStart");
+        r = specifier_expand(command ?: "", network->service.text, &expanded);
+        if (r < 0 || !command || strpbrk(expanded, "$%"))
+                return r;
+        return buf_printf(out, "[Service]\nExecStartPre=-%s\n\n", expanded);
 }
 
 static int write_service(const Task *task, const Source *source, const char *output,
                          const char *path) {
         _cleanup_(buf_done) Buf service = buf_make(UNIT_FILE_MAX_BYTES),
                                 sealed = buf_make(UNIT_FILE_MAX_BYTES);
-        int r = read_service(task, source, output, &service);
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r = read_service(task, source, output, &file);
 
+        for (size_t i = 1; r == 0 && !source->is_brought && i < task->n_sources; i++)
+                if (quadlet_kind(task->sources[i].name) == QUADLET_NETWORK)
+                        r = print_network_command(task, &task->sources[i], output, &service);
+        if (r == 0)
+                r = unit_file_print(file, &service);
         for (size_t i = 0; r == 0 && !source->is_brought && i < task->n_sources; i++)
                 if (quadlet_is_resource(quadlet_kind(task->sources[i].name)))
                         r = buf_printf(&service, "%s%s\n%s%s\n", task_uses, task->sources[i].name,

@@ -4,9 +4,10 @@
  * (lib/host/systemd-helper.c), and they exchange files (lib/host/generated.h).
  *
  *   prepare   generate the unit's service, install those of what it names, pull its images
+ *   explain   find what podman said when the unit failed to start
  *   remove    forget the unit, and remove what only it has used
  *
- * Units share networks, so all but the pull happens under one lock.
+ * Units share networks, so whatever changes them or their services happens under one lock.
  */
 
 #include <errno.h>
@@ -60,11 +61,25 @@ static void make_plain(char *text) {
         while (*text) {
                 size_t n_bytes = utf8_sequence_bytes(text, strnlen(text, 4));
 
-                if (n_bytes == 0 || (unsigned char)*text < ' ')
+                /* The second range of control characters is U+0080 to U+009F. */
+                if (n_bytes == 0 || (unsigned char)*text < ' ' || *text == '\x7f' ||
+                    (*text == '\xc2' && (unsigned char)text[1] < 0xa0))
                         *text++ = ' ';
                 else
                         text += n_bytes;
         }
+}
+
+static int explain(const Task *task) {
+        char path[PATH_MAX];
+        Diag line = { 0 };
+        int r = task_explain(task, &line);
+
+        make_plain(line.message);
+        return r < 0 ? r
+                     : file_write(task_join(task->quadlet_directory, task->name, generated_error,
+                                            path),
+                                  line.message, strlen(line.message), 0600);
 }
 
 static void report(const Task *task, int error, Diag *diag) {
@@ -85,10 +100,11 @@ int main(int argc, char **argv) {
         Task task;
         int r;
 
-        if (argc != 8 || !(streq(argv[1], "prepare") || streq(argv[1], "remove")) ||
+        if (argc != 8 ||
+            !(streq(argv[1], "prepare") || streq(argv[1], "explain") || streq(argv[1], "remove")) ||
             unit_name_check(argv[2], NULL) < 0) {
-                (void)fputs("Usage, by fleetd: fleet-quadlet prepare|remove UNIT --system|--user "
-                            "QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
+                (void)fputs("Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT "
+                            "--system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
                             stderr);
                 return 2;
         }
@@ -99,7 +115,8 @@ int main(int argc, char **argv) {
                        .units_directory = argv[5],
                        .link_directory = argv[6],
                        .files_directory = argv[7] };
-        r = run(&task, streq(argv[1], "prepare"), &diag);
+        r = streq(argv[1], "explain") ? explain(&task)
+                                      : run(&task, streq(argv[1], "prepare"), &diag);
         if (r < 0)
                 report(&task, r, &diag);
         return r < 0;

@@ -57,6 +57,11 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file);
 /* Change what the generator made of it into what systemd gets. */
 int adapt_service(const Task *task, const Source *source, UnitFile *file);
 
+/* explain.c */
+
+/* Set `line` to podman's error line about the unit's last start, if the journal has one. */
+int task_explain(const Task *task, Diag *line);
+
 /* generate.c */
 
 /* Write the unit's service into its folder, and install those of what it names. -EBADMSG = podman

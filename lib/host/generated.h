@@ -17,6 +17,9 @@ static const char generated_service[] = "service";
 static const char generated_refusal[] = "refusal";
 static const char generated_delay[] = "delay";
 
+/* From fleet-quadlet, after a start has failed: podman's error line as plain text, or nothing. */
+static const char generated_error[] = "error";
+
 /* Append the file for a `service` that was made of the unit `name` with the text `source`. Errors as
  * buf_append(). */
 int generated_seal(const char *name, const char *source, const char *service, Buf *out);

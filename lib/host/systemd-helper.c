@@ -7,11 +7,26 @@
 #include "lib/host/systemd-private.h"
 #include "lib/unit/quadlet.h"
 
-enum {
-        HELPER_PREPARE_S = 3600, /* for a large image on a slow line */
-        HELPER_REMOVE_S = 30,
-        HELPER_STOP_S = 2,
-};
+enum { HELPER_STOP_S = 2 };
+
+/* What the helper is run for. */
+typedef struct Purpose {
+        char command[8];
+        char description[48];
+        unsigned timeout_s;
+} Purpose;
+
+static const Purpose *purpose_of(const SystemdOp *op) {
+        /* An hour is for a large image on a slow line. */
+        static const Purpose prepare = { "prepare", "fleet: prepares a Quadlet unit", 3600 };
+        static const Purpose explain = { "explain", "fleet: finds out why a Quadlet unit failed",
+                                         5 };
+        static const Purpose tidy = { "remove", "fleet: tidies up after a Quadlet unit", 30 };
+
+        if (op->base.verb == HOST_VERB_PREPARE)
+                return &prepare;
+        return op->base.verb == HOST_VERB_UNLOAD ? &tidy : &explain;
+}
 
 static int on_reply(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
@@ -48,11 +63,10 @@ static int send_stop(SystemdOp *op) {
 
 static int append_properties(SystemdOp *op, sd_bus_message *call) {
         const HostSystemd *host = systemd_of_op(op);
-        const bool prepares = op->base.verb == HOST_VERB_PREPARE;
-        const uint64_t timeout_s = prepares ? HELPER_PREPARE_S : HELPER_REMOVE_S;
+        const Purpose *purpose = purpose_of(op);
+        const uint64_t timeout_s = purpose->timeout_s;
         const char *const texts[][2] = {
-                { "Description", prepares ? "fleet: prepares a Quadlet unit"
-                                          : "fleet: tidies up after a Quadlet unit" },
+                { "Description", purpose->description },
                 { "Type", "oneshot" },
                 { "CollectMode", "inactive-or-failed" },
         };
@@ -66,11 +80,11 @@ static int append_properties(SystemdOp *op, sd_bus_message *call) {
                 return r;
 
         /* One command of eight words (fleetd/quadlet/main.c), whose failure counts. */
-        return sd_bus_message_append(
-                call, "(sv)", "ExecStart", "a(sasb)", 1, FLEET_QUADLET, 8, FLEET_QUADLET,
-                prepares ? "prepare" : "remove", op->base.origin,
-                host->use_user_manager ? "--user" : "--system", host->quadlet_directory,
-                host->directory.path, host->link_directory, host->files_directory, false);
+        return sd_bus_message_append(call, "(sv)", "ExecStart", "a(sasb)", 1, FLEET_QUADLET, 8,
+                                     FLEET_QUADLET, purpose->command, op->base.origin,
+                                     host->use_user_manager ? "--user" : "--system",
+                                     host->quadlet_directory, host->directory.path,
+                                     host->link_directory, host->files_directory, false);
 }
 
 static int send_run(SystemdOp *op) {

@@ -13,5 +13,6 @@ static const char systemd_helper_prefix[] = "fleet-quadlet-";
  * the result of the job, "done" for instance, or the message with which systemd refused it. */
 void systemd_helper_stop(SystemdOp *op, void (*then)(SystemdOp *op, const char *result));
 
-/* Run the helper to prepare the unit or, in an unload, to remove it. `then` as above. */
+/* Run the helper to prepare the unit, to remove it in an unload, or else to explain its failed
+ * start. `then` as above. */
 void systemd_helper_run(SystemdOp *op, void (*then)(SystemdOp *op, const char *result));

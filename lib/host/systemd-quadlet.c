@@ -33,7 +33,7 @@ static const char *op_path(SystemdOp *op, const char *file, char room[PATH_MAX])
         return room;
 }
 
-static int op_read(SystemdOp *op, const char *file, char **ret_text) {
+int systemd_quadlet_read(SystemdOp *op, const char *file, char **ret_text) {
         char path[PATH_MAX];
 
         return file_read(op_path(op, file, path), UNIT_FILE_MAX_BYTES, ret_text, NULL);
@@ -79,12 +79,13 @@ static void prepare_end(SystemdOp *op, const char *result) {
         _cleanup_(freep) char *text = NULL;
         HostOrigin *origin = op_origin(op);
 
-        if (origin && streq(result, "done") && op_read(op, generated_service, &text) == 0) {
+        if (origin && streq(result, "done") &&
+            systemd_quadlet_read(op, generated_service, &text) == 0) {
                 unit_text_hash(text, strlen(text), origin->prepared);
                 host_op_end(&op->base, 0, NULL);
-        } else if (op_read(op, generated_refusal, &text) == 0)
+        } else if (systemd_quadlet_read(op, generated_refusal, &text) == 0)
                 host_op_end(&op->base, HOST_E_LOAD, "%s", text);
-        else if (op_read(op, generated_delay, &text) == 0)
+        else if (systemd_quadlet_read(op, generated_delay, &text) == 0)
                 host_op_end(&op->base, HOST_E_LACK, "%s", text);
         else
                 host_op_end(&op->base, HOST_E_LACK,
@@ -152,7 +153,7 @@ void systemd_unload_end(SystemdOp *op) {
 
 static int load_take_service(SystemdOp *op, HostOrigin *origin) {
         _cleanup_(freep) char *service = NULL, *source = NULL;
-        int r = op_read(op, generated_service, &service);
+        int r = systemd_quadlet_read(op, generated_service, &service);
 
         if (r < 0)
                 return r;

@@ -15,5 +15,8 @@ void systemd_prepare_begin(SystemdOp *op);
  * Returns false if the operation must not begin; then its end is seen to. */
 bool systemd_quadlet_admit(SystemdOp *op);
 
+/* Read a file of lib/host/generated.h for the operation's unit. Returns as file_read(). */
+int systemd_quadlet_read(SystemdOp *op, const char *file, char **ret_text);
+
 /* The unit's file is gone: remove what else a Quadlet unit has, and end the unload. */
 void systemd_unload_end(SystemdOp *op);

@@ -4,14 +4,18 @@
  *
  * JobRemoved only says "failed". The unit's own Result and, for a service, the exit status of its
  * main process say more. They are read one after the other, since failures are rare. If the unit
- * restarts by itself, it may have reset them by then; that leaves only "failed".
+ * restarts by itself, it may have reset them by then; that leaves only "failed". For a Quadlet unit,
+ * fleet-quadlet then looks for podman's error line.
  */
 
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 
+#include "lib/host/generated.h"
+#include "lib/host/systemd-helper.h"
 #include "lib/host/systemd-private.h"
+#include "lib/host/systemd-quadlet.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -156,19 +160,38 @@ static bool was_never_healthy(const SystemdOp *op) {
                quadlet_awaits_health(file);
 }
 
-static void explain_end(SystemdOp *op) {
-        const char *name = host_op_name(&op->base);
+/* `line` is podman's, or empty. */
+static void end_with_line(SystemdOp *op, const char *line) {
+        const char *name = host_op_name(&op->base), *colon = *line ? ": " : "";
         char text[256] = "it did not become healthy in the time that it has (TimeoutStartSec=)";
 
         if (!was_never_healthy(op))
                 describe(&op->failure, text, sizeof(text));
         if (op->failure.is_after_job)
                 host_op_end(&op->base, HOST_E_JOB,
-                            "it failed right after its start: %s; see: journalctl -u %s", text,
-                            name);
+                            "it failed right after its start: %s%s%s; see: journalctl -u %s", text,
+                            colon, line, name);
         else
-                host_op_end(&op->base, HOST_E_JOB, "the %s job failed: %s; see: journalctl -u %s",
-                            systemd_job_words(op)->verb, text, name);
+                host_op_end(&op->base, HOST_E_JOB,
+                            "the %s job failed: %s%s%s; see: journalctl -u %s",
+                            systemd_job_words(op)->verb, text, colon, line, name);
+}
+
+static void on_explained(SystemdOp *op, const char *result) {
+        _cleanup_(freep) char *line = NULL;
+
+        if (streq(result, "done"))
+                (void)systemd_quadlet_read(op, generated_error, &line);
+        end_with_line(op, line ?: "");
+}
+
+static void explain_end(SystemdOp *op) {
+        if (op->base.origin && op->base.verb != HOST_VERB_STOP &&
+            streq(op->failure.job_result, "failed") &&
+            !streq_optional(op->failure.result, "timeout"))
+                systemd_helper_run(op, on_explained);
+        else
+                end_with_line(op, "");
 }
 
 /* Reading the properties, each after the reply to the one before */

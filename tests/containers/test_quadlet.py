@@ -109,9 +109,23 @@ class QuadletLife(QuadletTest):
         start = self.cluster.start
         self.assert_fails(start({"typo.container": container(self.good, "Colour=red")}), "podman refuses it: .*Colour")
         self.assert_fails(start({"typo.service": service()}), "typo.container is the same service")
-        self.assert_fails(start({"web.container": container(self.good, "Network=late.network")}), "names late.network")
+        self.assert_fails(start({"web.container": container(self.good, "Network=late.network", "[X-Fleet]", "MachineMetadata=podman>=5")}),
+                          "names late.network")
         start({"late.network": "[Network]\n"}).ok()
         self.cluster.wait_active("web.container", timeout_s=60)
+
+        # The network's service stays active, and systemd starts the container without fleetd, as for a timer.
+        host = self.machines[0]
+        host.exec("systemctl", "stop", "web.service").ok()
+        podman(host, "network", "prune", "--force", "--filter=label=fleet.unit")
+        self.assertNotIn("systemd-late", names(host, "network"))
+        host.exec("systemctl", "start", "web.service").ok()
+
+        write(host, "/etc/bad.env", "=hunter2\n")
+        self.assert_fails(start({"env.container": container(self.good, "EnvironmentFile=/etc/bad.env")}),
+                          'status 125: Error: parsing file "/etc/bad.env"; see')
+        lost = container(self.good, "PodmanArgs=--volume=/no\\x1bsuch" + "/folder" * 99 + ":/data", "[Service]", "Restart=always")
+        self.assert_fails(start({"lost.container": lost}), "Error: statfs /no such[/a-z]{300,400}; see")
 
 
 class QuadletChanges(QuadletTest):

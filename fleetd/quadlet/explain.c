@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Finds podman's error line. It comes from the unit's own journal alone, which the role "view" may
+ * read as well as the reason that quotes it. */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "fleetd/quadlet/podman.h"
+#include "fleetd/quadlet/task.h"
+#include "lib/host/generated.h"
+
+enum { LINE_MAX_BYTES = 400 };
+
+/* 0 if there is no such file. */
+static uint64_t written_at_us(const char *path) {
+        struct stat status;
+
+        if (stat(path, &status) < 0)
+                return 0;
+        return (uint64_t)status.st_mtim.tv_sec * 1000000 + (uint64_t)status.st_mtim.tv_nsec / 1000;
+}
+
+/* A start follows the preparation and, if the service has changed, its load. The invocation ID would
+ * not do: with Restart=, the service has the next one by now. */
+static int read_journal(const Task *task, Buf *out) {
+        char path[PATH_MAX], since[48], unit[32 + sizeof(QuadletName)];
+        QuadletName room;
+        const char *service = quadlet_service(task->name, &room);
+        const bool is_system = streq(task->manager, "--system");
+        const uint64_t prepared_us = written_at_us(
+                task_join(task->quadlet_directory, task->name, generated_service, path));
+        const uint64_t loaded_us = written_at_us(
+                task_join(task->units_directory, ".", service, path));
+
+        if (prepared_us == 0)
+                return -ENOENT;
+        (void)snprintf(since, sizeof(since), "--since=@%" PRIu64 "us",
+                       loaded_us > prepared_us ? loaded_us : prepared_us);
+        (void)snprintf(unit, sizeof(unit), "--%sunit=%s", is_system ? "" : "user-", service);
+
+        /* journald may not have read the line yet. Only root can wait for that. */
+        if (is_system)
+                (void)podman_run((const char *[]){ "journalctl", "--sync", NULL }, STDOUT_FILENO,
+                                 out);
+        /* What the container itself prints takes another transport. */
+        return podman_run((const char *[]){ "journalctl", "--quiet", "--output=cat", "--lines=200",
+                                            since, unit, "_TRANSPORT=stdout", NULL },
+                          STDOUT_FILENO, out);
+}
+
+/* After the name of an environment file podman quotes the line that it cannot read. That may be a
+ * secret, and a reason goes further than the journal: into the store, and the logs of CI. */
+static void drop_file_content(char *line) {
+        static const char prefix[] = "Error: parsing file \"";
+        char *name_end = begins_with(line, prefix) ? strchr(line + strlen(prefix), '"') : NULL;
+
+        if (name_end && strchr(name_end + 1, '"'))
+                name_end[1] = '\0';
+}
+
+int task_explain(const Task *task, Diag *line) {
+        _cleanup_(buf_done) Buf journal = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        int r = read_journal(task, &journal);
+
+        /* The first: later ones come from cleaning up. */
+        for (char *rest = journal.data, *text; r == 0 && (text = strsep(&rest, "\n"));)
+                if (begins_with(text, "Error: ")) {
+                        drop_file_content(text);
+                        return diag_set(line, 0, "%.*s", LINE_MAX_BYTES, text);
+                }
+        return r > 0 ? -EIO : r;
+}
