@@ -105,6 +105,15 @@ class QuadletLife(QuadletTest):
         self.assert_fails(start({"early.container": container(image, "PodmanArgs=--retry=0", *environment)}), "cannot pull .*see Images in fleet.unit")
         start({"late.container": container(image, "Pull=never", "PodmanArgs=--pull=missing", *environment)}).ok()
 
+    def test_a_service_waits_for_the_alias_of_a_container(self):
+        """The container's file arrives later, since its service has to be generated."""
+        self.cluster.start({
+            "db.container": container(self.good, "[Install]", "Alias=sql.service"),
+            "app.service": "[Unit]\nRequires=sql.service\nAfter=sql.service\n" + service(fleet_lines=["MachineOf=db.container"]),
+        }).ok()
+        self.assertEqual(self.machines[0].show("sql.service", "Id"), "db.service")
+        self.assertEqual(len(containers(self.machines[0])), 1)
+
     def test_what_keeps_a_container_from_starting_is_told(self):
         start = self.cluster.start
         self.assert_fails(start({"typo.container": container(self.good, "Colour=red")}), "podman refuses it: .*Colour")
