@@ -33,7 +33,7 @@ static void judge_leader(Judge *judge, const CheckupView *view) {
 
 const char *judge_remedy_unmoved(const CheckupView *view) {
         if (view->asked == 0 || (view->store_outcome == 0 && view->status.is_full))
-                return "mend the store first: the leader cannot write to it";
+                return "fix the store first: the leader cannot write to it";
         return "wait for agent_ttl, then look at journalctl -u fleet on the leader's machine";
 }
 

@@ -147,7 +147,7 @@ void judge_machines(Judge *judge, const CheckupView *view, HashNode *const *mach
 
         judge_begin(judge, "machines");
         if (view->asked == 0)
-                judge_find(judge, NULL, "mend the store first",
+                judge_find(judge, NULL, "fix the store first",
                            "the machines cannot be asked how they are: %s",
                            view->unasked ? view->unasked : "-");
         for (size_t i = 0; i < view->machines.n_nodes; i++) {

@@ -15,6 +15,6 @@ int kept_write(const Intent *intent, const char *path, Diag *diag);
 int kept_read(Intent *intent, Diag *diag);
 
 /* Have the units still the contents that the plan replaces, or brings? The intent has been compared
- * with the cluster. Also finds the files that they bring along, if those have moved. Returns 0, or
+ * with the cluster. Also finds their attached files, if those have moved. Returns 0, or
  * -ESTALE or -ENOMEM after printing what is wrong. */
 int kept_check(Intent *intent);
