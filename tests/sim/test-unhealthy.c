@@ -116,7 +116,7 @@ static void expect_unstarted(Sim *sim, const char *expected) {
         char letters[8] = "";
 
         rig_run_ms(&sim->rig, 1000);
-        for (char letter = 'a'; letter < 'h'; letter++)
+        for (int letter = 'a'; letter < 'h'; letter++)
                 if (says(sim, RECORD, name_of(letter)))
                         letters[strlen(letters)] = letter;
         ck_assert_str_eq(letters, expected);
