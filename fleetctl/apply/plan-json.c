@@ -43,8 +43,7 @@ static int append_difference(const Change *change, bool with_values, Buf *out) {
 
 /* The new content of a timer's service is for its next run. */
 static UnitChange effect_of(const Change *change) {
-        if (change->kind == CHANGE_RESTART ||
-            (change_only_differs(change) && change->workload == WORKLOAD_ON_DEMAND))
+        if (change_is_restart(change))
                 return UNIT_CHANGE_RESTART;
         return change->workload == WORKLOAD_TRIGGERED && change_keeps_running(change, true)
                        ? UNIT_CHANGE_NOTHING

@@ -110,6 +110,12 @@ static inline bool change_only_differs(const Change *change) {
                unit_desired(change->current) == change->desired;
 }
 
+/* Is it restarted with the content that the cluster has? An activated service that differs stays loaded. */
+static inline bool change_is_restart(const Change *change) {
+        return change->kind == CHANGE_RESTART ||
+               (change_only_differs(change) && change->workload == WORKLOAD_ON_DEMAND);
+}
+
 /* Has an interrupted swap stopped it? Only a swap unloads a unit with a request that awaits a verdict. */
 static inline bool change_is_swapped_out(const Change *change) {
         return change->kind == CHANGE_PRUNE && change->is_unconfirmed &&

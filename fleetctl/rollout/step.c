@@ -45,8 +45,7 @@ bool step_is_at_stake(const Step *step, const RolloutPolicy *policy) {
 
         if (change->predecessors.n_items > 0)
                 return true;
-        if (change->kind == CHANGE_RESTART ||
-            (change_only_differs(change) && change->workload == WORKLOAD_ON_DEMAND))
+        if (change_is_restart(change))
                 return health_is_up(step->health);
         if (change->kind != CHANGE_CONTENT ||
             (change->difference == UNIT_CHANGE_NOTHING && !change->may_move))

@@ -163,7 +163,7 @@ static bool is_about_unit(const char *line) {
         return name && unit_name_check(name, NULL) == 0;
 }
 
-/* A value with a newline in it goes on in the next lines: `in_value` says that these may follow. */
+/* A value with a newline in it continues on the next lines: `in_value` says that these may follow. */
 static int append_line(const char *line, bool *in_value, Buf *out) {
         const char *message = find_message(line), *command = strstr(line, ": Command ");
 
