@@ -18,6 +18,22 @@
 
 typedef struct Agent Agent;
 
+/* What has become of the copy of the schedule on disk (docs/boot.md). */
+typedef enum AgentCopyEvent {
+        AGENT_COPY_USED,    /* it is valid, and units are about to start from it */
+        AGENT_COPY_IGNORED, /* it was needed, but is missing, damaged, foreign or too old */
+        AGENT_COPY_DELETED, /* it is being deleted: the machine leaves, or was removed */
+} AgentCopyEvent;
+
+/* When units start from that copy. */
+typedef struct AgentBootRules {
+        /* Words that identify the cluster, with spaces between them. A copy that shares none of them is
+         * foreign. */
+        const char *cluster;
+        uint64_t wait_us;    /* for the store, from agent_start() */
+        uint64_t max_age_us; /* of the copy's last contact with the store; 0 = no limit */
+} AgentBootRules;
+
 /* Options. Strings are copied. */
 typedef struct AgentOptions {
         const char *machine;         /* machine ID */
@@ -35,6 +51,12 @@ typedef struct AgentOptions {
          * machine. NULL = refusals are not published. */
         void (*on_refused)(void *userdata);
         void (*on_units_changed)(void *userdata); /* agent_knows_down() may differ; or NULL */
+        struct AgentDisk *disk; /* borrowed; NULL = no copy of the schedule is kept */
+        AgentBootRules boot;    /* with a disk */
+        /* Append a text that is kept along with the copy. Runs in a task of the disk. Or NULL. */
+        int (*pack_extra)(Buf *out, void *userdata);
+        /* `extra` is that text for AGENT_COPY_USED, else empty; borrowed. Or NULL. */
+        void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
         void *userdata;
 } AgentOptions;
 
