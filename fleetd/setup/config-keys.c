@@ -177,6 +177,23 @@ const ConfigKey config_keys[] = {
           .initial = "60s",
           .help = "How long systemctl stop fleet waits for other machines to start the units of\n"
                   "this one. Then it stops them here in any case. 0: do not wait." },
+        { .name = "keep_schedule",
+          .parse = config_value_bool,
+          .offset = offsetof(Config, keep_schedule),
+          .kind = KIND_BOOL,
+          .needs_restart = true,
+          .initial = "false",
+          .help = "Keep this machine's units in /var/lib/fleet/schedule, and start them from "
+                  "there\n"
+                  "if the store cannot be reached within agent_ttl after a boot. fleetd init and\n"
+                  "fleetd join set this." },
+        { .name = "schedule_max_age",
+          .parse = config_value_age,
+          .offset = offsetof(Config, schedule_max_age_us),
+          .kind = KIND_UINT64,
+          .initial = "7d",
+          .help = "Start nothing from that file if this machine last reached the store longer ago\n"
+                  "than this: a number of days, or a duration such as 36h. 0: no limit." },
         { .name = "units_directory",
           .parse = config_value_path,
           .offset = offsetof(Config, units_directory),

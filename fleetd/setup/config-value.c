@@ -183,6 +183,23 @@ int config_value_duration(const char *text, void *target, Diag *diag) {
         return parse_duration(text, 0, "0", target, diag);
 }
 
+int config_value_age(const char *text, void *target, Diag *diag) {
+        const uint64_t day_us = (uint64_t)DAY_S * US_PER_S;
+        const size_t n_digits = strspn(text, "0123456789");
+        uint64_t us = 0;
+
+        if (n_digits > 0 && n_digits <= 4 && streq(text + n_digits, "d"))
+                us = strtoull(text, NULL, 10) * day_us;
+        else if (duration_parse(text, &us) < 0)
+                us = UINT64_MAX;
+        if (us > 3650 * day_us)
+                return diag_set(diag, -EINVAL,
+                                "\"%s\" is not an age such as 7d or 36h, from 0 to 3650d", text);
+
+        *(uint64_t *)target = us;
+        return 0;
+}
+
 int config_value_string(const char *text, void *target, Diag *diag) {
         (void)diag;
         return replace_string(target, text);
