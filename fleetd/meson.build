@@ -68,6 +68,7 @@ executable('fleet-env', 'quadlet/env.c',
   install: true,
   install_dir: guard_dir)
 
+subdir('backup')
 subdir('health')
 subdir('join')
 subdir('pki')

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The value of an entry is the ID of the key, a blank, and the ciphertext. That is bound to the file's
+ * name, which no secret can have, so no unit can be given one of these. */
+
+#include "fleetd/backup/authority.h"
+
+#include <dirent.h>
+#include <sys/stat.h>
+
+#include "fleetd/pki/machine.h"
+#include "lib/base/text.h"
+#include "lib/loop/cipher.h"
+#include "lib/pki/files.h"
+
+#define FOLDER "authority/"
+
+extern const CipherEngine fleet_cipher_engine;
+
+/* The caller frees the result. */
+static int run_job(const CipherJob *job, CipherResult **ret_result, Diag *diag) {
+        CipherResult *result = calloc(1, sizeof(*result) + CIPHER_DATA_MAX_BYTES + 1);
+        char path[PATH_MAX];
+        int r;
+
+        *ret_result = result;
+        if (!result)
+                return -ENOMEM;
+        r = fleet_cipher_engine.run(job, keyring_path(machine_directory(), path), result);
+        return r < 0 ? diag_set(diag, r, "cannot %s %s: %s",
+                                job->verb == CIPHER_ENCRYPT ? "encrypt" : "decrypt", job->name,
+                                result->why.message)
+                     : 0;
+}
+
+static bool is_file_name(const char *name) {
+        return *name && *name != '.' &&
+               !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_")];
+}
+
+static int write_file(BackupWriter *writer, const char *file, Diag *diag) {
+        _cleanup_(freep) char *name = text_format(FOLDER "%s", file), *value = NULL;
+        _cleanup_(pki_secret_freep) char *text = NULL;
+        _cleanup_(freep) CipherResult *result = NULL;
+        BackupEntry entry;
+        int r = name ? pki_file_read(machine_directory(), name, &text, diag) : -ENOMEM;
+
+        /* The first: the temporary file of a write. */
+        if (r == -ENOENT || r == -EISDIR)
+                return 0;
+        if (r < 0)
+                return r;
+        r = run_job(
+                &(CipherJob){ CIPHER_ENCRYPT, name, .input = text, .n_input_bytes = strlen(text) },
+                &result, diag);
+        if (r < 0)
+                return r;
+        value = text_format("%s %s", result->key, result->data);
+        if (!value)
+                return -ENOMEM;
+        entry = backup_entry(BACKUP_ENCRYPTED, name, value);
+        return backup_write_entry(writer, &entry, diag);
+}
+
+int backup_authority_write(BackupWriter *writer, Diag *diag) {
+        char path[PATH_MAX];
+        DIR *folder;
+        int r = 0;
+
+        (void)snprintf(path, sizeof(path), "%s/" FOLDER, machine_directory());
+        folder = opendir(path);
+        if (!folder)
+                return diag_set(diag, -errno, "cannot read %s: %s", path, strerror(errno));
+        for (const struct dirent *item; r == 0 && (item = readdir(folder));)
+                if (is_file_name(item->d_name))
+                        r = write_file(writer, item->d_name, diag);
+        (void)closedir(folder);
+        return r;
+}
+
+static int keep_text(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+        char **text = userdata;
+
+        *text = strndup(value, n_bytes);
+        return *text ? 0 : diag_set(diag, -ENOMEM, "out of memory");
+}
+
+int backup_authority_decrypt(const BackupEntry *entry, char **ret_name, char **ret_text,
+                             Diag *diag) {
+        _cleanup_(freep) char *name = strndup(entry->name, entry->n_name_bytes);
+        _cleanup_(freep) CipherResult *result = NULL;
+        char key[KEYRING_ID_BYTES] = "";
+        int r;
+
+        if (!name)
+                return -ENOMEM;
+        if (!begins_with(name, FOLDER) || !is_file_name(name + strlen(FOLDER)) ||
+            entry->n_value_bytes < sizeof(key))
+                return diag_set(diag, -EKEYREJECTED, "an encrypted file in the backup is damaged");
+        memcpy(key, entry->value, sizeof(key) - 1);
+        r = run_job(&(CipherJob){ CIPHER_DECRYPT, name, .key = key,
+                                  .input = entry->value + sizeof(key),
+                                  .n_input_bytes = entry->n_value_bytes - sizeof(key),
+                                  .use = keep_text, .userdata = ret_text },
+                    &result, diag);
+        if (r == 0)
+                *ret_name = TAKE(name);
+        return r;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The automatic backups on this machine: the folder "backups" in the state directory. A generation is
+ * named 20260131T030000Z.backup, so the newest sorts last. Other files there are left alone. Functions
+ * block, and return 0 or a negative errno with a message. */
+
+#include <limits.h>
+#include <stdint.h>
+
+#include "lib/backup/file.h"
+#include "lib/base/strlist.h"
+
+enum { BACKUP_FILE_NAME_BYTES = 24 }; /* with its NUL */
+
+/* The path of a file in the folder, or with "" that of the folder, in `room`. */
+const char *backup_folder_path(const char *name, char room[static PATH_MAX]);
+
+/* Is it the name of a generation? */
+bool backup_name_is_valid(const char *name);
+
+/* The name for a backup made now. It sorts after all of `names`, also if the clock was set back. */
+void backup_name_next(const StrList *names, uint64_t now_s,
+                      char ret_name[static BACKUP_FILE_NAME_BYTES]);
+
+/* Fill an empty list with the names of the generations, the oldest first. A missing folder has none. */
+int backup_folder_list(StrList *names, Diag *diag);
+
+/* Find the newest generation that is not damaged. -ENOENT if there is none. */
+int backup_folder_newest(char ret_path[static PATH_MAX], BackupHead *ret_head, Diag *diag);
+
+/* Make the folder, wait until no other process writes there, and remove what an interrupted one has left.
+ * Closing the descriptor ends the lock. */
+int backup_folder_lock(int *ret_fd, Diag *diag);
+
+/* Remove all generations but the newest `n_kept` sound ones. With 0, as when a machine leaves, all. */
+int backup_folder_prune(size_t n_kept, Diag *diag);

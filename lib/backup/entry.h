@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The entries of which a backup consists, in its file and in the pages of the API (docs/backups.md):
+ *
+ *     TYPE NAME_BYTES VALUE_BYTES \n NAME \n VALUE \n
+ *
+ * Pure, and without OpenSSL, so that fleetd can link it. */
+
+#include <stddef.h>
+
+#include "lib/base/buf.h"
+
+enum {
+        BACKUP_NAME_MAX_BYTES = 1024,
+        BACKUP_VALUE_MAX_BYTES = 16 * 1024 * 1024, /* ten times what etcd takes by default */
+        BACKUP_LINE_MAX_BYTES = 32,                /* the first one of an entry */
+        BACKUP_ENTRY_MAX_BYTES = BACKUP_LINE_MAX_BYTES + BACKUP_NAME_MAX_BYTES +
+                                 BACKUP_VALUE_MAX_BYTES + 2,
+};
+
+/* What an entry is. */
+typedef enum BackupType {
+        BACKUP_HEAD,      /* a fact about the backup */
+        BACKUP_RECORD,    /* a record without a lease; the name is its key, without the prefix */
+        BACKUP_MEMBER,    /* likewise the record machine/ID of a member. It is not to be restored */
+        BACKUP_ENCRYPTED, /* a file of the state directory (fleetd/backup/authority.h) */
+        BACKUP_END,       /* the checksum */
+        _BACKUP_TYPE_MAX,
+} BackupType;
+
+/* An entry. Both parts are borrowed bytes, which no NUL ends. */
+typedef struct BackupEntry {
+        BackupType type;
+        const char *name;
+        size_t n_name_bytes;
+        const char *value;
+        size_t n_value_bytes;
+} BackupEntry;
+
+/* An entry of two strings. */
+static inline BackupEntry backup_entry(BackupType type, const char *name, const char *value) {
+        return (BackupEntry){ type, name, strlen(name), value, strlen(value) };
+}
+
+/* Has it this type and name? */
+bool backup_entry_is(const BackupEntry *entry, BackupType type, const char *name);
+
+/* Append it. Returns 0, -EFBIG if a part is too long, or an error of buf_append(). */
+int backup_entry_encode(const BackupEntry *entry, Buf *out);
+
+/* Read the entry with which the bytes begin. `*ret_n_bytes` is its size. Returns 0; -EBADMSG; or -EAGAIN
+ * if the bytes end before it does, and then that size is the least that it can have. */
+int backup_entry_decode(const char *bytes, size_t n_bytes, BackupEntry *ret_entry,
+                        size_t *ret_n_bytes);

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The file of a backup (docs/backups.md): a line with the version of the format, entries, and a checksum.
+ * Only one entry is in memory at a time. Functions block, and return 0 or a negative errno with a
+ * message. */
+
+#include <stdio.h>
+
+#include "lib/backup/entry.h"
+#include "lib/base/diag.h"
+
+/* What a backup says of itself. */
+typedef struct BackupHead {
+        uint64_t at_s; /* when it was made, in seconds since 1970 */
+        uint64_t
+                revision; /* of the store plus its `origin`: no generation in the records is higher */
+        char prefix[257]; /* of the keys, with its slash */
+        size_t n_records; /* these three are counted */
+        size_t n_units;
+        size_t n_encrypted;
+} BackupHead;
+
+/* Take an entry into the head: count it, or note its fact. Unknown facts are ignored. Returns false if
+ * the fact is malformed. */
+bool backup_head_take(BackupHead *head, const BackupEntry *entry);
+
+/* ---- reading */
+
+/* Gets an entry, borrowed. Returns 0, or a negative errno that ends the reading. */
+typedef int (*BackupVisitFn)(const BackupEntry *entry, void *userdata, Diag *diag);
+
+/* Check the whole file, and fill the head. Only then, and if there is `visit`, call it for each record,
+ * member and encrypted file, in the file's order. -ENOEXEC if it is no such backup (it may be a copy of
+ * a built-in store); -EPROTONOSUPPORT for a later format; -EBADMSG if it is damaged or cut short. */
+int backup_read(const char *path, BackupHead *ret_head, BackupVisitFn visit, void *userdata,
+                Diag *diag);
+
+/* The same for an open file, which must be able to seek. `name` is for messages. */
+int backup_read_stream(FILE *file, const char *name, BackupHead *ret_head, BackupVisitFn visit,
+                       void *userdata, Diag *diag);
+
+/* ---- writing */
+
+typedef struct BackupWriter BackupWriter;
+
+/* Begin a file for its owner only, beside `path` and under a name with ".partial-" in it. */
+int backup_writer_new(BackupWriter **ret_writer, const char *path, Diag *diag);
+
+/* Free it, and remove the file unless it was committed. Takes NULL; returns NULL. */
+BackupWriter *backup_writer_free(BackupWriter *writer);
+DEFINE_CLEANUP(BackupWriter, backup_writer_free)
+
+/* Write the first line and the facts of the head. */
+int backup_write_head(BackupWriter *writer, const BackupHead *head, Diag *diag);
+
+/* Write an entry. */
+int backup_write_entry(BackupWriter *writer, const BackupEntry *entry, Diag *diag);
+
+/* Write the checksum. */
+int backup_write_end(BackupWriter *writer, Diag *diag);
+
+/* Instead of these three: write the next bytes of another backup's file. */
+int backup_write_bytes(BackupWriter *writer, const void *bytes, size_t n_bytes, Diag *diag);
+
+/* Wait for the disk, read the file back as backup_read() does, and give it its name in one step. -EEXIST
+ * if that is taken, unless `replaces`. */
+int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag);
