@@ -45,4 +45,4 @@ install_data('isolation.conf', install_dir: guard_dir)
 install_data('fleet.socket', 'fleet-authority.socket', 'fleet-boot.service', 'fleet-networks.service', install_dir: unitdir)
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
-install_data('fleet-host-names.service', install_dir: unitdir)
+install_data('fleet-host-names.service', 'fleet-etcd.service', install_dir: unitdir)

@@ -147,6 +147,9 @@ static const char *token_refusal(const TokenRecord *token, const KeyRequest *req
                 return "the invitation has already been used: ask an admin for a new one";
         if (now_s >= token->expires_s)
                 return "the token has expired: ask an admin for a new one";
+        if (request->is_for_store && !token->is_for_store)
+                return "the token admits no member of the store: make one with 'fleetctl "
+                       "create-token --store'";
         return NULL;
 }
 
@@ -206,6 +209,8 @@ static void issue_start(Api *api, HttpExchange *exchange, bool is_renewal) {
         issue->request = request;
         if (is_renewal && (request.token || !request.name))
                 api_call_error(&issue->call, 400, "a renewal needs \"name\", and has no \"token\"");
+        else if (is_renewal && request.is_for_store)
+                api_call_error(&issue->call, 400, "a renewal has no \"store\"");
         else if (!is_renewal && (!request.token || !request.hash))
                 api_call_error(&issue->call, 400, "a redemption needs \"token\" and \"hash\"");
         else

@@ -75,6 +75,12 @@ static int create_and_print(Cli *cli, TokenRequest request) {
                              "On the workstation, run:\n    fleetctl login %s %s\n",
                              request.token.name, role_to_string(request.token.role), date, address,
                              text);
+        else if (request.token.is_for_store)
+                (void)printf("The token works for any number of machines, until %s. Whoever has it "
+                             "is root on the cluster, and can get the authorities' keys.\n"
+                             "To add a member of the store, run there:\n"
+                             "    fleetd join --store %s %s\n",
+                             date, address, text);
         else
                 (void)printf("The token works for any number of machines, until %s. Whoever has it "
                              "is root on the cluster.\n"
@@ -93,7 +99,9 @@ static int run_invite(Cli *cli) {
 }
 
 static int run_create(Cli *cli) {
-        return create_and_print(cli, (TokenRequest){ .token.kind = HOLDER_MACHINE });
+        return create_and_print(cli,
+                                (TokenRequest){ .token = { .kind = HOLDER_MACHINE,
+                                                           .is_for_store = cli->options.store } });
 }
 
 static const Flag create_rows[] = {
@@ -114,8 +122,12 @@ static const Flag create_rows[] = {
           .offset = offsetof(Options, quiet),
           .kind = FLAG_BOOL,
           .letter = 'q' },
+        { .name = "store",
+          .help = "The token also admits members of the replicated store",
+          .offset = offsetof(Options, store),
+          .kind = FLAG_BOOL },
 };
-static const FlagTable invite_flags = { create_rows, ELEMENTSOF(create_rows) };
+static const FlagTable invite_flags = { create_rows, ELEMENTSOF(create_rows) - 1 };
 static const FlagTable create_flags = { create_rows + 1, ELEMENTSOF(create_rows) - 1 };
 
 const Command cmd_invite = {
@@ -135,7 +147,7 @@ const Command cmd_invite = {
 
 const Command cmd_create_token = {
         .name = "create-token",
-        .usage = "[--expires=TIME] [-q]",
+        .usage = "[--store] [--expires=TIME] [-q]",
         .summary = "Create a token with which machines join",
         .description = "Any number of machines can join with the token until it expires or\n"
                        "is revoked. It is shown only now. Whoever has it is root on the\n"
@@ -149,10 +161,12 @@ const Command cmd_create_token = {
 /* list-tokens */
 
 static int append_kind(Buf *cell, const void *row, const void *context) {
+        const TokenRecord *token = &((const TokenEntry *)row)->token;
+
         (void)context;
-        return buf_append_string(cell, ((const TokenEntry *)row)->token.kind == HOLDER_PERSON
-                                               ? "invitation"
-                                               : "join");
+        return buf_append_string(cell, token->kind == HOLDER_PERSON ? "invitation"
+                                       : token->is_for_store        ? "store"
+                                                                    : "join");
 }
 
 static int append_role(Buf *cell, const void *row, const void *context) {

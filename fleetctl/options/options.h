@@ -76,6 +76,7 @@ typedef struct Options {
         const char *token_file; /* or NULL */
         const char *key;        /* a fingerprint or a file, or NULL */
         bool quiet;             /* print only the token */
+        bool store;             /* the token also admits members of the store */
 
         /* status, journal, ssh */
         Count ssh_port;     /* SSH port of the machines */

@@ -133,6 +133,18 @@ static int exchange(const Client *client, const struct addrinfo *to, PkiMessage 
 
 /* ---- the reply */
 
+/* Each member of a replicated store signs certificates. */
+static int add_signers(PkiGrant *grant) {
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        int r = pki_message_get_all(&grant->reply, "member", &hosts);
+
+        for (size_t i = 0; r == 0 && i < hosts.n_items; i++)
+                r = pki_host_is_valid(hosts.items[i])
+                            ? pki_address_add(&grant->authorities, hosts.items[i], PKI_PORT)
+                            : -EBADMSG;
+        return r;
+}
+
 static int choose_hosts(PkiGrant *grant, const Server *server) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         const char *host = server->host;
@@ -144,6 +156,8 @@ static int choose_hosts(PkiGrant *grant, const Server *server) {
                 r = pki_host_is_valid(hosts.items[i])
                             ? pki_address_add(&grant->authorities, hosts.items[i], server->port)
                             : -EBADMSG;
+        if (r == 0)
+                r = add_signers(grant);
         if (hosts.n_items > 0 && !strlist_has(&hosts, host))
                 host = strlist_has(&hosts, server->address) ? server->address : hosts.items[0];
         grant->host = strdup(host);
@@ -292,6 +306,7 @@ static int client_prepare(Client *client) {
         pki_message_add(&client->message, "kind", pki_kind_name(request->kind));
         pki_message_add(&client->message, "machine", request->machine_id);
         pki_message_add(&client->message, "hostname", request->hostname);
+        pki_message_add(&client->message, "store", request->etcd_version);
         pki_message_add_all(&client->message, "address", request->addresses);
         if (request->token) {
                 pki_token_format(request->token, token);

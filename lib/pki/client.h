@@ -21,6 +21,7 @@ typedef struct PkiRequest {
         const StrList *addresses;   /* of a machine, numeric; the authority decides. May be NULL */
         uint64_t attempt_us;        /* the limit for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;      /* how long to try again after -EAGAIN; 0 = one round */
+        const char *etcd_version;   /* with a token, to become a member of the store; else NULL */
 } PkiRequest;
 
 /* What the authority gives. The strings belong to the grant; those that may not be NULL are checked. */
@@ -35,7 +36,7 @@ typedef struct PkiGrant {
         char *host; /* by which to reach the store and the API on the authority's machine: the one that was
                        asked, if that machine's certificate names it. IPv6 is without brackets */
         StrList authorities; /* where to renew, as HOST:PORT; first the one that has answered */
-        PkiMessage reply;    /* private */
+        PkiMessage reply;    /* also has the fields about the replicated store */
 } PkiGrant;
 
 /* Free the members. */

@@ -28,6 +28,7 @@ static const Field token_request_fields[] = {
         { "kind", offsetof(TokenRequest, token.kind), .ops = &holder_kind_ops },
         { "name", MEMBER(TokenRequest, token.name) },
         { "role", offsetof(TokenRequest, token.role), .ops = &role_ops },
+        { "store", MEMBER(TokenRequest, token.is_for_store) },
         { "ttl", MEMBER(TokenRequest, ttl_s) },
 };
 const Schema token_request_schema = { SCHEMA(TokenRequest, token_request_fields),
@@ -44,6 +45,7 @@ static const Field token_fields[] = {
         { "pin", MEMBER(TokenEntry, pin) },
         { "revoked", MEMBER(TokenEntry, token.is_revoked) },
         { "role", offsetof(TokenEntry, token.role), .ops = &role_ops },
+        { "store", MEMBER(TokenEntry, token.is_for_store) },
         { "usedBy", MEMBER(TokenEntry, token.used_by) },
 };
 const Schema token_entry_schema = { SCHEMA(TokenEntry, token_fields), "a token" };
@@ -119,6 +121,7 @@ static const Field key_request_fields[] = {
         { "hostname", MEMBER(KeyRequest, hostname) },
         { "kind", offsetof(KeyRequest, kind), .ops = &holder_kind_ops },
         { "name", MEMBER(KeyRequest, name) },
+        { "store", MEMBER(KeyRequest, is_for_store) },
         { "token", MEMBER(KeyRequest, token) },
 };
 const Schema key_request_schema = { SCHEMA(KeyRequest, key_request_fields),

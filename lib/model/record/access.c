@@ -112,6 +112,8 @@ int token_record_finish(void *value, Diag *diag) {
         if (token->kind == HOLDER_MACHINE)
                 return 0;
 
+        if (token->is_for_store)
+                return diag_set(diag, -EBADMSG, "only a join token can have \"store\"");
         if (!token->name || !person_name_is_valid(token->name))
                 return diag_set(diag, -EBADMSG,
                                 "\"name\" must have at most %d letters, digits and \"-_.@\", and "
@@ -131,6 +133,7 @@ static const Field token_fields[] = {
         { "name", MEMBER(TokenRecord, name) },
         { "revoked", MEMBER(TokenRecord, is_revoked) },
         { "role", offsetof(TokenRecord, role), .ops = &role_ops },
+        { "store", MEMBER(TokenRecord, is_for_store) },
         { "usedBy", MEMBER(TokenRecord, used_by) },
 };
 const Schema token_record_schema = { SCHEMA(TokenRecord, token_fields),

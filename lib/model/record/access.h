@@ -63,6 +63,7 @@ typedef struct TokenRecord {
         uint64_t created_s, expires_s;
         const char *used_by; /* fingerprint of the key that redeemed the invitation, or NULL */
         bool is_revoked;
+        bool is_for_store; /* a join token that also admits members of the replicated store */
 } TokenRecord;
 DECLARE_RECORD(TokenRecord, token_record)
 
