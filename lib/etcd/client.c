@@ -53,6 +53,9 @@ static void etcd_cancel(StoreRequest *request) {
         case ETCD_REQUEST_KEEP_ALIVE:
                 etcd_leases_cancel(request);
                 return;
+        case ETCD_REQUEST_SURVEY:
+                etcd_survey_cancel(request);
+                return;
         }
 }
 
@@ -75,6 +78,7 @@ static void etcd_close(Store *store) {
         EtcdStore *etcd = etcd_of(store);
 
         etcd_calls_close(etcd);
+        etcd_surveys_close(etcd);
         etcd_leases_close(etcd);
         etcd_watches_close(etcd);
         loop_defer(store->loop, &etcd->closing);
@@ -109,6 +113,7 @@ static const StoreVtable etcd_vtable = {
         .lease_revoke = etcd_calls_lease_revoke,
         .lease_query = etcd_calls_lease_query,
         .status = etcd_calls_status,
+        .members = etcd_survey_start,
         .compact = etcd_calls_compact,
         .push = etcd_push,
         .cancel = etcd_cancel,

@@ -8,11 +8,12 @@
  *     login.c               user, password and token
  *     calls.c               unary calls: ranges, transactions, grants, revocations, status
  *     leases.c              the keep-alive stream
+ *     survey.c              the list of members, and a short connection to each
  *     watches.c             the watch stream
  *
- * When the link is ready, it notifies the last three, which send whatever is waiting. When it is
- * lost, their calls end through the usual callbacks, and each part decides what waits for the next
- * member and what fails.
+ * When the link is ready, it notifies calls, leases and watches, which send whatever is waiting. When
+ * it is lost, their calls end through the usual callbacks, and each part decides what waits for the
+ * next member and what fails.
  */
 
 #include "lib/etcd/codec.h"
@@ -156,6 +157,7 @@ struct EtcdStore {
         EtcdLeases leases;
         EtcdWatches watches;
         EtcdWatches background;
+        List surveys; /* StoreRequest.node */
         LoopDeferred closing;
 };
 
@@ -211,6 +213,11 @@ void etcd_leases_on_denied(EtcdStore *etcd);
 void etcd_leases_restart(EtcdStore *etcd); /* to use a fresh token */
 void etcd_leases_close(EtcdStore *etcd);
 
+/* store_members(). */
+int etcd_survey_start(Store *store, StoreRequest *request, uint64_t timeout_us);
+void etcd_survey_cancel(StoreRequest *request);
+void etcd_surveys_close(EtcdStore *etcd);
+
 /* Watches. */
 int etcd_watches_start(StoreWatch *watch, StoreBytes key, StoreBytes end);
 void etcd_watches_stop(StoreWatch *watch);
@@ -224,4 +231,5 @@ void etcd_watches_close(EtcdStore *etcd);
 typedef enum EtcdRequestKind {
         ETCD_REQUEST_CALL,
         ETCD_REQUEST_KEEP_ALIVE,
+        ETCD_REQUEST_SURVEY,
 } EtcdRequestKind;

@@ -4,6 +4,7 @@ model = static_library('model', [
     'job-state.c',
     'level.c',
     'metadata.c',
+    'quorum.c',
     'readiness.c',
     'refusals.c',
     'restarts.c',

@@ -29,6 +29,8 @@ typedef struct StoreVtable {
                             uint64_t timeout_us);
         int (*lease_query)(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
         int (*status)(Store *store, StoreRequest *request, uint64_t timeout_us);
+        /* NULL if the store has no members. */
+        int (*members)(Store *store, StoreRequest *request, uint64_t timeout_us);
         /* NULL if the store compacts by itself. */
         int (*compact)(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us);
         void (*push)(Store *store);            /* see store_push(); NULL if nothing is gathered */

@@ -30,7 +30,7 @@ void store_space_note_end(Store *store, const StoreRequest *request, int status,
 
         if (status == STORE_E_NO_SPACE)
                 known->is_full = true;
-        else if (status == 0 && request->kind == STORE_KIND_STATUS)
+        else if (status == 0 && request->kind == STORE_KIND_STATUS && !reply->members)
                 *known = (StoreSpace){ .size_bytes = reply->status.size_bytes,
                                        .quota_bytes = store_status_quota(&reply->status),
                                        .is_full = reply->status.is_full };

@@ -32,6 +32,18 @@ typedef struct StoreStats {
         uint64_t n_connections;                      /* made so far */
 } StoreStats;
 
+enum { STORE_MEMBERS_MAX = 16 /* of store_members() */ };
+
+/* One of etcd's members, and what it has answered by itself. */
+typedef struct StoreMember {
+        const char *name;    /* "" if it has never started */
+        const char *url;     /* for clients or, if it has never started, for its peers */
+        const char *version; /* NULL = it does not answer */
+        bool is_learner;
+        bool is_leader;
+        bool is_current; /* it has all that the leader has committed; never set for a learner */
+} StoreMember;
+
 /* The condition of the store, as reported by the member to which we are connected. */
 typedef struct StoreStatus {
         const char *version;  /* of the store's program, e.g. "3.4.23"; "" = part of our program */

@@ -163,6 +163,15 @@ int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, Store
         return store_began(store, request, store->vtable->status(store, request, timeout_us));
 }
 
+int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done) {
+        int r = store->vtable->members ? store_begin(store, request, STORE_KIND_STATUS, done)
+                                       : -EOPNOTSUPP;
+
+        if (r < 0)
+                return r;
+        return store_began(store, request, store->vtable->members(store, request, timeout_us));
+}
+
 int store_compact(Store *store, StoreRequest *request, int64_t revision, uint64_t timeout_us,
                   StoreDone done) {
         int r = store->vtable->compact ? store_begin(store, request, STORE_KIND_COMPACT, done)

@@ -95,6 +95,8 @@ typedef struct StoreReply {
                                  granted */
         int64_t lease_left_s; /* lease_query: the time left, rounded down */
         StoreStatus status;   /* status */
+        const StoreMember *members; /* members; that reply has no revision */
+        size_t n_members;
 } StoreReply;
 
 /* Ends a request. `reply` is not NULL exactly when status is 0. */
@@ -199,6 +201,12 @@ int store_lease_query(Store *store, StoreRequest *request, int64_t lease, uint64
 /* Ask for the condition of the member to which we are connected. STORE_E_DENIED from releases of
  * etcd that answer only root. Returns as store_range(). */
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
+
+/* List etcd's members, and ask each of them, without credentials other than a certificate. Members that
+ * have not answered by the deadline, or have a name for an address, are reported as silent. Ends with 0,
+ * -ENOMEM, STORE_E_TOO_LARGE, or STORE_E_UNREACHABLE, at once if there is no connection. Returns as
+ * store_status(), or -EOPNOTSUPP. */
+int store_members(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done);
 
 /* Send this turn's requests now if possible, so that the store works while we do. */
 void store_push(Store *store);

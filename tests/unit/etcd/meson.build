@@ -3,7 +3,7 @@ etcd_fixture = static_library('etcd_fixture', 'fixture.c', etcd_proto[1],
   link_with: fake_server,
   include_directories: root)
 
-foreach name : ['answers', 'bounds', 'busy', 'client', 'codec', 'denied', 'endpoints', 'login', 'members', 'outcome', 'requests', 'watches']
+foreach name : ['answers', 'bounds', 'busy', 'client', 'codec', 'denied', 'endpoints', 'login', 'members', 'outcome', 'requests', 'survey', 'watches']
   test('etcd ' + name,
     executable('test-etcd-' + name, 'test-' + name + '.c', etcd_proto[1],
       dependencies: [unit_test, nghttp2, protobuf_c],

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/model/quorum.h"
+
+#include "lib/model/json/fields.h"
+
+/* ---- JSON */
+
+/* Arrays of characters, because a table of pointers would take private memory in every daemon. */
+typedef char Word[12];
+
+static const Word healths[_QUORUM_HEALTH_MAX] = { "down", "behind", "healthy" };
+static const Word absences[_QUORUM_ABSENCE_MAX] = { "", "reboot", "shutdown", "maintenance",
+                                                    "removal" };
+
+/* The index of a member's text, which is "" if absent; `unknown` for a word of a later version. */
+static int word_index(const json_t *object, const char *key, const Word *words, int n_words,
+                      int unknown) {
+        const char *text = json_string_value(json_object_get(object, key)) ?: "";
+
+        for (int i = 0; i < n_words; i++)
+                if (streq(words[i], text))
+                        return i;
+        return unknown;
+}
+
+static int states_read(const json_t *object, const char *key, void *value, Diag *diag) {
+        QuorumMember *member = value;
+
+        (void)diag;
+        member->health = (QuorumHealth)word_index(object, key, healths, _QUORUM_HEALTH_MAX,
+                                                  QUORUM_DOWN);
+        member->absence = (QuorumAbsence)word_index(object, "away", absences, _QUORUM_ABSENCE_MAX,
+                                                    QUORUM_STOPS);
+        return 0;
+}
+
+static void states_write(JsonOut *out, const char *key, const void *value) {
+        const QuorumMember *member = value;
+
+        if (member->absence != QUORUM_STAYS)
+                json_out_string(out, "away", absences[member->absence]);
+        json_out_string(out, key, healths[member->health]);
+}
+
+static const FieldOps states_ops = { states_read, states_write };
+
+static const Field member_fields[] = {
+        { "health", .ops = &states_ops },
+        { "hostname", MEMBER(QuorumMember, hostname) },
+        { "leader", MEMBER(QuorumMember, is_leader) },
+        { "learner", MEMBER(QuorumMember, is_learner) },
+        { "machine", MEMBER(QuorumMember, machine) },
+        { "url", MEMBER(QuorumMember, url) },
+        { "version", MEMBER(QuorumMember, version) },
+};
+static const Schema member_schema = { SCHEMA(QuorumMember, member_fields), "a member" };
+
+static const Field quorum_fields[] = {
+        { "members", MEMBER_ARRAY(Quorum, members, n_members), FIELD_ALWAYS,
+          .element = &member_schema },
+};
+const Schema quorum_schema = { SCHEMA(Quorum, quorum_fields) };
+
+/* ---- one member */
+
+const QuorumMember *quorum_find(const Quorum *quorum, const char *machine) {
+        for (size_t i = 0; i < quorum->n_members; i++)
+                if (quorum->members[i].machine && streq(quorum->members[i].machine, machine))
+                        return &quorum->members[i];
+        return NULL;
+}
+
+const char *quorum_member_name(const QuorumMember *member) {
+        return member->hostname ?: member->machine ?: member->url ?: "-";
+}
+
+const char *quorum_member_trouble(const QuorumMember *member) {
+        if (member->absence == QUORUM_REBOOTS)
+                return "is rebooting";
+        if (member->absence == QUORUM_REMOVED)
+                return "is being removed";
+        if (member->absence == QUORUM_MAINTAINED)
+                return "is being restarted or defragmented";
+        if (member->health == QUORUM_DOWN)
+                return "is down";
+        if (member->absence == QUORUM_STOPS)
+                return "may be shutting down";
+        if (member->is_learner)
+                return "is still a learner";
+        return member->health == QUORUM_BEHIND ? "has not caught up" : NULL;
+}
+
+/* ---- the rule */
+
+/* The members other than the one that goes. */
+typedef struct Others {
+        size_t n_voters;
+        size_t n_sure;               /* voters that can be relied on now */
+        size_t n_lost;               /* voters that are down, and not expected back */
+        const QuorumMember *awaited; /* one of those that are neither */
+        const QuorumMember *lost;
+} Others;
+
+/* A learner that runs may be promoted at any moment. That never costs the majority, unless it is about
+ * to go down: then it must be counted as a voter already. */
+static bool may_vote(const QuorumMember *member, bool goes_down) {
+        return !member->is_learner || (goes_down && member->health != QUORUM_DOWN);
+}
+
+static Others count_others(const Quorum *quorum, const QuorumMember *going, QuorumAction action) {
+        Others others = { 0 };
+
+        for (size_t i = 0; i < quorum->n_members; i++) {
+                const QuorumMember *member = &quorum->members[i];
+                QuorumAbsence absence = member->absence;
+
+                /* The removal itself is such maintenance, and waits for its turn. */
+                if (action == QUORUM_REMOVE && absence == QUORUM_MAINTAINED)
+                        absence = QUORUM_STAYS;
+                if (member == going || !may_vote(member, absence != QUORUM_STAYS))
+                        continue;
+
+                others.n_voters++;
+                if (absence == QUORUM_STAYS && member->health == QUORUM_HEALTHY) {
+                        others.n_sure++;
+                } else if (absence == QUORUM_STAYS && member->health == QUORUM_DOWN) {
+                        others.n_lost++;
+                        others.lost = member;
+                } else {
+                        others.awaited = member;
+                }
+        }
+        return others;
+}
+
+static QuorumVerdict refuse_as_too_few(const Others *others, QuorumAction action, Diag *diag) {
+        if (action == QUORUM_REMOVE)
+                (void)diag_set(diag, -EPERM,
+                               "it is the last member of the store, without which there is no "
+                               "cluster; add another one first, with 'fleetd join --store'");
+        else
+                (void)diag_set(diag, -EPERM,
+                               "it is %s of the store, which has no quorum without it; add members "
+                               "with 'fleetd join --store' until there are three, or accept the "
+                               "outage: drain it, and reboot it by hand",
+                               others->n_voters == 0 ? "the only member" : "one of two members");
+        return QUORUM_TOO_FEW;
+}
+
+QuorumVerdict quorum_decide(const Quorum *quorum, const char *machine, QuorumAction action,
+                            Diag *diag) {
+        const QuorumMember *going = quorum_find(quorum, machine);
+        size_t n_needed;
+        Others others;
+
+        if (!going || !may_vote(going, action == QUORUM_RESTART))
+                return QUORUM_SAFE;
+
+        others = count_others(quorum, going, action);
+        n_needed = (others.n_voters + (action == QUORUM_RESTART)) / 2 + 1;
+        if (others.n_sure >= n_needed)
+                return QUORUM_SAFE;
+        if (others.n_voters < n_needed)
+                return refuse_as_too_few(&others, action, diag);
+        if (others.awaited && others.n_voters - others.n_lost >= n_needed) {
+                (void)diag_set(
+                        diag, -EAGAIN, "the store needs it for its quorum while member %s %s",
+                        quorum_member_name(others.awaited), quorum_member_trouble(others.awaited));
+                return QUORUM_LATER;
+        }
+        (void)diag_set(diag, -EPERM,
+                       "the store would lose its quorum, because member %s is down; bring that one "
+                       "back first, or replace it with 'fleetctl remove' and 'fleetd join --store'",
+                       others.lost ? quorum_member_name(others.lost) : "-");
+        return QUORUM_DAMAGED;
+}
