@@ -190,10 +190,12 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 return;
 
         log_connection(daemon, is_connected, detail);
-        if (is_connected && daemon->membership)
+        if (is_connected && daemon->membership) {
+                membership_on_connected(daemon->membership);
                 daemon_renew_address(daemon);
-        else if (is_connected)
+        } else if (is_connected) {
                 r = join(daemon);
+        }
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot join the cluster: %s", strerror(-r));
                 daemon_close(daemon, DAEMON_EXIT_AGAIN);

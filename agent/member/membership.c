@@ -484,6 +484,10 @@ const char *membership_why_closed(const Membership *membership) {
         return membership->why_closed;
 }
 
+void membership_on_connected(Membership *membership) {
+        lease_renew_early(&membership->lease);
+}
+
 void membership_stop(Membership *membership) {
         membership->state = MEMBERSHIP_STOPPED;
         timer_clear(&membership->retry);

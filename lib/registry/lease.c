@@ -191,6 +191,11 @@ void lease_set_ttl(Lease *lease, int64_t ttl_s) {
                 lease_try_in(lease, 0);
 }
 
+void lease_renew_early(Lease *lease) {
+        if (lease->store && lease->is_proven && !store_request_is_pending(&lease->request))
+                lease_try_in(lease, 0);
+}
+
 void lease_renounce(Lease *lease) {
         lease->id = 0;
         lease->is_proven = lease->is_changing = false;

@@ -56,6 +56,9 @@ void lease_start(Lease *lease, Store *store, Loop *loop, int64_t ttl_s, int64_t 
  * afterwards. The owner has that long to move its records. */
 void lease_set_ttl(Lease *lease, int64_t ttl_s);
 
+/* Renew a held lease now, unless a request is pending. */
+void lease_renew_early(Lease *lease);
+
 /* Drop the held lease without telling the store, and get a new one. */
 void lease_renounce(Lease *lease);
 

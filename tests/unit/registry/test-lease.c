@@ -460,6 +460,26 @@ START_TEST(test_one_request_in_ten_is_lost) {
 }
 END_TEST
 
+START_TEST(test_renew_early) {
+        Fixture f;
+
+        set_up(&f);
+        start(&f, 0);
+        rig_run_ms(&f.rig, 3000);
+        expect_events(&f, "H");
+        lease_renew_early(&f.lease);
+        rig_run_ms(&f.rig, 1);
+        expect_events(&f, "K");
+        ck_assert_uint_eq(f.lease.valid_until_us, f.rig.env.now_us - US_PER_MS + TTL_S * US_PER_S);
+
+        lease_stop(&f.lease);
+        lease_renew_early(&f.lease);
+        rig_run_ms(&f.rig, 1);
+        expect_events(&f, "");
+        stop(&f);
+}
+END_TEST
+
 /* A stopped lease reports nothing more and expires by itself. Its own callback may stop it. */
 START_TEST(test_lease_stop) {
         for (int late = 0; late < 3; late++) {
@@ -505,6 +525,7 @@ int main(void) {
                 test_renounce_while_granting,
                 test_lease_cut_and_healed,
                 test_one_request_in_ten_is_lost,
+                test_renew_early,
                 test_lease_stop,
         };
 
