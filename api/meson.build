@@ -32,6 +32,7 @@ api = static_library('api', [
     'logs/logs.c',
     'logs/redact.c',
     'logs/wire.c',
+    'maintenance/cluster.c',
     'maintenance/evictions.c',
     'maintenance/operation-call.c',
     'maintenance/operation-list.c',

@@ -54,6 +54,9 @@ typedef struct ApiRoute {
         }
 
 static const ApiRoute routes[] = {
+        { "/cluster", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { api_cluster_get, ROLE_VIEW }) },
+        { "/cluster/", API_CLASS_OPERATIONS, METHODS([HTTP_PUT] = { api_cluster_put }),
+          .is_for_root = true },
         { "/discard", API_CLASS_ACCESS, METHODS([HTTP_POST] = { api_discard }),
           .is_for_root = true },
         { "/discovery", API_CLASS_DISCOVERY, METHODS([HTTP_GET] = { api_discovery, ROLE_VIEW }),

@@ -9,6 +9,8 @@
  *
  * Every request is checked against the table, so a change is in force at once. Connections to the API
  * are closed a moment later, so that an admin who revokes or demotes their own key gets the answer.
+ *
+ * On a machine that has joined by token, the record `cluster` takes the same way (members/follow.c).
  */
 
 #include <errno.h>
@@ -85,25 +87,35 @@ static int sync_path(const char *path) {
         return r;
 }
 
-/* Waits for the disk. */
-static int save(const KeyTable *table) {
-        _cleanup_(buf_done) Buf text = buf_make(KEY_TABLE_TEXT_MAX_BYTES);
+static int save_file(const char *name, const char *next_name, const Buf *text) {
         char directory[PATH_MAX], path[PATH_MAX], fresh[PATH_MAX];
-        int r = key_table_format(table, &text);
+        int r = state_path("", directory);
 
-        r = r ?: state_path("", directory);
-        r = r ?: state_path("keys", path);
-        r = r ?: state_path("keys.next", fresh);
-        r = r ?: file_write(fresh, text.data, text.n_bytes, 0600);
+        r = r ?: state_path(name, path);
+        r = r ?: state_path(next_name, fresh);
+        r = r ?: file_write(fresh, text->data, text->n_bytes, 0600);
         r = r ?: sync_path(fresh);
         if (r == 0 && rename(fresh, path) < 0)
                 r = -errno;
         return r ?: sync_path(directory);
 }
 
+/* Waits for the disk. */
+static int save(const Daemon *daemon) {
+        _cleanup_(buf_done) Buf keys = buf_make(KEY_TABLE_TEXT_MAX_BYTES),
+                                cluster = buf_make(RECORD_MAX_BYTES);
+        int r = key_table_format(&daemon->keys, &keys);
+
+        r = r ?: save_file("keys", "keys.next", &keys);
+        if (r < 0 || !daemon->is_cluster_current)
+                return r;
+        r = schema_append(&cluster_record_schema, &daemon->cluster, &cluster);
+        return r ?: save_file(CLUSTER_FILE, CLUSTER_FILE ".next", &cluster);
+}
+
 static void saver_run(int fd, void *userdata) {
         const KeyWatch *watch = userdata;
-        const int r = save(&watch->daemon->keys);
+        const int r = save(watch->daemon);
 
         if (write(fd, &r, sizeof(r)) < 0)
                 _exit(1);
@@ -258,8 +270,7 @@ static void on_reset(RegistryFollow *follow) {
         key_table_begin_list(&watch->daemon->keys);
 }
 
-static void on_record(RegistryFollow *follow, const Record *record) {
-        KeyWatch *watch = container_of(follow, KeyWatch, follow);
+static void on_key(KeyWatch *watch, const Record *record) {
         Daemon *daemon = watch->daemon;
         int r = key_table_apply(&daemon->keys, record->key.unit,
                                 record->is_deleted || record->is_bad ? NULL : &record->public_key,
@@ -279,6 +290,18 @@ static void on_record(RegistryFollow *follow, const Record *record) {
                 note_change(watch);
         if (watch->list == LIST_COMPLETE && (r > 0 || key_table_unstored(&daemon->keys)))
                 work_in(watch, 0);
+}
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        KeyWatch *watch = container_of(follow, KeyWatch, follow);
+
+        if (record->key.kind == RECORD_KEY) {
+                on_key(watch, record);
+        } else if (daemon_note_cluster(watch->daemon, record)) {
+                watch->is_unsaved = true;
+                if (watch->list == LIST_COMPLETE)
+                        work_in(watch, 0);
+        }
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
@@ -303,10 +326,13 @@ int daemon_start_keys(Daemon *daemon) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_synced = on_synced };
-        static const RegistryFollowKey all = { .key.kind = RECORD_KEY };
+        const RegistryFollowKey keys[] = { { .key.kind = RECORD_KEY },
+                                           { .key.kind = RECORD_CLUSTER } };
+        const bool has_joined = daemon_has_joined(daemon->config);
         KeyWatch *watch;
 
-        if (!*daemon->config->api_listen && !(daemon->serve && *daemon->config->store_cafile))
+        if (!has_joined && !*daemon->config->api_listen &&
+            !(daemon->serve && *daemon->config->store_cafile))
                 return 0;
 
         watch = daemon->key_watch = calloc(1, sizeof(*watch));
@@ -314,7 +340,8 @@ int daemon_start_keys(Daemon *daemon) {
                 return -ENOMEM;
         *watch = (KeyWatch){ .daemon = daemon, .expel.fn = on_expel, .work.fn = on_work };
         load(&daemon->keys);
-        return registry_follow_start(daemon->registry, &watch->follow, &all, 1, &fns);
+        return registry_follow_start(daemon->registry, &watch->follow, keys, has_joined ? 2 : 1,
+                                     &fns);
 }
 
 void daemon_stop_keys(Daemon *daemon) {
@@ -336,7 +363,7 @@ void daemon_save_keys(Daemon *daemon) {
                 return;
         watch->saver = child_free(watch->saver);
         watch->is_unsaved = false;
-        note_saved(watch, save(&daemon->keys));
+        note_saved(watch, save(daemon));
 }
 
 void daemon_free_keys(Daemon *daemon) {
@@ -366,7 +393,9 @@ bool daemon_has_authority(const Daemon *daemon) {
 }
 
 int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *pin = NULL, *text = NULL;
+        char directory[PATH_MAX];
         char *rest = NULL;
         int r = state_read("pki/pin", FINGERPRINT_BYTES + 1, &pin, NULL);
 
@@ -380,5 +409,8 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
         for (const char *word = strtok_r(text, " \t\n", &rest); r == 0 && word;
              word = strtok_r(NULL, " \t\n", &rest))
                 r = strlist_add(addresses, word);
+        if (r == 0 && state_path("", directory) == 0 &&
+            cluster_record_load(directory, &cluster, NULL) == 0)
+                r = cluster_record_authorities(&cluster, addresses);
         return r;
 }

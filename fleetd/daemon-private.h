@@ -82,8 +82,11 @@ struct Daemon {
         Builtin *sqlite; /* the store behind `store`; NULL with etcd */
         Serve *serve;    /* serves the built-in store to other machines, or NULL */
         void (*store_closed)(Store *store, void *userdata); /* see daemon_close_store() */
-        const char *store_name; /* static: "etcd" or "the built-in store" */
-        StrList found_servers;  /* URLs of etcd if none is configured */
+        const char *store_name;  /* static: "etcd" or "the built-in store" */
+        StrList found_servers;   /* URLs of etcd if none is configured */
+        StrList member_servers;  /* URLs that are used instead, if the store is replicated */
+        ClusterRecord cluster;   /* as last known; zeroed unless this machine has joined by token */
+        bool is_cluster_current; /* it has been read from the store since the start */
         Registry *registry;
         Host *host;
         HttpServer *http;
@@ -193,6 +196,21 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
  * failure, try again now. */
 void daemon_start_renewal(Daemon *daemon);
 
+/* Is `path` the certificate that `fleetd init` or `fleetd join` has installed? Does the configuration
+ * name it? */
+bool daemon_is_own_certificate(const char *path);
+bool daemon_has_joined(const Config *config);
+
+/* Read the copy of the record `cluster` from disk, before the store is made. Logs errors. */
+void daemon_load_cluster(Daemon *daemon);
+
+/* Take over that record from the store, and follow its members. Returns whether the copy has
+ * changed. */
+bool daemon_note_cluster(Daemon *daemon, const Record *record);
+
+/* Fill the empty list with the URLs to use, if the store is replicated. Returns 0 or -ENOMEM. */
+int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls);
+
 /* Is `path` the certificate that this daemon renews? */
 bool daemon_renews(const Daemon *daemon, const char *path);
 
@@ -210,8 +228,8 @@ int daemon_make_store(Daemon *daemon);
  * message, and then nothing changes. */
 int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag);
 
-/* The URLs of etcd: those of the configuration, or else those that were found. Borrowed from the
- * configuration or the daemon. */
+/* The URLs of etcd: those of its members, of the configuration, or else those that were found.
+ * Borrowed from the configuration or the daemon. */
 const StrList *daemon_servers(const Daemon *daemon, const Config *config);
 
 /* The disk under the built-in store; all 0 if this machine does not have it. */

@@ -5,7 +5,7 @@
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
 
-static bool is_from_authority(const char *path) {
+bool daemon_is_own_certificate(const char *path) {
         _cleanup_(state_done) State state = { 0 };
 
         return *path && state_init(&state, getenv("STATE_DIRECTORY")) == 0 &&
@@ -13,16 +13,18 @@ static bool is_from_authority(const char *path) {
                streq(path + strlen(state.directory), "/pki/machine.pem");
 }
 
+bool daemon_has_joined(const Config *config) {
+        return daemon_is_own_certificate(config->api_certfile) ||
+               daemon_is_own_certificate(config->etcd_certfile) ||
+               daemon_is_own_certificate(config->store_certfile);
+}
+
 bool daemon_renews(const Daemon *daemon, const char *path) {
-        return daemon->renewal && is_from_authority(path);
+        return daemon->renewal && daemon_is_own_certificate(path);
 }
 
 void daemon_start_renewal(Daemon *daemon) {
-        const Config *config = daemon->config;
-
-        if (daemon->is_closing ||
-            !(is_from_authority(config->api_certfile) || is_from_authority(config->etcd_certfile) ||
-              is_from_authority(config->store_certfile)))
+        if (daemon->is_closing || !daemon_has_joined(daemon->config))
                 daemon->renewal = renewal_free(daemon->renewal);
         else if (daemon->renewal)
                 renewal_retry(daemon->renewal);

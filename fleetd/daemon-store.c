@@ -73,8 +73,15 @@ static const char *or_null(const char *text) {
         return *text ? text : NULL;
 }
 
-const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
+static const StrList *servers_of(const Daemon *daemon, const Config *config,
+                                 const StrList *members) {
+        if (members->n_items > 0)
+                return members;
         return config->etcd_servers.n_items > 0 ? &config->etcd_servers : &daemon->found_servers;
+}
+
+const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
+        return servers_of(daemon, config, &daemon->member_servers);
 }
 
 /* The settings of a configuration for etcd; borrowed from it and from the daemon. */
@@ -106,6 +113,7 @@ static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
         int r;
 
         r = find_servers(daemon, choice);
+        r = r ?: daemon_member_servers(daemon, daemon->config, &daemon->member_servers);
         if (r < 0)
                 return r;
 
@@ -207,6 +215,7 @@ int daemon_make_store(Daemon *daemon) {
         if (r < 0)
                 return r;
 
+        daemon_load_cluster(daemon);
         choice = daemon_choose_store(daemon->config, &state, &remembered);
         r = choice.is_builtin ? make_builtin(daemon, &state, &choice) : make_etcd(daemon, &choice);
         if (r < 0)
@@ -219,11 +228,22 @@ int daemon_make_store(Daemon *daemon) {
         return 0;
 }
 
-int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
-        const StoreEtcdOptions options = etcd_options(daemon, next);
+static int configure_etcd(Daemon *daemon, const Config *next, Diag *diag) {
+        StoreEtcdOptions options = etcd_options(daemon, next);
+        StrList members = { 0 };
+        int r = daemon_member_servers(daemon, next, &members);
 
+        options.endpoints = servers_of(daemon, next, &members);
+        r = r ?: store_etcd_configure(daemon->store, &options, diag);
+        strlist_done(r < 0 ? &members : &daemon->member_servers);
+        if (r == 0)
+                daemon->member_servers = members;
+        return r;
+}
+
+int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
         if (!daemon->sqlite)
-                return store_etcd_configure(daemon->store, &options, diag);
+                return configure_etcd(daemon, next, diag);
         if (next->etcd_servers.n_items > 0 && next->store == STORE_MODE_AUTO)
                 log_line(LOG_WARNING, "etcd_servers is configured now; this machine uses it, and "
                                       "leaves its built-in store, when fleet is restarted");
@@ -255,4 +275,6 @@ void daemon_free_store(Daemon *daemon) {
         daemon->store = store_free(daemon->store);
         daemon->sqlite = builtin_free(daemon->sqlite);
         strlist_done(&daemon->found_servers);
+        strlist_done(&daemon->member_servers);
+        cluster_record_done(&daemon->cluster);
 }

@@ -2,6 +2,7 @@
 pki_parts = static_library('pki-parts',
   'applicant.c',
   'authority.c',
+  'cluster.c',
   'local.c',
   'machine.c',
   'renew.c',

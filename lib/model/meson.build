@@ -25,6 +25,7 @@ model = static_library('model', [
     'json/plain.c',
     'json/schema.c',
     'record/access.c',
+    'record/cluster.c',
     'record/operation.c',
     'record/record.c',
     'record/secret.c',

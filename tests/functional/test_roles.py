@@ -47,6 +47,7 @@ ROUTES = [
     ("admin", "PATCH", "/secrets/none", {"replaces": 2, "version": 1}, 404),
     ("admin", "POST", "/secrets/none", {}, 204),
     ("admin", "DELETE", "/secrets/none", None, 204),
+    ("view", "GET", "/cluster", None, 200),
     ("view", "GET", "/drains", None, 200),
     ("view", "GET", "/drains/0123", None, 204),
     ("operate", "PUT", "/drains/0123", None, 409),
@@ -186,12 +187,13 @@ class Roles(LockedTest):
         table = re.search(r"routes\[\] = \{(.*?)\n\};", (TOP / "api/routes.c").read_text(), re.S)[1]
         routes = {(method, row.partition('"')[0]) for row in table.split('{ "')[1:] for method in re.findall(r"\[HTTP_(\w+)\]", row)}
         self.assertIn(("DELETE", "/units/"), routes)
-        self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("POST", path) for path in FOR_ROOT})
+        self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), *(("POST", path) for path in FOR_ROOT)})
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
         self.assertEqual(set(commands), {row[1].split()[0] for row in COMMANDS + FRUITLESS})
 
     def test_every_route_against_every_role(self):
         self.assertEqual([self.api_as("anna", "POST", V1 + path, {})[0] for path in FOR_ROOT], [403] * len(FOR_ROOT))
+        self.assertEqual(self.api_as("anna", "PUT", V1 + "/cluster/0", {})[0], 403)
         rows = [(needed, method, V1 + path, *rest) for needed, method, path, *rest in ROUTES]
         for needed, method, path, body, expected in [*rows, ("view", "GET", "/metrics", None, 200), ("admin", "DELETE", "/v1-alpha/units/echo@.service", None, 204)]:
             self.assertEqual(self.api_as(None, method, path, body), (0, ""))

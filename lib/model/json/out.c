@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <string.h>
 
 #include "lib/unit/utf8.h"
@@ -180,4 +181,24 @@ void json_out_strings(JsonOut *out, const char *key, const StrList *strings) {
         for (size_t i = 0; i < strings->n_items; i++)
                 json_out_element(out, strings->items[i]);
         json_out_close(out, ']');
+}
+
+static int append_piece(const char *bytes, size_t n_bytes, void *userdata) {
+        append(userdata, bytes, n_bytes);
+        return 0;
+}
+
+void json_out_tree(JsonOut *out, const char *key, const struct json_t *value) {
+        json_out_key(out, key);
+        if (json_dump_callback(value, append_piece, out, JSON_COMPACT | JSON_ENCODE_ANY) < 0)
+                out->error = out->error ?: -ENOMEM;
+        out->needs_comma = true;
+}
+
+void json_out_members(JsonOut *out, const char *json) {
+        if (!json)
+                return;
+        separate(out);
+        append(out, json, strlen(json));
+        out->needs_comma = true;
 }

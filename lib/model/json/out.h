@@ -65,3 +65,11 @@ void json_out_metadata(JsonOut *out, const char *key, const Metadata *metadata);
 
 /* Write a member with an array of strings. */
 void json_out_strings(JsonOut *out, const char *key, const StrList *strings);
+
+struct json_t;
+
+/* Write a member whose value was parsed (in.h). */
+void json_out_tree(JsonOut *out, const char *key, const struct json_t *value);
+
+/* Write members that are JSON already; NULL = none. */
+void json_out_members(JsonOut *out, const char *json);

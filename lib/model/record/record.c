@@ -500,6 +500,7 @@ static bool is_verb(const char *text) {
 static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_DOCTOR] = { "checkup/ask", RECORD_IS_LOCAL, NULL, &doctor_record_schema },
         [RECORD_CLOSED] = { "closed", RECORD_IS_LOCAL, NULL, &closed_record_schema },
+        [RECORD_CLUSTER] = { "cluster", 0, NULL, &cluster_record_schema },
         [RECORD_CURRENT] = { "current/", 0, secret_name_is_valid, &current_record_schema },
         [RECORD_ENDPOINT] = { "endpoint/", RECORD_HAS_DNS_NAME | RECORD_HAS_MACHINE,
                               unit_name_is_valid, &endpoint_record_schema },

@@ -15,6 +15,7 @@
 #include "lib/model/job-state.h"
 #include "lib/model/metadata.h"
 #include "lib/model/record/access.h"
+#include "lib/model/record/cluster.h"
 #include "lib/model/record/operation.h"
 #include "lib/model/record/secret.h"
 #include "lib/model/record/unit.h"
@@ -345,6 +346,7 @@ DECLARE_RECORD(OriginRecord, origin_record)
 typedef enum RecordKind {
         RECORD_DOCTOR,    /* checkup/ask */
         RECORD_CLOSED,    /* closed */
+        RECORD_CLUSTER,   /* cluster */
         RECORD_CURRENT,   /* current/<name of a secret> */
         RECORD_ENDPOINT,  /* endpoint/<name>/<machine>/<unit> */
         RECORD_PAUSE,     /* engine/brake */
@@ -451,6 +453,7 @@ typedef struct Record {
                 ProgressRecord progress;
                 RebootRecord reboot;
                 ClosedRecord closed;
+                ClusterRecord cluster;
                 OriginRecord origin;
                 VersionsRecord versions;
                 SetRecord set;

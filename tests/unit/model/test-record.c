@@ -176,6 +176,16 @@ static const Row rows[] = {
         { RECORD_METADATA, "{}", NULL, NULL },
         { RECORD_CLOSED, "{\"why\":\"moved\"}", NULL, NULL },
         { RECORD_CLOSED, "{}", NULL, "\"why\" is missing or empty" },
+        { RECORD_CLUSTER, "{\"epoch\":0}", NULL, NULL },
+        { RECORD_CLUSTER,
+          "{\"backup\":{\"at\":7,\"copies\":[\"b\"],\"machine\":\"a\"},\"busy\":\"a\",\"epoch\":2,"
+          "\"members\":[{\"hostname\":\"m1\",\"machine\":\"a\",\"url\":\"https://"
+          "[fd00::1]:4379\"}],"
+          "\"removed\":[\"c\"],\"later\":{\"x\":[1,\"y\"]},\"z\":true}",
+          NULL, NULL },
+        { RECORD_CLUSTER, "{\"backup\":[]}", NULL, "\"backup\" must be an object" },
+        { RECORD_CLUSTER, "{\"members\":[{\"machine\":\"a\",\"url\":\"http://a:1\"}]}", NULL,
+          "members[0]: \"url\" must be https://HOST:PORT" },
         { RECORD_ORIGIN, "{\"revision\":4711}", NULL, NULL },
         { RECORD_ORIGIN, "{\"revision\":9223372036854775807}", NULL,
           "\"revision\" is larger than any store's" },
