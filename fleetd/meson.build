@@ -70,6 +70,7 @@ executable('fleet-env', 'quadlet/env.c',
 
 subdir('backup')
 subdir('health')
+subdir('members')
 subdir('join')
 subdir('pki')
 
