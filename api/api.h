@@ -10,6 +10,7 @@
 #include "api/access.h"
 #include "lib/base/macro.h"
 #include "lib/http/server.h"
+#include "lib/model/dump.h"
 #include "lib/registry/registry.h"
 
 typedef struct Api Api;
@@ -35,15 +36,27 @@ typedef ApiObstacle (*ApiObstacleFn)(void *userdata);
  * machine knows them. Returns 0 or -ENOMEM. */
 typedef int (*ApiAuthorityFn)(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses);
 
+/* What this machine knows without the store. Strings are borrowed until the next turn of the loop. */
+typedef struct ApiLocal {
+        MachineRecord machine; /* its address, API, host name, version and facts */
+        char url[128];         /* room for machine.api */
+        DumpUnit *units;       /* owned array, sorted by name; not NULL */
+        size_t n_units;
+} ApiLocal;
+
 /* Options for api_new(). */
 typedef struct ApiOptions {
         uint16_t token_limit; /* entries of a page, >= 1 (compatibility.md 8) */
         ApiMetricsFn metrics; /* or NULL */
         void *metrics_userdata;
-        const char *machine;        /* ID of this machine; borrowed; NULL = unknown */
-        ApiReportFn report;         /* or NULL */
-        ApiObstacleFn obstacle;     /* or NULL */
-        void *report_userdata;      /* for both */
+        const char *machine;    /* ID of this machine; borrowed; NULL = unknown */
+        ApiReportFn report;     /* or NULL */
+        ApiObstacleFn obstacle; /* or NULL */
+        /* Fills a zeroed ApiLocal. Returns 0, -ENOMEM, or -EAGAIN without systemd. Or NULL. */
+        int (*local)(ApiLocal *ret_local, void *userdata);
+        int (*measure)(Usages *ret_usages,
+                       void *userdata); /* this machine's memory; with `local` */
+        void *report_userdata;          /* for these four */
         unsigned max_logs_requests; /* programs that run at a time for GET journal and GET status */
         bool has_user_manager;      /* units run in the user's systemd */
         const Access *access;       /* borrowed, and may change; NULL = as without access.conf */

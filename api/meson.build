@@ -45,6 +45,7 @@ api = static_library('api', [
     'secrets/remove.c',
     'secrets/set.c',
     'state/list.c',
+    'state/local.c',
     'state/one.c',
     'state/scan.c',
     'units/access.c',

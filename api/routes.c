@@ -19,6 +19,7 @@
 #include "api/keys/routes.h"
 #include "api/maintenance/operation-call.h"
 #include "api/secrets/call.h"
+#include "api/state/local.h"
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
 
@@ -76,6 +77,8 @@ static const ApiRoute routes[] = {
         { "/files/", API_CLASS_FILES, METHODS([HTTP_PUT] = { api_file_put, ROLE_ADMIN }) },
         { "/journal", API_CLASS_LOGS, METHODS([HTTP_GET] = { api_journal, ROLE_VIEW }) },
         { "/keys", API_CLASS_ACCESS, METHODS([HTTP_GET] = { api_keys_list, ROLE_VIEW }) },
+        { "/local/", API_CLASS_STATES, METHODS([HTTP_GET] = { api_local, ROLE_VIEW }),
+          .is_local = true },
         { "/machines", API_CLASS_MACHINES,
           METHODS([HTTP_GET] = { api_machines_list, ROLE_VIEW },
                   [HTTP_PATCH] = { api_machines_patch, ROLE_ADMIN }) },
@@ -298,7 +301,8 @@ bool api_route_is_local(const HttpExchange *exchange) {
         const char *rest = path_rest(http_exchange_path(exchange)), *name;
         const ApiRoute *route = rest ? route_find(rest, &name) : NULL;
 
-        return route && route->is_local;
+        return route && (route->is_local ||
+                         (route->class == API_CLASS_LOGS && api_local_is_asked(exchange)));
 }
 
 void api_route(Api *api, HttpExchange *exchange) {

@@ -143,7 +143,25 @@ static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {
         return daemon->membership ? membership_held_lease(daemon->membership) : 0;
 }
 
-static int on_measure(Usages *ret_usages, void *userdata) {
+int daemon_read_local(ApiLocal *ret_local, void *userdata) {
+        Daemon *daemon = userdata;
+        MachineRecord *machine = &ret_local->machine;
+
+        if (!host_is_ready(daemon->host))
+                return -EAGAIN;
+        /* Otherwise the address is chosen when the machine joins. */
+        if (!daemon->membership)
+                (void)daemon_find_address(daemon);
+        *machine = (MachineRecord){ .address = daemon_address(daemon),
+                                    .hostname = daemon->identity->hostname,
+                                    .version = FLEET_VERSION,
+                                    .facts = daemon->identity->facts };
+        if (address_api_url(daemon->config->api_listen, machine->address, ret_local->url))
+                machine->api = ret_local->url;
+        return agent_dump(daemon->agent, &ret_local->units, &ret_local->n_units);
+}
+
+int daemon_measure(Usages *ret_usages, void *userdata) {
         const Daemon *daemon = userdata;
 
         return agent_usages(daemon->agent, "/", daemon->config->systemd_user, ret_usages);
@@ -167,7 +185,7 @@ static void on_notified(void *userdata) {
 
 int daemon_start_doctor(Daemon *daemon) {
         const DoctorSource source = { .fill = on_doctor,
-                                      .measure = on_measure,
+                                      .measure = daemon_measure,
                                       .on_notify = on_notified,
                                       .userdata = daemon };
 

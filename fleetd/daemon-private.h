@@ -298,6 +298,10 @@ DaemonPhase daemon_phase(const Daemon *daemon);
 /* What keeps this machine out of the cluster although it reaches the store (ApiObstacleFn). */
 ApiObstacle daemon_obstacle(void *userdata);
 
+/* Describe this machine and its units, and measure their memory (ApiOptions.local and .measure). */
+int daemon_read_local(ApiLocal *ret_local, void *userdata);
+int daemon_measure(Usages *ret_usages, void *userdata);
+
 /* Report the state of this daemon (ApiReportFn). */
 void daemon_report(ReportRecord *ret_report, void *userdata);
 

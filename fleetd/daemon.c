@@ -310,6 +310,8 @@ static int make_api(Daemon *daemon) {
                 .machine = daemon->identity->machine,
                 .report = daemon_report,
                 .obstacle = daemon_obstacle,
+                .local = daemon_read_local,
+                .measure = daemon_measure,
                 .report_userdata = daemon,
                 .max_logs_requests = logs_requests_max(daemon),
                 .has_user_manager = daemon->config->systemd_user,

@@ -13,6 +13,7 @@
 #include "api/gate.h"
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
+#include "api/state/local.h"
 #include "lib/loop/program.h"
 
 enum {
@@ -156,6 +157,16 @@ static void on_assignments(ApiCall *call) {
                 reply_begin(logs);
 }
 
+static void ask_agent(LogsCall *logs) {
+        const int r = api_local_find_foreign(logs->call.api, &logs->query.units,
+                                             &logs->unscheduled);
+
+        if (r < 0)
+                api_local_fail(&logs->call, r);
+        else
+                on_assignments(&logs->call);
+}
+
 static void handle(Api *api, HttpExchange *exchange, LogsKind kind) {
         LogsCall *logs = api_call_new(sizeof(*logs), api, exchange, &logs_vtable);
         const char *here = api->options.machine;
@@ -179,6 +190,8 @@ static void handle(Api *api, HttpExchange *exchange, LogsKind kind) {
                 api_call_fail(&logs->call, r);
         else if (!here || (query->machine && !streq(query->machine, here)))
                 api_call_error(&logs->call, 421, "another machine answers at this address");
+        else if (api_local_is_asked(exchange))
+                ask_agent(logs);
         else
                 api_call_fetch(&logs->call, query->units.n_items, assignment_range, assignment_take,
                                on_assignments);

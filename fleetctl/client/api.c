@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/client/local.h"
 #include "lib/base/buf.h"
 #include "lib/base/text.h"
 #include "lib/model/record/versions.h"
@@ -235,6 +236,8 @@ static int api_get_units(Client *client, const StrList *names, Unit *ret_units, 
 }
 
 int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
+        if (client_is_local(client))
+                return local_get_units(&client->local, names, ret_units);
         return names->n_items == 0 ? 0 : client->vtable->get_units(client, names, ret_units, diag);
 }
 
@@ -399,8 +402,11 @@ int client_get_versions(Client *client, const char *unit, UnitVersions *ret_vers
 
 int client_retained(Client *client, PauseRecord *ret_retained, Diag *diag) {
         _cleanup_(client_call_done) ClientCall call = { "GET", "evictions" };
-        int r = client_call_send(client, &call, diag);
+        int r;
 
+        if (client_is_local(client))
+                return 0;
+        r = client_call_send(client, &call, diag);
         if (r < 0 || call.request.status == HTTP_STATUS_NOT_FOUND)
                 return r;
         r = api_reply_check(&call.request, diag);
@@ -415,8 +421,9 @@ int client_evict(Client *client, const char *machine, Diag *diag) {
 }
 
 int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
-        _cleanup_(client_call_done) ClientCall call = { "GET", "memory", .feature = FEATURE_MEMORY,
-                                                        .request.is_slow = true };
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", client_is_local(client) ? "local/memory" : "memory",
+                                    .feature = FEATURE_MEMORY, .request.is_slow = true };
         int r = client_call_run(client, &call, diag);
 
         if (r == 0)
@@ -443,6 +450,7 @@ Client *client_free(Client *client) {
                 return NULL;
         http_free(client->http);
         free(client->author);
+        page_done(&client->local);
         free(client);
         return NULL;
 }

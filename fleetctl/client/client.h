@@ -73,6 +73,7 @@ struct Client {
         Http *http;                 /* owned */
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
         char *author;               /* owned: the `by` of contents */
+        Page local;                 /* empty unless the client is local (local.h) */
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and

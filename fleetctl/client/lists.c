@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/local.h"
 #include "fleetctl/client/sort.h"
 #include "lib/base/array.h"
 #include "lib/unit/unit-name.h"
@@ -163,7 +164,8 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
                 .http = client->http, .collection = "state", .parameter = "unitName=", .value = unit
         };
 
-        return read_pages(&query, ret_page, diag);
+        return client_is_local(client) ? local_list(&client->local, LIST_STATES, unit, ret_page)
+                                       : read_pages(&query, ret_page, diag);
 }
 
 /* --- current states, for units that were listed with states=false (docs/api.md) --- */
@@ -362,8 +364,11 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
         Query query = { .http = client->http,
                         .collection = collections[kind],
                         .parameter = is_by_machine ? "machinePrefix=" : "unitPrefix=" };
-        int r = choose_prefixes(is_by_machine ? scope.machines : scope.units, &prefixes);
+        int r;
 
+        if (client_is_local(client))
+                return local_list(&client->local, kind, NULL, ret_page);
+        r = choose_prefixes(is_by_machine ? scope.machines : scope.units, &prefixes);
         for (size_t i = 0; r == 0 && !is_whole && i < prefixes.n_items; i++) {
                 _cleanup_(page_done) Page part = { 0 };
 

@@ -28,6 +28,7 @@ typedef struct Fetch {
         HttpStream stream;
         Http *http;          /* owned */
         const char *machine; /* borrowed */
+        bool is_local;       /* the machine is not to ask the store */
         LogsRequest logs;    /* of the current request */
         long status;         /* of its reply */
         Buf line;            /* of its reply */
@@ -48,9 +49,11 @@ static void fetch_done(Fetch *fetch) {
         free_text(fetch->cursor);
 }
 
-static int make_path(const char *machine, const LogsRequest *logs, Buf *path) {
+static int make_path(const Fetch *fetch, Buf *path) {
+        const LogsRequest *logs = &fetch->logs;
         const char *const parameters[][2] = {
-                { "&machineID=", machine },
+                { "&machineID=", fetch->machine },
+                { "&local=", fetch->is_local ? "true" : NULL },
                 { "&lines=", logs->lines },
                 { "&since=", logs->since },
                 { "&after=", logs->after },
@@ -135,7 +138,7 @@ static int ask(Fetch *fetch) {
         HttpRequest request = { .method = "GET" };
         int r;
 
-        r = make_path(fetch->machine, &fetch->logs, &path);
+        r = make_path(fetch, &path);
         if (r == -ENOBUFS)
                 return diag_set(fetch->diag, r, "the request is longer than %d bytes",
                                 PATH_MAX_BYTES);
@@ -207,6 +210,7 @@ static int follow(Fetch *fetch, uint64_t resume_ms) {
 int logs_fetch(const Options *options, const char *machine, const LogsRequest *logs, Diag *diag) {
         _cleanup_(fetch_done) Fetch fetch = { .stream = { on_bytes, on_tick },
                                               .machine = machine,
+                                              .is_local = options->local,
                                               .logs = *logs,
                                               .line = buf_make(LINE_MAX_BYTES),
                                               .entry = buf_make(ENTRY_MAX_BYTES),

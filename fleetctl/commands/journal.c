@@ -56,6 +56,7 @@ static const Flag rows[] = {
           .kind = FLAG_STRING,
           .letter = 'o' },
         MACHINE_FLAG("MACHINE", "Only the journal of this machine"),
+        LOCAL_FLAG,
         SSH_PORT_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
@@ -63,7 +64,7 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_journal = {
         .name = "journal",
         .usage = "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] "
-                 "[--ssh-port=PORT] UNIT",
+                 "[--local] [--ssh-port=PORT] UNIT",
         .summary = "Show the journal of a unit, wherever it runs",
         .description = "Runs 'journalctl' on the machine of the unit: through that\n"
                        "machine's API if it has api_listen and you have a certificate, and\n"
@@ -75,6 +76,9 @@ const Command cmd_journal = {
                        "short-iso-precise, cat and json. The journals of one global unit\n"
                        "are shown machine by machine, or merged with -f. Units are read\n"
                        "where they are when the command starts.\n"
+                       "\n"
+                       "While the store is away, only the units of the machine that\n"
+                       "answers are found, as with --local.\n"
                        "\n"
                        "The exit code is that of journalctl, 1 for a unit that does not\n"
                        "exist or is on no machine, or 255 if there is no SSH connection.\n",

@@ -3,6 +3,7 @@
 /* list-units: lists the states that each machine's systemd reports, a row for each unit on each
  * machine. */
 
+#include "fleetctl/client/local.h"
 #include "fleetctl/commands/listing.h"
 
 static int append_hash(Buf *cell, const void *row, const void *context) {
@@ -30,6 +31,14 @@ static const char *reason(const void *row, const char **ret_name) {
         return ((const UnitState *)row)->why;
 }
 
+static int report_error(int error, const Diag *diag) {
+        (void)listing_report_units_error(error, diag);
+        if (client_may_lack_store(error, diag))
+                (void)cli_fail("Without the store, 'fleetctl list-units --local' shows the units "
+                               "of one machine.");
+        return EXIT_FAILED;
+}
+
 static int run(Cli *cli) {
         static const Listing listing = {
                 .kind = LIST_STATES,
@@ -38,7 +47,7 @@ static int run(Cli *cli) {
                 .machine_columns = { "machine" },
                 .init_filter = filter_init_units,
                 .reason = reason,
-                .report_error = listing_report_units_error,
+                .report_error = report_error,
         };
 
         return listing_run(cli, &listing);
@@ -56,6 +65,7 @@ static const Flag rows[] = {
           .offset = offsetof(Options, state),
           .kind = FLAG_STRING },
         LISTING_MACHINE_FLAG,
+        LOCAL_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
@@ -63,13 +73,16 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_list_units = {
         .name = "list-units",
         .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--machine=LIST] "
-                 "[UNIT...]",
+                 "[--local] [UNIT...]",
         .summary = "List the units that are on machines, with their states",
         .description = "Shows a row for each unit on each machine, with the state that\n"
                        "systemd reports there. Units that are on no machine are shown by\n"
                        "list-unit-files. UNIT restricts the list to units of that name, or\n"
                        "that match a pattern like 'web@*'. The columns reserved and used\n"
-                       "show memory, for which all machines are asked.\n",
+                       "show memory, for which all machines are asked.\n"
+                       "\n"
+                       "With --local, the machine that answers lists its own units, as it\n"
+                       "knows them at that moment. That works while the store is away.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .max_args = COMMAND_ARGS_ANY,

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/sort.h"
 #include "fleetctl/print/label.h"
@@ -318,6 +319,9 @@ int listing_run(Cli *cli, const Listing *listing) {
                           (!cli->options.no_legend && isatty(STDOUT_FILENO));
         run.fetched = kind_to_fetch(&run, &table);
 
+        r = cli->options.local ? client_go_local(cli->client, &diag) : 0;
+        if (r < 0)
+                return cli_fail_because("Error retrieving the units of the machine", r, &diag);
         r = machines_look_up(cli->client, &run.filter.machines, &diag);
         if (r == -ENXIO)
                 return cli_fail_usage(cli, r, &diag);

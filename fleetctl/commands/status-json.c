@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/units/resolve.h"
+#include "fleetctl/remote/remote.h"
 #include "lib/base/macro.h"
 #include "lib/unit/active-state.h"
 
@@ -38,10 +38,6 @@ static int status_read(Status *status, Client *client, Diag *diag) {
 
         if (r == 0)
                 r = machines_look_up(client, &status->machines, diag);
-        if (r == 0)
-                r = resolve_words(client, &status->cli->args, &status->resolved, diag);
-        if (r == 0)
-                r = resolved_read_units(&status->resolved, client, diag);
         if (r < 0 || status->resolved.names.n_items == 0)
                 return r;
         return client_list(client, LIST_STATES, (ListScope){ .units = &status->resolved.names },
@@ -95,8 +91,8 @@ static int append_all(Status *status, Buf *out) {
         r = buf_append_string(out, "[");
         for (size_t i = 0; r == 0 && i < status->resolved.names.n_items; i++) {
                 if (!status->resolved.units[i].name) {
-                        status->code = cli_fail("Unit %s does not exist.",
-                                                status->resolved.names.items[i]);
+                        status->code = remote_fail_unknown(status->cli,
+                                                           status->resolved.names.items[i]);
                         continue;
                 }
                 r = buf_append_string(out, n++ > 0 ? "," : "");
@@ -112,7 +108,7 @@ int status_print_json(Cli *cli) {
         Diag diag = { 0 };
         int r;
 
-        if (cli_connect(cli) < 0)
+        if (remote_resolve(cli, true, &status.resolved) < 0)
                 return EXIT_FAILED;
 
         r = status_read(&status, cli->client, &diag);

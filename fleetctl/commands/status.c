@@ -15,6 +15,7 @@ static int run(Cli *cli) {
 
 static const Flag rows[] = {
         MACHINE_FLAG("MACHINE", "For global units, only this machine"),
+        LOCAL_FLAG,
         SSH_PORT_FLAG,
         OUTPUT_FLAG("table for systemctl's own, or json for what the "
                     "cluster knows, without asking systemctl"),
@@ -23,7 +24,7 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_status = {
         .name = "status",
-        .usage = "[--machine=MACHINE] [--ssh-port=PORT] [-o json] UNIT...",
+        .usage = "[--machine=MACHINE] [--local] [--ssh-port=PORT] [-o json] UNIT...",
         .summary = "Show what systemd reports about units, wherever they run",
         .description = "Runs 'systemctl status -l' on the machine of each unit: through\n"
                        "its API, locally or over SSH, as 'fleetctl journal' does. For a\n"
@@ -31,6 +32,9 @@ const Command cmd_status = {
                        "machine is printed before each output. For a unit that is on no\n"
                        "machine, the reason is shown. For a running container with a\n"
                        "health check, the last result follows.\n"
+                       "\n"
+                       "While the store is away, only the units of the machine that\n"
+                       "answers are found, as with --local.\n"
                        "\n"
                        "The exit code is that of systemctl (3 for a unit that is not\n"
                        "active), 1 for a unit that does not exist or is on no machine, or\n"

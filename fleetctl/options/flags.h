@@ -51,6 +51,12 @@ typedef struct FlagTable {
                 .name = "parallel", .metavar = "N", .fallback = (fallback_text),               \
                 .help = (help_text), .offset = offsetof(Options, parallel), .kind = FLAG_COUNT \
         }
+#define LOCAL_FLAG                                                                         \
+        {                                                                                  \
+                .name = "local",                                                           \
+                .help = "Only units on the machine that answers; works without the store", \
+                .offset = offsetof(Options, local), .kind = FLAG_BOOL                      \
+        }
 #define MACHINE_FLAG(metavar_text, help_text)                                      \
         {                                                                          \
                 .name = "machine", .metavar = (metavar_text), .help = (help_text), \

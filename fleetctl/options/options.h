@@ -86,6 +86,7 @@ typedef struct Options {
         const char *since;  /* a time for journalctl, or NULL */
         bool all;           /* run the command on all machines */
         bool follow;        /* keep printing new lines */
+        bool local;         /* only the machine that answers, without the store; list-units, too */
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
 

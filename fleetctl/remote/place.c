@@ -158,7 +158,7 @@ int places_of_unit(Cli *cli, const Unit *unit, Places *places) {
         if (r == 0 && is_global)
                 return add_reporting(cli, unit, places);
         if (r < 0 || !unit->machine_id || !unit->current_state ||
-            streq(unit->current_state, "inactive"))
+            (streq(unit->current_state, "inactive") && !cli->options.local))
                 return r;
 
         places->items = calloc(1, sizeof(Place));

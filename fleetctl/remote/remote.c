@@ -6,13 +6,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/resolve.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -22,6 +22,11 @@ static void print_heading(const Place *place, bool is_first) {
 
         if (label_append(&label, place->id, place->address, false) == 0)
                 (void)printf("%s==> %s <==\n", is_first ? "" : "\n", label.data);
+}
+
+int remote_fail_unknown(const Cli *cli, const char *name) {
+        return cli_fail("Unit %s %s.", name,
+                        cli->options.local ? "is not on that machine" : "does not exist");
 }
 
 static int fail_not_there(const Cli *cli, const LogsRequest *logs, const Unit *unit) {
@@ -64,7 +69,8 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
 
         if (places_of_unit(cli, unit, places) < 0 || found_is_global(unit, &is_global) < 0)
                 return EXIT_FAILED;
-        if (places->n_items == 0)
+        if (places->n_items == 0 || (cli->options.local && logs->kind == LOGS_STATUS &&
+                                     streq_optional(unit->current_state, "inactive")))
                 return fail_not_there(cli, logs, unit);
         if (places->n_items > 1 && logs->follows)
                 return journals_print(cli, logs, unit, 1, places);
@@ -99,7 +105,7 @@ static int run_units(Cli *cli, const LogsRequest *logs, const Resolved *resolved
                 int r;
 
                 if (!units[i].name)
-                        r = cli_fail("Unit %s does not exist.", resolved->names.items[i]);
+                        r = remote_fail_unknown(cli, resolved->names.items[i]);
                 else if (places_read(cli, &places) < 0)
                         return EXIT_FAILED;
                 else
@@ -123,7 +129,7 @@ static int merge_units(Cli *cli, const LogsRequest *logs, const Resolved *resolv
                 return EXIT_FAILED;
         for (size_t i = 0; i < resolved->names.n_items; i++) {
                 if (!units[i].name)
-                        code = cli_fail("Unit %s does not exist.", resolved->names.items[i]);
+                        code = remote_fail_unknown(cli, resolved->names.items[i]);
                 else if (!resolved->is_match[i] && places_of_unit(cli, &units[i], &places) == 0 &&
                          places.n_items == 0)
                         code = fail_not_there(cli, logs, &units[i]);
@@ -146,20 +152,52 @@ static void drop_templates(Resolved *resolved) {
                 }
 }
 
-int remote_run_all(Cli *cli, const LogsRequest *logs) {
-        _cleanup_(resolved_done) Resolved resolved = { 0 };
-        Diag diag = { 0 };
-        int r, code;
+static int read_units(Cli *cli, bool wants_templates, Resolved *ret_resolved, Diag *diag) {
+        const int r = resolve_words(cli->client, &cli->args, ret_resolved, diag);
 
-        if (cli_connect(cli) < 0)
-                return EXIT_FAILED;
-        r = resolve_words(cli->client, &cli->args, &resolved, &diag);
-        if (r == 0) {
-                drop_templates(&resolved);
-                r = resolved_read_units(&resolved, cli->client, &diag);
+        if (r == 0 && !wants_templates)
+                drop_templates(ret_resolved);
+        return r < 0 ? r : resolved_read_units(ret_resolved, cli->client, diag);
+}
+
+static void report_local(const Machine *machine, const Diag *cause) {
+        _cleanup_(buf_done) Buf label = buf_make(1024);
+
+        if (label_append(&label, machine->id, machine->primary_ip, false) == 0)
+                (void)cli_fail(
+                        "Looking only at the machine %s, since the cluster cannot be read: %s",
+                        label.data, cause->message);
+}
+
+int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
+        Diag diag = { 0 };
+        int r = cli_connect(cli);
+
+        if (r < 0)
+                return r;
+        if (cli->options.local)
+                r = client_go_local(cli->client, &diag);
+        if (r == 0)
+                r = read_units(cli, wants_templates, ret_resolved, &diag);
+        if (!cli->options.local && client_may_lack_store(r, &diag) &&
+            client_go_local(cli->client, &(Diag){ 0 }) == 0) {
+                report_local(cli->client->local.machines, &diag);
+                cli->options.local = true;
+                diag = (Diag){ 0 };
+                resolved_done(ret_resolved);
+                r = read_units(cli, wants_templates, ret_resolved, &diag);
         }
         if (r < 0)
-                return cli_fail_because("Error retrieving units", r, &diag);
+                (void)cli_fail_because("Error retrieving units", r, &diag);
+        return r;
+}
+
+int remote_run_all(Cli *cli, const LogsRequest *logs) {
+        _cleanup_(resolved_done) Resolved resolved = { 0 };
+        int r, code;
+
+        if (remote_resolve(cli, false, &resolved) < 0)
+                return EXIT_FAILED;
 
         code = is_merged(logs, resolved.names.n_items)
                        ? merge_units(cli, logs, &resolved, resolved.units)

@@ -4,6 +4,7 @@
 /* Shared by status and journal: read from each machine of each unit. */
 
 #include "fleetctl/cli.h"
+#include "fleetctl/units/resolve.h"
 #include "lib/model/entity/logs.h"
 
 /* The row of --ssh-port, for commands that connect to machines. */
@@ -13,6 +14,14 @@
                 .help = "SSH port of the machines; by default ssh's own choice, usually 22", \
                 .offset = offsetof(Options, ssh_port), .kind = FLAG_PORT                     \
         }
+
+/* Connect, and read the units that the arguments mean: with --local, or if the store is away, from the
+ * machine that answers alone. Unless `wants_templates`, a pattern means its instances. Returns 0, or a
+ * negative errno after printing the error. The caller calls resolved_done(), even after an error. */
+int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved);
+
+/* Report a name for which remote_resolve() has found no unit. Returns the exit code. */
+int remote_fail_unknown(const Cli *cli, const char *name);
 
 /* Print the output for `logs`, whose `units` are ignored, for every unit that the arguments mean.
  * Journals are merged if there are several units, or several machines to follow. Otherwise the units

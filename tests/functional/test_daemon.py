@@ -65,13 +65,17 @@ class Daemon(DaemonTest):
 
     def test_a_silent_store_stops_nothing(self):
         before = self.start_units()
+        unit, (home, _) = next(iter(before.items()))
         self.cluster.members[0].pause()
         try:
+            self.assertRegex(home.fleetctl("list-units", "--local", "--fields=unit,sub,reserved").ok(), rf"{unit}\s+running")
             # The first request during the silence gets an error from the daemon, before fleetctl times out.
             for machine, command in zip(self.machines, (("list-machines",), ("list-units",), ("cat", next(iter(before))))):
                 result = machine.fleetctl(*command)
                 self.assertNotEqual(result.rc, 0)
                 self.assertIn("fleet server unable to communicate with etcd", result.err)
+            self.assertIn("Active: active (running)", home.fleetctl("status", unit).ok())
+            self.assertIn("Started", home.fleetctl("journal", "--local", unit).ok())
             let_pass(2 * TTL_S)
             for name, (machine, pid) in before.items():
                 self.assertEqual(machine.main_pid(name), pid)

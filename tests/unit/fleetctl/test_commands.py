@@ -1337,7 +1337,8 @@ class Lists(CommandTest):
             self.cluster.refuse[("GET", "/fleet/v1/" + kind)] = unavailable
         cause = "googleapi: Error 503: fleet server unable to communicate with etcd; see: fleetctl doctor"
         soon = {"FLEETCTL_REQUEST_TIMEOUT": "1"}
-        self.check("list-units", err="Error retrieving list of units from repository: %s\n" % cause, code=1, **soon)
+        self.check("list-units", code=1, **soon, err="Error retrieving list of units from repository: %s\n"
+                   "Without the store, 'fleetctl list-units --local' shows the units of one machine.\n" % cause)
         self.check("list-unit-files", err="Error retrieving list of units from repository: %s\n" % cause, code=1, **soon)
         self.check("list-machines", code=1, **soon,
                    err="Error retrieving list of active machines from fleet API (%s)\nPossible issues:\n"

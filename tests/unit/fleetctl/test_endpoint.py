@@ -29,6 +29,7 @@ CHECK = "check --endpoint or FLEETCTL_ENDPOINT, and that fleetd listens there\n"
 CHECK_API = "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd\n"
 MAY_WAIT = ("fleetd there may be waiting for its store: check with 'systemctl status fleet', or wait longer with "
             "--request-timeout\n")
+LOCAL = "Without the store, 'fleetctl list-units --local' shows the units of one machine.\n"
 SCHEMES = "write unix:///PATH, http://HOST:PORT or https://HOST:PORT\n"
 
 
@@ -131,12 +132,13 @@ class Unreachable(EndpointTest):
                 ("https://127.0.0.1:%d" % port, 1.5, "it accepted the connection and said nothing within 1.35 s"),
                 ("unix://%s/silent.sock" % self.directory, 1, "it accepted the request and did not answer within 0.9 s"),
             ):
-                self.assertEqual(self.complaint(endpoint, "--request-timeout=%g" % seconds), TALK % endpoint + cause + "; " + MAY_WAIT)
+                self.assertEqual(self.complaint(endpoint, "--request-timeout=%g" % seconds),
+                                 TALK % endpoint + cause + "; " + MAY_WAIT + (LOCAL if "request" in cause else ""))
 
     def test_request_timeout(self):
         """fleetctl waits for nine tenths of the time-out and needs the rest for the message. The variable works like the flag."""
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["hang", "hang"]
-        err = TALK % self.stub.endpoint + "it accepted the request and did not answer within 0.9 s; " + MAY_WAIT
+        err = TALK % self.stub.endpoint + "it accepted the request and did not answer within 0.9 s; " + MAY_WAIT + LOCAL
         self.check("list-units --request-timeout=1", err=err, code=1)
         self.check("list-units", err=err, code=1, FLEETCTL_REQUEST_TIMEOUT="1")
 
@@ -395,7 +397,7 @@ class Retries(CommandTest):
     def test_the_answer_is_the_last_one(self):
         """If the API answers 503 until the time is up, its message is quoted, even if it is silent at the end."""
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["503", "hang"]
-        self.check("list-units --request-timeout=3", err=LIST + UNAVAILABLE + "\n", code=1)
+        self.check("list-units --request-timeout=3", err=LIST + UNAVAILABLE + "\n" + LOCAL, code=1)
 
     def test_a_person_is_told(self):
         self.cluster.trouble[("GET", "/fleet/v1/state")] = ["503", "503", "503"]
