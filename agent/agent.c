@@ -11,7 +11,8 @@
  * once, and the host's view is complete: a machine that is kept out because another has its ID must
  * not run what is scheduled to that one. While the schedule is being listed again, or the store is
  * unreachable, the last known assignments stay valid: a unit loses its assignment only when a complete
- * list lacks it or the watch reports its deletion.
+ * list lacks it or the watch reports its deletion. Only a boot without the store takes them from
+ * elsewhere (boot/boot.c).
  */
 
 #include "agent/agent.h"
@@ -20,6 +21,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "agent/boot/boot.h"
 #include "agent/core/state.h"
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
@@ -57,17 +59,22 @@ static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *assignment) {
         }
 }
 
+/* Is this the first that this run of the daemon learns of the unit's request? */
+static bool is_first_sight(const AgentUnit *unit) {
+        return !unit->agent->was_synced && !unit->is_from_copy;
+}
+
 /* Replaces the unit's assignment, and resets what depended on the old one, which the caller frees. */
 static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
         /* At startup, an earlier run's report says which restarts were done. Without one, count
          * the unit as restarted: otherwise a healthy unit would be restarted just because a lease
          * ended. */
-        if (!unit->agent->was_synced)
+        if (is_first_sight(unit))
                 unit->restarted = unit->is_adopted && unit->done_generation > 0
                                           ? unit->done_generation
                                           : assignment.restart;
         /* An earlier run may have ended between the load and the restart. */
-        if (!unit->agent->was_synced)
+        if (is_first_sight(unit))
                 unit->may_run_old = assignment.starts_once &&
                                     unit->done_generation != assignment.generation;
         unit->was_stopped &= assignment.generation == unit->assignment.generation;
@@ -81,7 +88,7 @@ static void compare_with_state(AgentUnit *unit, const Record *record) {
 
         /* The assignment may return with the same request, which must then be carried out again. If
          * that happened while no daemon ran here, the state is older than the assignment. */
-        if (record->is_deleted || (!unit->agent->was_synced && is_newer))
+        if (record->is_deleted || (is_first_sight(unit) && is_newer))
                 unit->done_generation = 0;
         /* Write the state again even if it is unchanged, so that the next run does not find it
          * older than the assignment. */
@@ -154,6 +161,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Agent *agent = container_of(follow, Agent, follow);
         AgentUnit *unit;
 
+        agent_boot_end(agent);
         if (record->is_deleted && !hash_map_get(&agent->units, record->key.unit))
                 return;
 
@@ -191,6 +199,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
 
         log_line(LOG_DEBUG, "Schedule of this machine complete at revision %lld",
                  (long long)revision);
+        agent_boot_end(agent);
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 if (unit->is_listed || agent_is_needed_template(unit))
                         continue;
@@ -336,6 +345,7 @@ void agent_close(Agent *agent, void (*closed)(Agent *agent, void *userdata), voi
         agent->is_closing = true;
         agent->closed = closed;
         agent->closed_userdata = userdata;
+        agent_boot_close(agent);
         agent_flush_states(agent, on_flushed);
 }
 
@@ -379,7 +389,8 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .layout = layout,
         };
         store_scope_bind(&agent->scope, &agent->write.request);
-        if (take_options(agent, options) < 0)
+        if (take_options(agent, options) < 0 ||
+            agent_boot_new(agent, options, agent_set_assignment) < 0)
                 return -ENOMEM;
 
         *ret_agent = TAKE(agent);
@@ -396,6 +407,7 @@ int agent_start(Agent *agent) {
                 return r;
 
         loop_hook_add(agent->loop, &agent->hook);
+        agent_boot_start(agent);
         return host_start(agent->host, &listener);
 }
 
@@ -405,6 +417,7 @@ Agent *agent_free(Agent *agent) {
 
         FOREACH_IN_MAP_SAFE (AgentUnit, unit, &agent->units, node)
                 agent_unit_free(unit);
+        agent_boot_free(agent);
         hash_map_done(&agent->units);
         hash_map_done(&agent->files);
         registry_write_clear(&agent->write);

@@ -108,6 +108,18 @@ void agent_set_alone_from(Agent *agent, uint64_t until_us);
  * it. */
 void agent_set_valid_until(Agent *agent, uint64_t until_us, uint64_t ttl_us);
 
+/* Replace AgentOptions.boot. Returns 0 or -ENOMEM. */
+int agent_set_boot_rules(Agent *agent, const AgentBootRules *rules);
+
+/* Do the units run by the copy of the schedule, because the store has not answered since the boot? */
+bool agent_runs_from_copy(const Agent *agent);
+
+/* Have the copy written again soon, if one is kept. */
+void agent_copy_outdated(Agent *agent);
+
+/* This machine was removed from the cluster: delete the copy, and keep none. No unit is touched. */
+void agent_delete_copy(Agent *agent);
+
 /* The units that this machine refuses because it has its own of that name. Borrowed. */
 const Refusals *agent_refused(const Agent *agent);
 

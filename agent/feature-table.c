@@ -6,7 +6,10 @@
  * stopped or claimed for a start that is still deferred. The first feature that makes a unit wait
  * explains that in its report. And `update` sees what the rows above have concluded. */
 const AgentFeature *const agent_features[] = {
-        /* First: what follows must know whether Exclusive units may still run here. */
+        /* Its `update` keeps all others away from a unit that waits for the store. */
+        &boot_feature, /* boot/boot.c: keeps the schedule on disk, and boots from it */
+
+        /* Next: what follows must know whether Exclusive units may still run here. */
         &deadline_feature, /* units/exclusive.c: stops them before the lease can expire */
 
         /* Those that defer a step */

@@ -10,7 +10,8 @@
  *
  *   its unit --> (if there is none, its template) --> its file --> more names
  *
- * Steps that wait for the same content share one read.
+ * Steps that wait for the same content share one read. After a boot without the store, Agent.recall takes
+ * its place.
  */
 
 #include "agent/core/content.h"
@@ -33,6 +34,8 @@ typedef struct AgentFile {
         HashNode node; /* Agent.files, by key */
         Agent *agent;  /* back pointer */
         RegistryRead read;
+        LoopDeferred recall; /* in place of the read */
+        RecordKind kind;
         List waiters; /* AgentOp.file_node */
         char key[]; /* its hash; the name of a unit, whose record has that; or a secret's NAME/VERSION */
 } AgentFile;
@@ -199,6 +202,10 @@ static void content_take(AgentOp *op, int status, const Record *record) {
 
         if (op->unit->agent->is_closing)
                 agent_op_on_content(op, -ECANCELED, NULL);
+        else if (status == -ENOENT)
+                agent_op_on_content(op, HOST_E_LACK,
+                                    "the store cannot be reached, and the schedule on disk lacks a "
+                                    "file that it needs");
         else if (status != 0)
                 agent_op_on_content(op, status < 0 ? status : -EAGAIN, NULL);
         else if (op->secrets)
@@ -222,21 +229,31 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                 take_attached(op, record);
 }
 
-static void on_file(RegistryRead *read, int status, const RegistryPage *page) {
-        AgentFile *file = container_of(read, AgentFile, read);
-        Agent *agent = file->agent;
-        const Record *record = status == 0 && page->n_records > 0 ? &page->records[0] : NULL;
+static void file_end(AgentFile *file, int status, const Record *record) {
         ListNode *node;
 
-        if (status != 0 && status != -ECANCELED)
-                log_line(LOG_NOTICE, "Cannot fetch a unit file, trying again: %s",
-                         registry_outcome_to_string(status));
-
         if (file->node.key)
-                hash_map_remove(&agent->files, &file->node);
+                hash_map_remove(&file->agent->files, &file->node);
         while ((node = list_pop(&file->waiters)))
                 content_take(container_of(node, AgentOp, file_node), status, record);
         free(file);
+}
+
+static void on_file(RegistryRead *read, int status, const RegistryPage *page) {
+        if (status != 0 && status != -ECANCELED)
+                log_line(LOG_NOTICE, "Cannot fetch a unit file, trying again: %s",
+                         registry_outcome_to_string(status));
+        file_end(container_of(read, AgentFile, read), status,
+                 status == 0 && page->n_records > 0 ? &page->records[0] : NULL);
+}
+
+static void on_recall(LoopDeferred *deferred) {
+        AgentFile *file = container_of(deferred, AgentFile, recall);
+        const Agent *agent = file->agent;
+        Record record = { 0 };
+        int r = agent->recall ? agent->recall(agent, file->kind, file->key, &record) : -EAGAIN;
+
+        file_end(file, r, r == 0 && !record.is_deleted ? &record : NULL);
 }
 
 static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
@@ -260,7 +277,11 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
         file->agent = agent;
         memcpy(file->key, hash, strlen(hash) + 1);
         store_scope_bind(&agent->scope, &file->read.request);
-        if (registry_read(agent->registry, &file->read, &range, on_file) < 0) {
+        file->kind = kind;
+        file->recall.fn = on_recall;
+        if (agent->recall)
+                loop_defer(agent->loop, &file->recall);
+        else if (registry_read(agent->registry, &file->read, &range, on_file) < 0) {
                 free(file);
                 return NULL;
         }

@@ -119,7 +119,8 @@ void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {
 }
 
 bool agent_can_decide(const Agent *agent) {
-        return agent->was_synced && agent->was_member && host_is_ready(agent->host);
+        return ((agent->was_synced && agent->was_member) || agent->recall) &&
+               host_is_ready(agent->host);
 }
 
 bool agent_view_is_current(const Agent *agent) {

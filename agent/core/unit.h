@@ -120,6 +120,7 @@ struct AgentUnit {
         bool was_stopped : 1;    /* for the generation of its assignment */
         bool is_announced : 1;   /* the store may have its endpoint */
         bool sent_announced : 1; /* the report in flight writes its endpoint */
+        bool is_from_copy : 1;   /* it was brought up by the copy of the schedule on disk */
         bool may_run_old : 1;    /* a connection may have started it just before its file changed */
 };
 
@@ -171,6 +172,10 @@ struct Agent {
         uint64_t member_since_us; /* since when we are a member on this lease */
         bool was_synced;          /* the schedule was complete at least once */
         bool was_member;          /* there was a lease at least once, so the machine ID is ours */
+        /* Set while the copy of the schedule on disk stands in for the store: looks up a FILE, BLOB,
+         * UNIT or SECRET ("NAME/VERSION"). The record borrows, until the loop turns. Returns 0, or
+         * -ENOENT if the copy does not say. */
+        int (*recall)(const Agent *agent, RecordKind kind, const char *key, Record *ret_record);
 
         /* Reports (state.c) */
         List states_due;       /* units whose state may differ from the store */
@@ -224,7 +229,7 @@ void agent_retry_later(AgentUnit *unit);
 void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why);
 
 /* May decisions be made? Only once the schedule and the host's units are known, and the machine has
- * been a member. */
+ * been a member or runs from the copy on disk. */
 bool agent_can_decide(const Agent *agent);
 
 /* Is the machine a member, and is its schedule known at the revision at which it became one, or

@@ -109,7 +109,8 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .was_stopped = unit->was_stopped,
                 .may_run_old = unit->may_run_old && unit->assignment.starts_once,
         };
-        bool may_start = unit->agent->stay == AGENT_STAYS && agent_view_is_current(unit->agent);
+        bool may_start = unit->agent->stay == AGENT_STAYS &&
+                         (agent_view_is_current(unit->agent) || unit->agent->recall);
         AgentStep step;
 
         FOREACH_FEATURE (feature, unit->agent, describe)

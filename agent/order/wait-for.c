@@ -13,6 +13,10 @@
  *
  * systemd starts the units that a unit needs or activates, without asking. So a unit also waits for
  * what these wait for.
+ *
+ * After a boot without the store the gate is ALONE: it sees only this machine's units, and waits for
+ * others until the time is up. Content that would wait without limit does not get here
+ * (agent/boot/choose.h).
  */
 
 #include "lib/unit/wait-for.h"
@@ -29,13 +33,15 @@
 enum {
         LIMIT_US = WAIT_FOR_LIMIT_S * US_PER_S,
         PROGRESS_MAX_US = 5 * LIMIT_US, /* later progress does not extend a wait */
-        NEEDED_MAX = 32,                /* units whose option is inherited */
+        ALONE_POLL_US = 500 * US_PER_MS,
+        NEEDED_MAX = 32, /* units whose option is inherited */
 };
 
 typedef enum GatePhase {
         GATE_IDLE,
         GATE_READING,
         GATE_WAITING,
+        GATE_ALONE,
         GATE_PASSED,
 } GatePhase;
 
@@ -317,12 +323,74 @@ static void on_awaited(AwaitedSet *set) {
                 agent_mark_work(gate->unit);
 }
 
-/* Hooks */
-
 static bool is_waiting(const AgentUnit *unit) {
-        return gate_of(unit) &&
-               (gate_of(unit)->phase == GATE_READING || gate_of(unit)->phase == GATE_WAITING);
+        return gate_of(unit) && gate_of(unit)->phase != GATE_IDLE &&
+               gate_of(unit)->phase != GATE_PASSED;
 }
+
+/* ALONE */
+
+static int alone_begin(AgentUnit *unit) {
+        Gate *gate = gate_get(unit);
+
+        if (!gate)
+                return -ENOMEM;
+        if (read_names(unit, false, &gate->names) < 0) {
+                gate_leave(gate, GATE_IDLE);
+                return -ENOMEM;
+        }
+        gate->phase = GATE_ALONE;
+        gate->begun_us = gate->progress_us = loop_now_us(unit->agent->loop);
+        return 0;
+}
+
+static Readiness readiness_here(const Agent *agent, const char *name) {
+        Readiness readiness = READINESS_ABSENT;
+
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
+                if (!unit->is_from_copy || !wait_for_means(name, unit->name))
+                        continue;
+                if (unit->done_generation > 0 && !agent_knows_down(agent, unit->name))
+                        return READINESS_READY;
+                if (is_waiting(unit) || (unit->op && !unit->why))
+                        readiness = READINESS_STARTING;
+        }
+        return readiness;
+}
+
+static void alone_check(Gate *gate) {
+        const Agent *agent = gate->unit->agent;
+        const uint64_t now_us = loop_now_us(agent->loop);
+        Readiness worst = READINESS_READY;
+        char text[WAIT_FOR_TEXT_BYTES] = "";
+        const char *name = NULL;
+        bool is_overdue;
+
+        for (size_t i = 0; i < gate->names.n_items; i++) {
+                const Readiness readiness = readiness_here(agent, gate->names.items[i]);
+
+                if (readiness == READINESS_STARTING && now_us < gate->begun_us + PROGRESS_MAX_US)
+                        gate->progress_us = now_us;
+                if (readiness < worst) {
+                        worst = readiness;
+                        name = gate->names.items[i];
+                }
+        }
+        is_overdue = now_us >= gate->progress_us + LIMIT_US;
+        if (name)
+                wait_for_format(is_overdue ? WAIT_FOR_EXPIRED : WAIT_FOR_LIMITED, name, worst,
+                                text);
+        if (name && (is_overdue || !*gate->text))
+                log_unit(is_overdue ? LOG_WARNING : LOG_INFO, gate->unit->name, "%s %s",
+                         gate->unit->name, text);
+        gate_say(gate, text);
+        if (!name || is_overdue)
+                gate_leave(gate, GATE_PASSED);
+        else
+                timer_set_in(agent->loop, &gate->timer, ALONE_POLL_US);
+}
+
+/* Hooks */
 
 /* Does the step start the unit, or stop it for a start? A start of what runs only awaits the outcome. A
  * unit without the option has been stopped without waiting, so it must not stay down. */
@@ -342,12 +410,17 @@ static bool must_wait(const AgentUnit *unit, AgentStep step) {
 static AgentStep gate_pass(AgentUnit *unit, AgentStep step) {
         if (!must_wait(unit, step))
                 return step;
-        if ((!gate_of(unit) || gate_of(unit)->phase == GATE_IDLE) && gate_begin(unit) < 0) {
+        if (gate_of(unit) && gate_of(unit)->phase == GATE_ALONE && !unit->agent->recall)
+                gate_leave(gate_of(unit), GATE_IDLE);
+        if ((!gate_of(unit) || gate_of(unit)->phase == GATE_IDLE) &&
+            (unit->agent->recall ? alone_begin(unit) : gate_begin(unit)) < 0) {
                 agent_retry_later(unit);
                 return AGENT_STEP_DEFER;
         }
         if (gate_of(unit) && gate_of(unit)->phase == GATE_WAITING)
                 gate_check(gate_of(unit));
+        else if (gate_of(unit) && gate_of(unit)->phase == GATE_ALONE)
+                alone_check(gate_of(unit));
         return is_waiting(unit) ? AGENT_STEP_DEFER : step;
 }
 

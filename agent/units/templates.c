@@ -103,6 +103,16 @@ static void template_free(AgentUnit *unit) {
         unit->assignment.generation = 0;
 }
 
+static void template_recall(AgentTemplate *template) {
+        const Agent *agent = template->unit->agent;
+        Record record;
+
+        if (!agent->recall || agent->recall(agent, RECORD_UNIT, template->unit->name, &record) < 0)
+                return;
+        set_content(template, record.unit.file);
+        template->was_synced = true;
+}
+
 static int template_new(AgentUnit *unit) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
@@ -117,6 +127,8 @@ static int template_new(AgentUnit *unit) {
         r = registry_follow_start(unit->agent->registry, &template->follow, &key, 1, &fns);
         if (r < 0)
                 free(TAKE(template));
+        else
+                template_recall(template);
         state_of(unit)->template = template;
         return r;
 }

@@ -30,6 +30,7 @@ fuzz_targets = {
   'readout': [fleetctl_parts] + api_libraries,
   'record': [model, unit, base],
   'requirements': [model, unit, base],
+  'schedule': [agent, model, unit, base],
   'secret': [unit, base],
   'served': [serve, store, loop, base],
   'settings': [fleetctl_parts, model, unit, base],

@@ -1,0 +1,445 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: booting from the copy of the schedule (docs/boot.md). writer.h keeps the copy.
+ *
+ *   WAITING --no store in time--> READING --the copy is valid--> RUNNING
+ *    |  ^                            |                              |
+ *    |  +----------------------------|------the store answers-------+
+ *    +--the machine is a member--> OVER
+ *
+ * While RUNNING, the units have the assignments of the copy, and the usual steps bring them up, with
+ * Agent.recall in place of the store. Those that choose.h leaves out get no decision at all. So when the
+ * store returns, the agent is in the state of one that was cut off.
+ *
+ * A daemon that finds the lease of an earlier run has not booted, and its units are running. One that
+ * follows a run without a lease goes through all this again, and repeats no start: each leaves a
+ * symbolic link in the folder of requests, with its generation and boot.
+ */
+
+#include "agent/boot/boot.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/boot/choose.h"
+#include "agent/boot/writer.h"
+#include "agent/core/step.h"
+#include "agent/feature-table.h"
+#include "lib/base/log.h"
+#include "lib/unit/unit-name.h"
+
+enum {
+        BOOT_RETRY_US = US_PER_S,
+        NOTE_BYTES = 96,
+};
+
+typedef enum BootPhase {
+        BOOT_WAITING,
+        BOOT_READING,
+        BOOT_RUNNING,
+        BOOT_OVER,
+} BootPhase;
+
+typedef struct Boot {
+        Writer writer;
+        void (*assign)(AgentUnit *unit, const Record *record);
+        void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
+        uint64_t wait_us;
+        BootPhase phase;
+        LoopTimer timer; /* WAITING: set until the time is up */
+        AgentDiskTask task;
+        char *text; /* owned: the file, while RUNNING */
+        Copy copy;  /* of that text */
+} Boot;
+
+DEFINE_AGENT_STATE(boot_slot, Boot *, boot_feature)
+DEFINE_UNIT_STATE(verdict_of, uint8_t /* BootVerdict */, boot_feature)
+
+static Boot *boot_of(const Agent *agent) {
+        return *boot_slot(agent);
+}
+
+static void tell(const Boot *boot, AgentCopyEvent event, const char *extra) {
+        if (boot->on_copy)
+                boot->on_copy(event, extra, boot->writer.agent->userdata);
+}
+
+static void set_phase(Boot *boot, BootPhase phase) {
+        if (boot->phase == BOOT_READING)
+                boot->writer.disk->cancel(boot->writer.disk);
+        timer_clear(&boot->timer);
+        copy_done(&boot->copy);
+        free(TAKE(boot->text));
+        boot->writer.agent->recall = NULL;
+        boot->phase = phase;
+}
+
+static void wait_for_store(Boot *boot, uint64_t us) {
+        set_phase(boot, BOOT_WAITING);
+        timer_set_in(boot->writer.agent->loop, &boot->timer, us);
+}
+
+/* RUNNING */
+
+static bool note_format(const AgentUnit *unit, char ret_path[PATH_MAX], char ret_text[NOTE_BYTES]) {
+        const Agent *agent = unit->agent;
+
+        (void)snprintf(ret_text, NOTE_BYTES, "%" PRIu64 " %s", unit->assignment.generation,
+                       agent->boot_id ?: "");
+        return agent->requests_path &&
+               snprintf(ret_path, PATH_MAX, "%s/+%s", agent->requests_path, unit->name) < PATH_MAX;
+}
+
+static void note_start(const AgentUnit *unit) {
+        char path[PATH_MAX], text[NOTE_BYTES];
+
+        if (!note_format(unit, path, text))
+                return;
+        (void)mkdir(unit->agent->requests_path, 0700);
+        (void)unlink(path);
+        if (symlink(text, path) < 0)
+                log_unit(LOG_DEBUG, unit->name, "Cannot create %s", path);
+}
+
+static bool was_started(const AgentUnit *unit) {
+        char path[PATH_MAX], text[NOTE_BYTES], noted[NOTE_BYTES] = "";
+
+        return note_format(unit, path, text) && readlink(path, noted, sizeof(noted) - 1) > 0 &&
+               streq(noted, text);
+}
+
+static int recall(const Agent *agent, RecordKind kind, const char *key, Record *ret_record) {
+        const CopyEntry *entry = copy_find(&boot_of(agent)->copy, copy_word(kind), key);
+
+        if (!entry || (kind == RECORD_SECRET && strlen(entry->value) == entry->n_bytes) ||
+            (kind == RECORD_UNIT && entry->n_bytes >= UNIT_HASH_BYTES))
+                return -ENOENT;
+
+        *ret_record = (Record){ .key = { .kind = kind, .unit = key },
+                                .is_deleted = kind == RECORD_UNIT && entry->n_bytes == 0,
+                                .text = entry->value,
+                                .n_text_bytes = entry->n_bytes };
+        if (kind == RECORD_UNIT)
+                memcpy(ret_record->unit.file, entry->value, entry->n_bytes + 1);
+        if (kind == RECORD_SECRET)
+                ret_record->secret = (SecretRecord){ entry->value,
+                                                     entry->value + strlen(entry->value) + 1 };
+        return 0;
+}
+
+/* Does the machine know better than the copy? The store may have answered for a moment, or the copy may
+ * have missed a change before the daemon was restarted. */
+static bool is_superseded(const AgentUnit *unit, const ScheduleRecord *assignment) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        if (host_unit && agent_is_running(host_unit->active) && *host_unit->hash &&
+            !streq(host_unit->hash, assignment->file))
+                return true;
+        if (unit->assignment_state == AGENT_ASSIGNMENT_NONE)
+                return unit->agent->was_synced;
+        return unit->assignment_state == AGENT_ASSIGNMENT_BAD || unit->assignment.exclusive_s > 0 ||
+               !streq(unit->assignment.file, assignment->file) ||
+               agent_assignment_starts(&unit->assignment) != agent_assignment_starts(assignment);
+}
+
+/* Returns whether the unit is brought up. */
+static bool take_unit(const Boot *boot, AgentUnit *unit, const BootUnit *chosen) {
+        const int64_t revision = (int64_t)chosen->revision - registry_base(unit->agent->registry);
+
+        if (is_superseded(unit, &chosen->assignment)) {
+                log_unit(LOG_NOTICE, unit->name,
+                         "%s waits for the store: it has changed since the schedule on disk",
+                         unit->name);
+                return false;
+        }
+        if (unit->assignment_state == AGENT_ASSIGNMENT_NONE) {
+                boot->assign(unit,
+                             &(Record){ .mod_revision = revision, .schedule = chosen->assignment });
+                /* The store that returns may count differently. */
+                unit->put_revision = 0;
+        }
+        *verdict_of(unit) = chosen->verdict;
+        if (chosen->verdict != BOOT_USE) {
+                log_unit(LOG_NOTICE, unit->name, "%s %s%s%s", unit->name,
+                         boot_verdict_to_string(chosen->verdict), chosen->needed ? ", " : "",
+                         chosen->needed ?: "");
+                return false;
+        }
+
+        unit->is_from_copy = true;
+        /* Nobody can say whether its former machine has stopped it. */
+        unit->move = AGENT_MOVE_OVER;
+        if (unit->done_generation == 0 && was_started(unit)) {
+                unit->reached = unit->assignment.desired;
+                unit->done_generation = unit->assignment.generation;
+        }
+        return true;
+}
+
+static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
+        Agent *agent = boot->writer.agent;
+        const CopyEntry *extra = copy_find(&boot->copy, "extra", "");
+        size_t n_used = 0;
+
+        for (size_t i = 0; i < choice->n_units; i++)
+                if (!agent_unit(agent, choice->units[i].name))
+                        return -ENOMEM;
+
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                unit->is_from_copy = false;
+        for (size_t i = 0; i < choice->n_units; i++)
+                n_used += take_unit(boot, agent_unit(agent, choice->units[i].name),
+                                    &choice->units[i]);
+        log_line(
+                LOG_WARNING,
+                "The store cannot be reached: starting %zu of %zu units from the schedule on "
+                "disk, which was current %" PRIu64 " h %" PRIu64
+                " min ago. Units that were stopped or moved since then run until the store is back",
+                n_used, choice->n_units, age_s / 3600, age_s / 60 % 60);
+
+        boot->phase = BOOT_RUNNING;
+        agent->recall = recall;
+        agent_mark_all(agent);
+        tell(boot, AGENT_COPY_USED, extra ? extra->value : "");
+        return 0;
+}
+
+/* Returns 0, or a negative errno that why_ignored() explains. */
+static int use_copy(Boot *boot, const char *text, size_t n_bytes) {
+        const Writer *writer = &boot->writer;
+        const CopyOwner owner = writer_owner(writer);
+        _cleanup_(boot_choice_done) BootChoice choice = { 0 };
+        uint64_t age_s;
+        int r;
+
+        boot->text = malloc(n_bytes + 1);
+        if (!boot->text)
+                return -ENOMEM;
+        if (n_bytes > 0)
+                memcpy(boot->text, text, n_bytes);
+        r = copy_parse(&boot->copy, boot->text, n_bytes);
+        if (r < 0)
+                return r;
+        if (!copy_is_of(&boot->copy, &owner))
+                return -EXDEV;
+        age_s = copy_age_s(&boot->copy, env_wall_us(loop_env(writer->agent->loop)) / US_PER_S);
+        if (writer->max_age_us > 0 && age_s > writer->max_age_us / US_PER_S)
+                return -ETIME;
+        r = boot_choose(&boot->copy, &choice);
+        return r ?: take_units(boot, &choice, age_s);
+}
+
+/* READING */
+
+static const char *why_ignored(int error) {
+        switch (error) {
+        case -ENOENT:
+                return "there is none";
+        case -EBADMSG:
+        case -ENOBUFS:
+                return "it is damaged";
+        case -EXDEV:
+                return "it is from another cluster or machine";
+        case -ETIME:
+                return "its last contact with the store is older than schedule_max_age";
+        default:
+                return strerror(-error);
+        }
+}
+
+static int task_run(const AgentDiskTask *task, AgentDisk *disk, Buf *answer) {
+        (void)task;
+        return disk->read(disk, answer);
+}
+
+static void task_done(AgentDiskTask *task, int status, const char *answer, size_t n_bytes) {
+        Boot *boot = container_of(task, Boot, task);
+        int r;
+
+        boot->phase = BOOT_WAITING;
+        r = status ?: use_copy(boot, answer, n_bytes);
+        if (r == -ENOMEM) {
+                wait_for_store(boot, BOOT_RETRY_US);
+        } else if (r < 0) {
+                log_line(LOG_WARNING,
+                         "The store cannot be reached, and no unit starts from the schedule on "
+                         "disk: %s",
+                         why_ignored(r));
+                set_phase(boot, BOOT_OVER);
+                tell(boot, AGENT_COPY_IGNORED, "");
+        }
+}
+
+/* WAITING */
+
+/* A store that has listed the schedule keeps the machine out for a reason, or only for a moment. */
+static void check_store(Boot *boot) {
+        const Agent *agent = boot->writer.agent;
+
+        if (timer_is_set(&boot->timer) || !host_is_ready(agent->host) ||
+            (agent->was_synced && store_is_connected(registry_store(agent->registry))))
+                return;
+        boot->task = (AgentDiskTask){ task_run, task_done, COPY_MAX_BYTES };
+        if (boot->writer.disk->begin(boot->writer.disk, &boot->task) < 0)
+                wait_for_store(boot, BOOT_RETRY_US);
+        else
+                boot->phase = BOOT_READING;
+}
+
+static void on_timer(LoopTimer *timer) {
+        /* It only wakes the loop, for boot_turn(). */
+        (void)timer;
+}
+
+/* For agent.c and the daemon */
+
+int agent_set_boot_rules(Agent *agent, const AgentBootRules *rules) {
+        Boot *boot = boot_of(agent);
+        char *cluster = boot ? strdup(rules->cluster) : NULL;
+
+        if (!cluster)
+                return boot ? -ENOMEM : 0;
+        if (!streq_optional(boot->writer.cluster, cluster))
+                writer_outdate(&boot->writer);
+        free(boot->writer.cluster);
+        boot->writer.cluster = cluster;
+        boot->writer.max_age_us = rules->max_age_us;
+        boot->wait_us = rules->wait_us;
+        return 0;
+}
+
+int agent_boot_new(Agent *agent, const AgentOptions *options,
+                   void (*assign)(AgentUnit *unit, const Record *record)) {
+        Boot *boot;
+
+        if (!options->disk)
+                return 0;
+        boot = *boot_slot(agent) = malloc(sizeof(*boot));
+        if (!boot)
+                return -ENOMEM;
+        *boot = (Boot){ .writer = { agent, options->disk, options->pack_extra },
+                        .assign = assign,
+                        .on_copy = options->on_copy,
+                        .phase = BOOT_OVER,
+                        .timer.fn = on_timer };
+        return agent_set_boot_rules(agent, &options->boot);
+}
+
+void agent_boot_start(Agent *agent) {
+        if (boot_of(agent) && agent->earlier_lease == 0)
+                wait_for_store(boot_of(agent), boot_of(agent)->wait_us);
+}
+
+void agent_boot_end(Agent *agent) {
+        Boot *boot = boot_of(agent);
+
+        if (boot && boot->phase == BOOT_RUNNING)
+                log_line(LOG_NOTICE, "The store is back: its schedule replaces the one on disk");
+        if (boot && (boot->phase == BOOT_READING || boot->phase == BOOT_RUNNING))
+                wait_for_store(boot, boot->wait_us);
+}
+
+bool agent_runs_from_copy(const Agent *agent) {
+        return agent->recall;
+}
+
+void agent_copy_outdated(Agent *agent) {
+        if (boot_of(agent))
+                writer_outdate(&boot_of(agent)->writer);
+}
+
+void agent_delete_copy(Agent *agent) {
+        Boot *boot = boot_of(agent);
+
+        if (!boot || boot->writer.is_deleted || agent->is_closing)
+                return;
+        log_line(LOG_NOTICE, "Deleting the schedule on disk: this machine %s",
+                 agent->stay == AGENT_STAYS ? "was removed from the cluster"
+                                            : "leaves the cluster");
+        set_phase(boot, BOOT_OVER);
+        writer_delete(&boot->writer);
+        tell(boot, AGENT_COPY_DELETED, "");
+}
+
+void agent_boot_close(Agent *agent) {
+        if (!boot_of(agent))
+                return;
+        set_phase(boot_of(agent), BOOT_OVER);
+        writer_close(&boot_of(agent)->writer);
+}
+
+void agent_boot_free(Agent *agent) {
+        if (boot_of(agent))
+                writer_done(&boot_of(agent)->writer);
+        free(TAKE(*boot_slot(agent)));
+}
+
+/* Hooks */
+
+static void boot_turn(Agent *agent) {
+        Boot *boot = boot_of(agent);
+
+        if (!boot)
+                return;
+        if (boot->phase != BOOT_OVER && agent->was_synced && agent->was_member)
+                set_phase(boot, BOOT_OVER);
+        if (boot->phase == BOOT_WAITING)
+                check_store(boot);
+        /* A machine that shuts down will be back. */
+        if (agent->stay == AGENT_EMPTIES && !agent->is_shutdown)
+                agent_delete_copy(agent);
+        if (boot->phase == BOOT_OVER)
+                writer_turn(&boot->writer);
+}
+
+static void boot_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        (void)former;
+        *verdict_of(unit) = BOOT_USE;
+        agent_copy_outdated(unit->agent);
+}
+
+/* Templates have no assignment: they follow the files that are loaded. */
+static bool boot_update(AgentUnit *unit) {
+        return !unit->agent->recall || unit->is_from_copy || unit_name_is_template(unit->name);
+}
+
+/* A unit without an assignment has been handed over. */
+static int boot_begin(AgentOp *op) {
+        if (op->step == AGENT_STEP_STOP && op->unit->assignment_state == AGENT_ASSIGNMENT_NONE)
+                agent_copy_outdated(op->unit->agent);
+        return 0;
+}
+
+static bool boot_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
+        if (step == AGENT_STEP_FORGET)
+                agent_copy_outdated(unit->agent);
+        if (unit->agent->recall && agent_step_starts(step) && outcome != AGENT_UNSETTLED)
+                note_start(unit);
+        return false;
+}
+
+/* It has passed its WaitFor=, or the files that it names may have changed. */
+static void boot_request_done(AgentUnit *unit) {
+        agent_copy_outdated(unit->agent);
+}
+
+static void boot_report(const AgentUnit *unit, StateRecord *state) {
+        if (unit->agent->recall)
+                state->waits = boot_verdict_to_string(*verdict_of(unit));
+}
+
+const AgentFeature boot_feature = {
+        .unit_bytes = sizeof(uint8_t),
+        .agent_bytes = sizeof(Boot *),
+        .on_assignment = boot_on_assignment,
+        .turn = boot_turn,
+        .update = boot_update,
+        .begin = boot_begin,
+        .ended = boot_ended,
+        .request_done = boot_request_done,
+        .report = boot_report,
+};

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The copy of a machine's schedule: its format, and whether it may be used. Pure.
+ *
+ * The file is a line with the version, entries, and the SHA-1 of all that. An entry is a key, a number,
+ * the length of its value and the value, each followed by a NUL:
+ *
+ *   key                    number                    value
+ *   machine, prefix        0                         the machine's ID; the cluster's key prefix
+ *   cluster                0                         AgentBootRules.cluster
+ *   contact                seconds since the epoch   empty
+ *   extra                  0                         AgentOptions.pack_extra
+ *   schedule/UNIT          revision plus base        the record
+ *   started/UNIT           0                         the hash of content that has passed its WaitFor=
+ *   unit/NAME              0                         the hash of a template or Quadlet file; or empty
+ *   file/HASH, kept/HASH   0                         the content
+ *   secret/NAME/VERSION    0                         the key's ID, NUL, the ciphertext */
+
+#include "agent/agent.h"
+#include "lib/base/strlist.h"
+
+/* Limits. */
+enum {
+        COPY_MAX_BYTES = 64 * 1024 * 1024, /* of the file */
+        COPY_KEY_BYTES = 320,              /* a word, and the name of a unit */
+};
+
+/* An entry. It borrows from the text. */
+typedef struct CopyEntry {
+        const char *key;
+        uint64_t number;
+        const char *value; /* a NUL follows it */
+        size_t n_bytes;
+        bool is_used; /* scratch of copy_merge() */
+} CopyEntry;
+
+/* Zeroed is empty. */
+typedef struct Copy {
+        CopyEntry *entries; /* owned; sorted by key */
+        size_t n_entries;
+} Copy;
+
+/* Whose copy it must be. */
+typedef struct CopyOwner {
+        const char *machine;
+        const char *prefix;
+        const char *cluster;
+} CopyOwner;
+
+/* Free and zero. */
+void copy_done(Copy *copy);
+
+/* Append an entry with the key `word` and `name` together. Returns as buf_append(); `out` is unchanged
+ * after an error. */
+int copy_append(Buf *out, const char *word, const char *name, uint64_t number, const char *value,
+                size_t n_bytes);
+
+/* Append the first line of a file; and its checksum, after the entries. Return as buf_append(). */
+int copy_begin(Buf *out);
+int copy_end(Buf *out);
+
+/* Add the entries of a text that has nothing else. Returns 0, -ENOMEM or -EBADMSG. */
+int copy_add_entries(Copy *copy, const char *text, size_t n_bytes);
+
+/* Add those of a file. Returns likewise. */
+int copy_parse(Copy *copy, const char *text, size_t n_bytes);
+
+/* The entry with the key `word` and `name` together, or NULL. */
+CopyEntry *copy_find(const Copy *copy, const char *word, const char *name);
+
+/* The rest of the entry's key if that begins with `word`, else NULL. */
+const char *copy_entry_name(const CopyEntry *entry, const char *word);
+
+/* The word before the names of this kind of record: FILE, BLOB, SECRET or UNIT. NULL for others. */
+const char *copy_word(RecordKind kind);
+
+/* Append the keys of the attached files and secrets of a unit file. Returns 0 or -ENOMEM. */
+int copy_list_contents(const UnitFile *file, StrList *ret_keys);
+
+/* Is it the copy of this machine, in this cluster? */
+bool copy_is_of(const Copy *copy, const CopyOwner *owner);
+
+/* The time since its last contact with the store. 0 if that is in the future: a machine without a
+ * battery boots in the past. */
+uint64_t copy_age_s(const Copy *copy, uint64_t now_s);
