@@ -49,6 +49,7 @@ typedef struct Certificate {
 typedef enum DaemonPhase {
         PHASE_NONE,
         PHASE_WAITING,
+        PHASE_FROM_DISK,
         PHASE_JOINING,
         PHASE_MEMBER,
         PHASE_LEADER,
@@ -94,6 +95,8 @@ struct Daemon {
         HttpServer *monitor; /* serves metrics_listen, or NULL */
         Api *api;
         Agent *agent;
+        struct AgentDisk *disk; /* for the copy of its schedule; NULL unless keep_schedule is set */
+        char pin[FINGERPRINT_BYTES]; /* with that: of the cluster's authority; or empty */
         Engine *engine;
         Membership *membership;
         Doctor *doctor;
@@ -246,6 +249,16 @@ void daemon_start_member(Daemon *daemon);
 
 /* Is this machine a member, of a store that is reachable and open? */
 bool daemon_is_available(const Daemon *daemon);
+
+/* With keep_schedule, make the disk and add it to the agent's options; else remove its file. Returns 0
+ * or -ENOMEM. */
+int daemon_make_disk(Daemon *daemon, AgentOptions *options);
+
+/* Tell the agent what the configuration says about booting from that disk. */
+void daemon_apply_boot_rules(Daemon *daemon);
+
+/* The store cannot be used for this reason: delete the copy if it says that the machine was removed. */
+void daemon_check_refusal(Daemon *daemon, const char *why);
 
 /* Handler of SIGURG: serve the resolver, if there is one. */
 void daemon_on_resolver(void *userdata);

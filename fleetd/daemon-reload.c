@@ -36,6 +36,7 @@ void daemon_apply(Daemon *daemon, const Config *config) {
                              config->disable_watches ? seconds_us(config->engine_reconcile_interval)
                                                      : 0);
         api_set_token_limit(daemon->api, config->token_limit);
+        daemon_apply_boot_rules(daemon);
         engine_set_disabled(daemon->engine, config->disable_engine);
         engine_set_compaction(daemon->engine, daemon->sqlite ? 0 : config->etcd_compact_after_us);
         engine_set_evictions(daemon->engine, config->eviction_limit, config->agent_ttl_us);

@@ -46,6 +46,8 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 const char *before, *after;
         } texts[] = {
                 [PHASE_WAITING] = { "Waiting for ", "; units run, the API answers 503" },
+                [PHASE_FROM_DISK] = { "Waiting for ", "; units were started from the schedule on "
+                                                      "disk, the API answers 503" },
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
                 [PHASE_MEMBER] = { "Member of the cluster", NULL },
                 [PHASE_LEADER] = { "Member of the cluster, leading it", NULL },
@@ -78,6 +80,8 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
 DaemonPhase daemon_phase(const Daemon *daemon) {
         if (daemon->leave >= LEAVE_HANDS_OVER)
                 return PHASE_LEAVING;
+        if (!store_is_connected(daemon->store) && agent_runs_from_copy(daemon->agent))
+                return PHASE_FROM_DISK;
         if (!store_is_connected(daemon->store))
                 return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
         if (daemon->membership && membership_is_set_back(daemon->membership))

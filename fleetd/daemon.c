@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "agent/member/lease-file.h"
+#include "fleetd/boot/disk.h"
 #include "fleetd/daemon-private.h"
 #include "fleetd/listen.h"
 #include "lib/base/log.h"
@@ -244,16 +245,17 @@ static int make_agent(Daemon *daemon) {
         const char *machine = daemon->identity->machine;
         EarlierRun run = lease_file_read(daemon->runtime->lease_path, machine,
                                          registry_prefix(daemon->registry));
-        const AgentOptions options = { .machine = machine,
-                                       .boot_id = daemon->identity->boot_id,
-                                       .job_path = daemon->runtime->job_path,
-                                       .requests_path = daemon->runtime->requests_path,
-                                       .earlier_lease = run.is_foreign ? 0 : run.lease,
-                                       .on_refused = on_refused,
-                                       .on_units_changed = on_units_changed,
-                                       .userdata = daemon };
+        AgentOptions options = { .machine = machine,
+                                 .boot_id = daemon->identity->boot_id,
+                                 .job_path = daemon->runtime->job_path,
+                                 .requests_path = daemon->runtime->requests_path,
+                                 .earlier_lease = run.is_foreign ? 0 : run.lease,
+                                 .on_refused = on_refused,
+                                 .on_units_changed = on_units_changed,
+                                 .userdata = daemon };
+        int r = daemon_make_disk(daemon, &options);
 
-        return agent_new(&daemon->agent, daemon->registry, daemon->host, &options);
+        return r ?: agent_new(&daemon->agent, daemon->registry, daemon->host, &options);
 }
 
 /* Makes the parts that do not use the loop yet, so that they can be freed at once on failure. */
@@ -372,6 +374,7 @@ static void daemon_done(Daemon *daemon) {
         reboot_free(daemon->reboot);
         daemon_free_keys(daemon);
         agent_free(daemon->agent);
+        schedule_disk_free(daemon->disk);
         engine_free(daemon->engine);
         host_free(daemon->host);
         store_unlisten(&daemon->connection);

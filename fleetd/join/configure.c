@@ -56,6 +56,10 @@ void configure_listen(Setup *setup, const char *key, const char *address, uint16
 }
 
 void configure_machine(Setup *setup, const char *address) {
+        _cleanup_(freep) char *keeps = edit_get(setup->edit.text ?: "", "keep_schedule");
+
+        if (!keeps)
+                edit_set(&setup->edit, "keep_schedule", "true");
         if (!*setup->config.api_listen)
                 configure_listen(setup, "api_listen", address, SETUP_API_PORT);
         configure_files(setup, "api", PEOPLE_CA);

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The agent's disk (agent/boot/disk.h): a file, and a child process for each task. */
+
+#include "agent/boot/disk.h"
+#include "lib/loop/loop.h"
+
+/* Make one for the file "schedule" in this directory. Touches nothing. Returns NULL if out of memory. */
+AgentDisk *schedule_disk_new(Loop *loop, const char *directory);
+
+/* Free it, and end its task. Takes NULL; returns NULL. */
+AgentDisk *schedule_disk_free(AgentDisk *disk);
+
+/* Remove the file from this directory, without waiting until the disk has written that. */
+void schedule_disk_remove(const char *directory);

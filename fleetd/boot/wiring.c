@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Gives the agent a disk for the copy of its schedule, and tells it what only the daemon knows: which
+ * cluster this is, and that the machine was removed. */
+
+#include <errno.h>
+
+#include "fleetd/boot/disk.h"
+#include "fleetd/daemon-private.h"
+#include "lib/base/log.h"
+
+enum { WORDS_MAX_BYTES = 64 * 1024 };
+
+int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        _cleanup_(state_done) State state = { 0 };
+        int r = state_init(&state, getenv("STATE_DIRECTORY"));
+
+        if (r < 0)
+                return r;
+        /* It would be out of date when the key is set again. */
+        if (!daemon->config->keep_schedule) {
+                schedule_disk_remove(state.directory);
+                return 0;
+        }
+
+        options->disk = daemon->disk = schedule_disk_new(daemon->loop, state.directory);
+        options->boot = (AgentBootRules){ .cluster = "", .wait_us = daemon->config->agent_ttl_us };
+        return daemon->disk ? daemon_read_authority(daemon->pin, &addresses) : -ENOMEM;
+}
+
+/* The authority stays the same when the store moves or is restored. A cluster that was set up by hand
+ * has only the addresses of its store. */
+static int name_cluster(const Daemon *daemon, Buf *out) {
+        const StrList *servers = daemon_servers(daemon, daemon->config);
+        int r = 0;
+
+        if (*daemon->pin || daemon->sqlite)
+                return buf_append_string(out, *daemon->pin ? daemon->pin : "builtin");
+        for (size_t i = 0; r == 0 && i < servers->n_items; i++)
+                r = buf_printf(out, "%s ", servers->items[i]);
+        return r;
+}
+
+void daemon_apply_boot_rules(Daemon *daemon) {
+        _cleanup_(buf_done) Buf cluster = buf_make(WORDS_MAX_BYTES);
+        AgentBootRules rules = { .wait_us = daemon->config->agent_ttl_us,
+                                 .max_age_us = daemon->config->schedule_max_age_us };
+        int r;
+
+        if (!daemon->disk)
+                return;
+        r = name_cluster(daemon, &cluster);
+        rules.cluster = cluster.data ?: "";
+        r = r ?: agent_set_boot_rules(daemon->agent, &rules);
+        if (r < 0)
+                log_line(LOG_ERR, "Cannot configure the schedule on disk: %s", strerror(-r));
+}
+
+/* The words are those of daemon_key_refusal(), and of lib/tls/explain.c for the alert of a CRL. */
+void daemon_check_refusal(Daemon *daemon, const char *why) {
+        if (strstr(why, "this machine's key has been revoked") ||
+            (strstr(why, "it refuses ") && strstr(why, ": it is revoked")))
+                agent_delete_copy(daemon->agent);
+}
