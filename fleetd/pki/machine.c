@@ -9,6 +9,7 @@
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/keyring.h"
+#include "lib/base/state-directory.h"
 #include "lib/base/text.h"
 #include "lib/pki/files.h"
 
@@ -17,12 +18,8 @@ enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
 
 const char *machine_directory(void) {
         static char first[PATH_MAX];
-        const char *list = getenv("STATE_DIRECTORY");
 
-        if (!list || !*list)
-                return "/var/lib/fleet";
-        (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(list, ":"), list);
-        return first;
+        return state_directory(NULL, first);
 }
 
 uint64_t machine_now_s(void) {

@@ -12,6 +12,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/state-directory.h"
 
 enum { TEXT_MAX_BYTES = 4096 };
 
@@ -20,10 +21,9 @@ static int path_in(const State *state, const char *name, char **ret_path) {
 }
 
 int state_init(State *ret_state, const char *path) {
-        State state = { 0 };
+        char room[PATH_MAX];
+        State state = { .directory = strdup(state_directory(path ?: "", room)) };
 
-        path = path && *path ? path : "/var/lib/fleet";
-        state.directory = strndup(path, strcspn(path, ":"));
         if (!state.directory || path_in(&state, "store.db", &state.store_path) < 0) {
                 state_done(&state);
                 return -ENOMEM;

@@ -13,6 +13,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/state-directory.h"
 
 static const char digits[] = "0123456789abcdef";
 
@@ -37,11 +38,9 @@ bool keyring_hex_decode(const char *text, size_t n_bytes, uint8_t *ret_bytes) {
 }
 
 const char *keyring_path(const char *directory, char room[PATH_MAX]) {
-        const char *list = directory ?: getenv("STATE_DIRECTORY");
+        const size_t n = strlen(state_directory(directory, room));
 
-        if (!list || !*list)
-                list = "/var/lib/fleet";
-        (void)snprintf(room, PATH_MAX, "%.*s/%s", (int)strcspn(list, ":"), list, keyring_file_name);
+        (void)snprintf(room + n, PATH_MAX - n, "/%s", keyring_file_name);
         return room;
 }
 

@@ -33,6 +33,7 @@ enum { SECURITY_LEVEL = 2 /* at least 112 bits of security, i.e. RSA keys from 2
 
 struct TlsSession {
         SSL *ssl; /* owned */
+        TlsKeys keys;
         TlsSink sink;
         TlsInput *input; /* borrowed while a call runs, else NULL */
         bool is_proven;  /* the handshake is done */
@@ -167,10 +168,11 @@ static int context_set_trust(SSL_CTX *context, const TlsIdentity *identity,
         return SSL_CTX_set_default_verify_paths(context) == 1 ? 0 : -ENOMEM;
 }
 
-static int make_context(SSL_CTX **ret_context, const TlsIdentity *identity,
-                        STACK_OF(X509_CRL) * crls, Diag *diag) {
-        SSL_CTX *context = SSL_CTX_new_ex(
-                tls_library(), NULL, identity->name ? TLS_client_method() : TLS_server_method());
+static int make_context(SSL_CTX **ret_context, const TlsSession *session,
+                        const TlsIdentity *identity, Diag *diag) {
+        SSL_CTX *context = SSL_CTX_new_ex(tls_library(session->keys), NULL,
+                                          identity->name ? TLS_client_method()
+                                                         : TLS_server_method());
         int r;
 
         if (!context)
@@ -184,7 +186,7 @@ static int make_context(SSL_CTX **ret_context, const TlsIdentity *identity,
         (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
         (void)SSL_CTX_set_num_tickets(context, 0);
         SSL_CTX_set_alpn_select_cb(context, on_offered, NULL);
-        r = context_set_trust(context, identity, crls, diag);
+        r = context_set_trust(context, identity, session->crls, diag);
         if (r < 0) {
                 SSL_CTX_free(context);
                 return r;
@@ -275,7 +277,7 @@ static int session_make(TlsSession *session, const TlsIdentity *identity, Diag *
         session->crls = sk_X509_CRL_new_null();
         if (!session->crls)
                 return -ENOMEM;
-        r = make_context(&context, identity, session->crls, diag);
+        r = make_context(&context, session, identity, diag);
         if (r < 0)
                 return r;
 
@@ -304,7 +306,8 @@ static void engine_close(TlsSession *session) {
 
 static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
                        Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
+        const TlsKeys keys = tls_library_keys(identity->ca_path, identity->cert_path);
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(keys);
         TlsSession *session;
         int r;
 
@@ -314,6 +317,7 @@ static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, co
         if (!session)
                 return -ENOMEM;
 
+        session->keys = keys;
         session->sink = *sink;
         r = session_make(session, identity, diag);
         if (r < 0) {
@@ -365,7 +369,7 @@ static int session_settle(TlsSession *session) {
 }
 
 static int engine_handshake(TlsSession *session, TlsInput *input, Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
         const unsigned char *protocol;
         unsigned n_protocol;
         int done, r;
@@ -427,7 +431,7 @@ static int engine_write(TlsSession *session, const void *bytes, size_t n_bytes, 
 /* Certificates */
 
 static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
         const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
         int r;
 
@@ -444,7 +448,7 @@ static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag)
 
 static int engine_fingerprint(const TlsSession *session,
                               char ret_text[static TLS_FINGERPRINT_BYTES]) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
         const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
 
         if (!former)
@@ -468,7 +472,8 @@ static bool engine_warning(const TlsSession *session, Diag *diag) {
 }
 
 static int engine_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
+        _cleanup_(tls_library_leave)
+                OSSL_LIB_CTX *former = tls_library_enter(tls_library_keys(path, path));
 
         return former && engine_set_up() ? tls_file_expiry(path, ret_expiry, diag) : -ENOMEM;
 }

@@ -6,6 +6,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"
@@ -19,34 +20,49 @@ static const struct {
         const char *key, *curve; /* of the certificate */
         const char *group;       /* NULL = the default of this version of OpenSSL */
         const char *cipher;
+        const EVP_MD *(*digest)(
+                void); /* of the certificate's signature; NULL = the key's default */
 } rows[] = {
-        { "EC", "P-256", NULL, "TLS_AES_256_GCM_SHA384" },
-        { "EC", "P-384", "P-384", "TLS_AES_128_GCM_SHA256" },
-        { "ED25519", NULL, "X448", "TLS_CHACHA20_POLY1305_SHA256" },
-        { "ED448", NULL, "ffdhe2048", "TLS_AES_128_GCM_SHA256" },
-        { "RSA", NULL, "P-256", "TLS_AES_128_GCM_SHA256" },
-        { "RSA", NULL, "X25519", "ECDHE-RSA-AES128-GCM-SHA256" },
-        { "EC", "P-256", NULL, "ECDHE-ECDSA-CHACHA20-POLY1305" },
-        { "EC", "P-256", NULL, "ECDHE-ECDSA-AES256-SHA384" },
+        { "EC", "P-256", NULL, "TLS_AES_256_GCM_SHA384", NULL },
+        { "EC", "P-256", "P-256", "TLS_CHACHA20_POLY1305_SHA256", NULL },
+        { "EC", "P-256", "X25519:P-256", "ECDHE-ECDSA-AES128-GCM-SHA256", NULL },
+        { "EC", "P-256", NULL, "ECDHE-ECDSA-CHACHA20-POLY1305", NULL },
+
+        { "EC", "P-384", "P-384", "TLS_AES_128_GCM_SHA256", EVP_sha384 },
+        { "ED25519", NULL, "X448", "TLS_CHACHA20_POLY1305_SHA256", NULL },
+        { "ED448", NULL, "ffdhe2048", "TLS_AES_128_GCM_SHA256", NULL },
+        { "RSA", NULL, "P-256", "TLS_AES_128_GCM_SHA256", EVP_sha512 },
+        { "RSA", NULL, "X25519", "ECDHE-RSA-AES128-GCM-SHA256", EVP_sha3_256 },
+        { "EC", "P-256", NULL, "ECDHE-ECDSA-AES256-SHA384", EVP_sha224 },
 };
 
-/* Writes a key and a certificate that is its own authority. */
+enum { N_OWN_ROWS = 4 /* the first rows: what occurs with the cluster's own certificates */ };
+
+static void write_certificate(size_t row, const char *holder, EVP_PKEY *key, BIO *file) {
+        X509 *certificate = X509_new();
+
+        ck_assert(X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
+                                             (const unsigned char *)holder, -1, -1, 0));
+        ck_assert(X509_NAME_add_entry_by_txt(X509_get_issuer_name(certificate), "CN", MBSTRING_ASC,
+                                             (const unsigned char *)"authority", -1, -1, 0));
+        ck_assert(X509_set_pubkey(certificate, key));
+        ck_assert(X509_gmtime_adj(X509_getm_notBefore(certificate), -3600) &&
+                  X509_gmtime_adj(X509_getm_notAfter(certificate), 3600));
+        ck_assert(X509_sign(certificate, key, rows[row].digest ? rows[row].digest() : NULL) > 0);
+        ck_assert(PEM_write_bio_X509(file, certificate));
+        X509_free(certificate);
+}
+
+/* Writes a certificate, its authority, and the key of both. */
 static void write_identity(size_t row, int fd) {
         EVP_PKEY *key = streq(rows[row].key, "RSA")
                                 ? EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)2048)
                                 : EVP_PKEY_Q_keygen(NULL, NULL, rows[row].key, rows[row].curve);
         BIO *file = BIO_new_fd(fd, BIO_NOCLOSE);
-        X509 *certificate = X509_new();
-        X509_NAME *name = X509_get_subject_name(certificate);
 
-        ck_assert(X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, (const unsigned char *)"a",
-                                             1, -1, 0));
-        ck_assert(X509_set_issuer_name(certificate, name) && X509_set_pubkey(certificate, key));
-        ck_assert(X509_gmtime_adj(X509_getm_notBefore(certificate), -3600) &&
-                  X509_gmtime_adj(X509_getm_notAfter(certificate), 3600));
-        ck_assert(X509_sign(certificate, key, NULL) > 0 && PEM_write_bio_X509(file, certificate));
+        write_certificate(row, "a", key, file);
+        write_certificate(row, "authority", key, file);
         ck_assert(PEM_write_bio_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL));
-        X509_free(certificate);
         BIO_free(file);
         EVP_PKEY_free(key);
 }
@@ -55,6 +71,7 @@ static SSL *client_new(size_t row, const char *path) {
         SSL_CTX *context = SSL_CTX_new(TLS_client_method());
         SSL *ssl = SSL_new(context);
 
+        ck_assert(tls_library(tls_library_keys(path, path))); /* names the digests */
         SSL_CTX_free(context);
         ck_assert(SSL_use_certificate_file(ssl, path, SSL_FILETYPE_PEM) == 1 &&
                   SSL_use_PrivateKey_file(ssl, path, SSL_FILETYPE_PEM) == 1);
@@ -128,20 +145,44 @@ START_TEST(test_usual_algorithms_work) {
 }
 END_TEST
 
+START_TEST(test_own_certificates_need_fewer) {
+        char directory[] = "/tmp/fleet-tls-XXXXXX", folder[64], path[96];
+        FILE *file;
+
+        ck_assert(mkdtemp(directory) && setenv("STATE_DIRECTORY", directory, 1) == 0);
+        (void)snprintf(folder, sizeof(folder), "%s/pki", directory);
+        (void)snprintf(path, sizeof(path), "%s/machine.pem", folder);
+        ck_assert_int_eq(mkdir(folder, 0700), 0);
+        ck_assert_int_eq(tls_library_keys("/etc/fleet/ca.pem", path), TLS_KEYS_USUAL);
+        ck_assert_int_eq(tls_library_keys(NULL, path), TLS_KEYS_USUAL);
+
+        for (size_t row = 0; row < N_OWN_ROWS; row++) {
+                file = fopen(path, "we");
+                ck_assert_ptr_nonnull(file);
+                write_identity(row, fileno(file));
+                (void)fclose(file);
+                converse(row, path);
+        }
+        ck_assert_int_eq(tls_library_keys(path, path), TLS_KEYS_P256);
+        ck_assert_ptr_null(EVP_KEYMGMT_fetch(tls_library(TLS_KEYS_P256), "RSA", NULL));
+        ck_assert(unlink(path) == 0 && rmdir(folder) == 0 && rmdir(directory) == 0);
+}
+END_TEST
+
 START_TEST(test_other_algorithms_are_left_to_others) {
         EVP_CIPHER *cipher = EVP_CIPHER_fetch(NULL, "AES-192-OFB", NULL);
 
         ck_assert_ptr_nonnull(cipher);
         EVP_CIPHER_free(cipher);
-        ck_assert_ptr_null(EVP_CIPHER_fetch(tls_library(), "AES-192-OFB", NULL));
+        ck_assert_ptr_null(EVP_CIPHER_fetch(tls_library(TLS_KEYS_USUAL), "AES-192-OFB", NULL));
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_usual_algorithms_work,
+        const TTest *const tests[] = { test_own_certificates_need_fewer, test_usual_algorithms_work,
                                        test_other_algorithms_are_left_to_others };
 
-        /* The openssl.cnf of this machine may restrict the groups. */
-        (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG, NULL);
+        /* The openssl.cnf of this machine may restrict the groups. In fleetd, no digest is named but by the engine. */
+        (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ADD_ALL_DIGESTS, NULL);
         return tests_run("tls algorithms", tests, ELEMENTSOF(tests));
 }
