@@ -20,6 +20,7 @@
 typedef struct ApiCall ApiCall;
 typedef struct ApiFetchSlot ApiFetchSlot;
 typedef struct LevelCheck LevelCheck;
+typedef struct MembersCheck MembersCheck;
 
 enum {
         API_FETCH_MAX = 16,        /* reads that one call may have in flight */
@@ -152,6 +153,7 @@ struct ApiCall {
         ApiReadStep read_then;
         ApiFetch fetch;
         LevelCheck *level_check; /* owned, or NULL (level-check.h) */
+        MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
         RegistryWrite write;
         ApiWriteStep write_then;
         int64_t revision; /* of the last write's commit; 0 unless that succeeded */

@@ -14,6 +14,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
+#include "api/maintenance/members.h"
 #include "lib/model/entity/entity.h"
 #include "lib/store/space.h"
 
@@ -190,6 +191,7 @@ void api_call_end(ApiCall *call) {
         list_remove(&call->node);
         free(call->fetch.slots);
         free(call->level_check);
+        members_check_free(call->members);
         registry_write_clear(&call->write);
         if (call->vtable->done)
                 call->vtable->done(call);

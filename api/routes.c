@@ -17,6 +17,7 @@
 #include "api/api-private.h"
 #include "api/gate.h"
 #include "api/keys/routes.h"
+#include "api/maintenance/members.h"
 #include "api/maintenance/operation-call.h"
 #include "api/secrets/call.h"
 #include "api/state/local.h"
@@ -87,6 +88,7 @@ static const ApiRoute routes[] = {
           METHODS([HTTP_GET] = { api_rebalance, ROLE_VIEW },
                   [HTTP_PUT] = { api_rebalance, ROLE_OPERATE },
                   [HTTP_DELETE] = { api_rebalance, ROLE_OPERATE }) },
+        { "/members", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { api_members, ROLE_VIEW }) },
         { "/reboots", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { api_reboots_list, ROLE_VIEW }) },
         { "/reboots/", API_CLASS_OPERATIONS,
           METHODS([HTTP_GET] = { api_reboot, ROLE_VIEW }, [HTTP_PUT] = { api_reboot, ROLE_OPERATE },

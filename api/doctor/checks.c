@@ -383,6 +383,7 @@ int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
         outcome.machine = view->machine ? strdup(view->machine) : NULL;
 
         check_store(&findings, view);
+        check_members(&findings, view);
         check_leader(&findings, view);
         check_machines(&findings, view, machines, answers);
         check_clocks(&findings, view, answers);

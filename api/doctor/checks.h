@@ -43,6 +43,9 @@ void check_access(Findings *findings, const DoctorView *view, HashNode *const *a
 /* store.c: the store. */
 void check_store(Findings *findings, const DoctorView *view);
 
+/* members.c: the members of a replicated store. No check is added for another store. */
+void check_members(Findings *findings, const DoctorView *view);
+
 /* machines.c: the machines and their daemons, their clocks, and the versions of fleetd and of the
  * store. `machines` and `answers` are those of the view, sorted. */
 void check_machines(Findings *findings, const DoctorView *view, HashNode *const *machines,

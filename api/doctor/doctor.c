@@ -3,7 +3,8 @@
 /* GET doctor: checks the whole cluster (docs/api.md).
  *
  *   ask the store for its status --> ask the daemons (checkup/ask) --> read all records, at one
- *   revision, page by page --> wait until every machine has answered, or the time is up --> check
+ *   revision, page by page --> wait until every machine has answered, or the time is up --> ask the
+ *   members of a replicated store --> check
  *
  * While this machine has no store, or is not a member, the answer is what it knows by itself. A machine
  * allows only one run at a time, because it holds the records of the whole cluster in memory.
@@ -16,6 +17,7 @@
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
 #include "api/list.h"
+#include "api/maintenance/members.h"
 
 typedef struct DoctorCall {
         ApiCall call;
@@ -25,6 +27,7 @@ typedef struct DoctorCall {
         char *after;      /* owned: the last key of the previous page, or NULL */
         LoopTimer timer;  /* when to poll for answers again */
         uint64_t until_us;
+        bool is_replicated;
         enum {
                 DOCTOR_READING,
                 DOCTOR_ASKING,  /* checkup/ask is being written */
@@ -94,6 +97,18 @@ static void doctor_reply(DoctorCall *doctor) {
                 api_call_reply_value(&doctor->call, &doctor_outcome_schema, &outcome);
 }
 
+static void on_members(ApiCall *call) {
+        doctor_of(call)->view.quorum = api_call_quorum(call);
+        doctor_reply(doctor_of(call));
+}
+
+static void doctor_finish(DoctorCall *doctor) {
+        if (doctor->is_replicated)
+                api_call_read_members(&doctor->call, on_members);
+        else
+                doctor_reply(doctor);
+}
+
 /* The daemons' answers */
 
 static void on_answers(ApiCall *call, const RegistryPage *page) {
@@ -108,7 +123,7 @@ static void on_answers(ApiCall *call, const RegistryPage *page) {
         }
         if (doctor_view_is_answered(&doctor->view) || doctor->view.asked == 0 ||
             loop_now_us(loop) >= doctor->until_us)
-                doctor_reply(doctor);
+                doctor_finish(doctor);
         else
                 timer_set_in(loop, &doctor->timer, DOCTOR_POLL_US);
 }
@@ -153,6 +168,8 @@ static int doctor_take_page(DoctorCall *doctor, const RegistryPage *page) {
 
         for (size_t i = 0; r == 0 && i < page->n_records; i++)
                 r = doctor_view_apply(&doctor->view, &page->records[i]);
+        if (last && last->kind == RECORD_CLUSTER && !page->records->is_bad)
+                doctor->is_replicated = page->records->cluster.n_members > 0;
         if (r == 0 && page->n_foreign > 0)
                 r = doctor_view_stray(&doctor->view, page->foreign,
                                       "it is not a key that fleet uses", false);

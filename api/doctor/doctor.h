@@ -8,6 +8,7 @@
 
 #include "lib/base/hash-map.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/quorum.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/podman-version.h"
 #include "lib/unit/requirements.h"
@@ -128,6 +129,7 @@ typedef struct DoctorView {
         /* The store's revision, if it is at least DOCTOR_HISTORY_REVISIONS and the store has never
          * compacted; else 0. */
         int64_t n_uncompacted;
+        const Quorum *quorum;      /* borrowed; NULL unless the store is replicated */
         char *endpoint;            /* owned: of the store, or NULL */
         uint64_t client_expires_s; /* the certificate of the client that asks; 0 = it has none */
 } DoctorView;

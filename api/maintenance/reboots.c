@@ -5,6 +5,7 @@
 
 #include <errno.h>
 
+#include "api/maintenance/members.h"
 #include "api/maintenance/operation-call.h"
 
 static RebootStage stage_of(const OperationCall *call, const Record *operation) {
@@ -29,6 +30,8 @@ static void notify(OperationCall *call, const Record *operation, const RebootRec
                                             .notify = call->machine };
         RegistryWrite *write = operation_call_begin(call, operation);
 
+        if (next && next->stage == REBOOT_DUE)
+                api_call_compare_members(&call->call);
         if (next)
                 registry_write_put(write,
                                    &(Record){ { RECORD_REBOOT, call->machine }, .reboot = *next });
@@ -54,20 +57,41 @@ static void ask(OperationCall *call, const Record *operation) {
                 notify(call, operation, stage == REBOOT_ASKED ? NULL : &next);
 }
 
+static void on_record_to_end(ApiCall *base, const RegistryPage *page) {
+        OperationCall *call = container_of(base, OperationCall, call);
+        RebootRecord next;
+
+        if (page->n_records == 0 || page->records->mod_revision != call->operation_revision) {
+                api_call_retry(base, REGISTRY_E_CONFLICT);
+                return;
+        }
+        next = page->records->reboot;
+        next.stage = REBOOT_DUE;
+        next.by = operation_call_user(call);
+        next.units = call->reboot.units;
+        call->action = "reboot";
+        notify(call, page->records, &next);
+}
+
+/* The record that was read before has been freed meanwhile. */
+static void on_members(ApiCall *base) {
+        OperationCall *call = container_of(base, OperationCall, call);
+
+        if (api_call_require_quorum(base, call->machine, QUORUM_RESTART))
+                api_call_read(base, &(RegistryRange){ .key = call->key }, on_record_to_end);
+}
+
 static void make_due(OperationCall *call, const Record *operation) {
         RebootStage stage = stage_of(call, operation);
-        RebootRecord next = operation ? operation->reboot : (RebootRecord){ 0 };
 
-        if (stage == REBOOT_NONE || !streq_optional(next.boot_id, call->reboot.boot_id)) {
+        if (stage == REBOOT_NONE ||
+            !streq_optional(operation->reboot.boot_id, call->reboot.boot_id)) {
                 api_call_error(&call->call, 409,
                                "machine %s has no reboot request for this \"bootID\"",
                                call->machine);
         } else if (stage == REBOOT_READY) {
-                call->action = "reboot";
-                next.stage = REBOOT_DUE;
-                next.by = operation_call_user(call);
-                next.units = call->reboot.units;
-                notify(call, operation, &next);
+                call->operation_revision = operation->mod_revision;
+                api_call_read_members(&call->call, on_members);
         } else if (stage == REBOOT_DUE) {
                 notify(call, operation, NULL);
         } else {

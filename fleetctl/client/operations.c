@@ -8,7 +8,7 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { STATUS_ACCEPTED = 202 };
+enum { STATUS_ACCEPTED = 202, STATUS_CONFLICT = 409 };
 
 static int call_run(const OperationsClient *operations, ClientCall *call, Diag *diag) {
         const Deadline deadline = deadline_begin(operations->timeout_ms);
@@ -74,6 +74,18 @@ int operations_list(const OperationsClient *operations, const char *route, Page 
         return r < 0 ? r : API_DECODE(page_decode, &call.request, ret_machines, diag);
 }
 
+int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum, Diag *diag) {
+        _cleanup_(client_call_done) ClientCall call = { "GET", "members", .request.is_slow = true };
+        int r = call_run(operations, &call, diag);
+
+        *ret_quorum = (Quorum){ 0 };
+        if (r == -EOPNOTSUPP) {
+                *diag = (Diag){ 0 };
+                return 0;
+        }
+        return r < 0 ? r : API_DECODE(quorum_decode, &call.request, ret_quorum, diag);
+}
+
 int operations_get_reboot(const OperationsClient *operations, const char *machine,
                           RebootRecord *record, Diag *diag) {
         _cleanup_(client_call_done) ClientCall call = { "GET", "reboots", machine };
@@ -91,8 +103,11 @@ int operations_put_reboot(const OperationsClient *operations, const char *machin
         _cleanup_(freep) char *body = NULL;
         int r = reboot_record_encode(record, &body);
 
+        if (r < 0)
+                return r;
         call.request.body = body;
-        return r < 0 ? r : call_run(operations, &call, diag);
+        r = call_run(operations, &call, diag);
+        return r < 0 && call.request.status == STATUS_CONFLICT ? -EBUSY : r;
 }
 
 int operations_delete_reboot(const OperationsClient *operations, const char *machine, Diag *diag) {

@@ -6,6 +6,7 @@
  * -EOPNOTSUPP if the server is the 2.0.0 preview. */
 
 #include "fleetctl/client/client.h"
+#include "lib/model/quorum.h"
 #include "lib/model/record/operation.h"
 #include "lib/model/record/record.h"
 
@@ -44,7 +45,12 @@ int operations_progress(const OperationsClient *operations, const OperationSpec 
 int operations_list(const OperationsClient *operations, const char *route, Page *ret_machines,
                     Diag *diag);
 
-/* A machine's reboot request: read it into `record`; ask for a stage; remove it. */
+/* Read the members of the replicated store; none from a server that is too old to have one. The caller
+ * calls quorum_done(). */
+int operations_get_members(const OperationsClient *operations, Quorum *ret_quorum, Diag *diag);
+
+/* A machine's reboot request: read it into `record`; ask for a stage, which fails with -EBUSY if the
+ * server refuses it; remove it. */
 int operations_get_reboot(const OperationsClient *operations, const char *machine,
                           RebootRecord *record, Diag *diag);
 int operations_put_reboot(const OperationsClient *operations, const char *machine,

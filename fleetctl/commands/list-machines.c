@@ -102,6 +102,22 @@ static int append_state(Buf *cell, const void *row, const void *context) {
         return listing_append_text(cell, machine->unhealthy ? "unhealthy" : NULL);
 }
 
+/* The machine's part in a replicated store. */
+static int append_store(Buf *cell, const void *row, const void *context) {
+        const QuorumMember *member = quorum_find(((const ListContext *)context)->quorum,
+                                                 ((const Machine *)row)->id ?: "");
+
+        if (!member)
+                return 0;
+        if (member->health == QUORUM_DOWN)
+                return buf_append_string(cell, "down");
+        if (member->is_learner)
+                return buf_append_string(cell, "learner");
+        if (member->health == QUORUM_BEHIND)
+                return buf_append_string(cell, "behind");
+        return buf_append_string(cell, member->is_leader ? "leader" : "follower");
+}
+
 static const char *reason(const void *row, const char **ret_name) {
         const Machine *machine = row;
 
@@ -119,6 +135,7 @@ static const Column columns[] = {
         { "metadata", append_metadata },
         { "reserved", listing_append_reserved },
         { "state", append_state },
+        { "store", append_store },
         { "units", append_units },
         { "used", listing_append_used },
         { "version", .offset = offsetof(Machine, version) },
@@ -223,7 +240,7 @@ static int run(Cli *cli) {
 static const Flag rows[] = {
         LISTING_FIELDS_FLAG("machine,ip,metadata",
                             "api, facts, hostname, ip, machine, memory, metadata, reserved, "
-                            "state, units, used, version"),
+                            "state, store, units, used, version"),
         LISTING_FULL_FLAG("Do not shorten machine IDs"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "metadata",
@@ -246,7 +263,10 @@ const Command cmd_list_machines = {
                        "that keep their units (see evict) are not in the table but\n"
                        "reported on stderr. They are in the list with -o json, marked by\n"
                        "missingSince, and with the column state, which also shows\n"
-                       "\"leaving\", \"drained\" and \"unhealthy\".\n",
+                       "\"leaving\", \"drained\" and \"unhealthy\".\n"
+                       "\n"
+                       "The column store marks the members of a replicated store: leader,\n"
+                       "follower, learner, behind, or down.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_MACHINES,
         .max_args = COMMAND_ARGS_ANY,

@@ -14,6 +14,7 @@
 
 #include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/client/operations.h"
 #include "fleetctl/client/sort.h"
 #include "fleetctl/print/label.h"
 #include "lib/unit/unit-file.h"
@@ -269,10 +270,12 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
         static Page page; /* left to exit(): freeing 150,000 rows takes as long as sorting them */
         _cleanup_(page_done) Page machines = { 0 }, states = { 0 };
         _cleanup_(usages_done) Usages usages = { 0 };
+        _cleanup_(quorum_done) Quorum quorum = { 0 };
         const ListContext context = { .machines = &machines,
                                       .states = &states,
                                       .kind = run->listing->kind,
                                       .usages = &usages,
+                                      .quorum = &quorum,
                                       .full = run->cli->options.full };
         const bool legend = !run->cli->options.no_legend;
         int r;
@@ -282,6 +285,8 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
                 r = fetch_context(run, table, &page, &machines, &states, diag);
         if (r == 0 && (table_has_column(table, "reserved") || table_has_column(table, "used")))
                 r = client_memory(run->cli->client, &usages, diag);
+        if (r == 0 && table_has_column(table, "store"))
+                r = operations_get_members(&(OperationsClient){ run->cli->client }, &quorum, diag);
         if (r == 0)
                 r = fill(&context, run, &page, table);
         if (r < 0)

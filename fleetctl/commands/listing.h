@@ -7,6 +7,7 @@
 #include "fleetctl/print/table.h"
 #include "fleetctl/units/filter.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/quorum.h"
 
 /* The rows of flags that several lists have. */
 #define LISTING_FIELDS_FLAG(fallback_text, names)                                   \
@@ -34,6 +35,7 @@ typedef struct ListContext {
         const Page *states;   /* sorted like the rows; empty if no column needs them */
         ListKind kind;        /* of the rows */
         const Usages *usages; /* sorted; empty if no column needs them */
+        const Quorum *quorum; /* empty if no column needs it */
         bool full;            /* do not shorten IDs and hashes */
 } ListContext;
 

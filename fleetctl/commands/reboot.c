@@ -146,7 +146,11 @@ const Command cmd_reboot = {
                        "drained.\n"
                        "\n"
                        "MACHINE is as for drain. The machine with the built-in store comes\n"
-                       "last, and only if it is named without a pattern.\n",
+                       "last, and only if it is named without a pattern.\n"
+                       "\n"
+                       "A member of a replicated store is rebooted only while the others\n"
+                       "have a quorum without it, even with --force, and so never if there\n"
+                       "are fewer than three. It counts as back when it has caught up.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_MACHINES,
         .min_args = 1,

@@ -9,8 +9,12 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/maintenance/healthy.h"
 #include "fleetctl/maintenance/moves.h"
+#include "fleetctl/maintenance/quorum.h"
 
-enum { NOTIFY_MS = 3000 }; /* between two requests to a daemon that does not react */
+enum {
+        NOTIFY_MS = 3000, /* between two requests to a daemon that does not react */
+        ATTEMPTS_MAX = 8, /* at a reboot that seems safe, and is refused */
+};
 
 static OperationSpec drain_of(const Maintenance *maintenance, const char *id) {
         return (OperationSpec){ OPERATION_DRAIN, id, maintenance->options->parallel.value,
@@ -107,11 +111,25 @@ static int drain_machine(Maintenance *maintenance, const RebootTurn *turn) {
         return r;
 }
 
+/* Another member of the store may have gone during the drain, or go just before the request arrives. */
+static int make_due(Maintenance *maintenance, const RebootTurn *turn, const RebootRecord *due) {
+        for (int n_attempts = 1;; n_attempts++) {
+                int r = operations_put_reboot(&maintenance->operations, turn->id, due,
+                                              &maintenance->diag);
+                Diag refusal = maintenance->diag;
+
+                if (r != -EBUSY || n_attempts == ATTEMPTS_MAX)
+                        return r;
+                r = quorum_await_safe(maintenance, turn->id, QUORUM_RESTART);
+                if (r <= 0)
+                        return r ?: diag_set(&maintenance->diag, -EBUSY, "%s", refusal.message);
+        }
+}
+
 static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
         _cleanup_(reboot_record_done)
                 RebootRecord due = { .stage = REBOOT_DUE, .boot_id = TAKE(turn->record.boot_id) };
-        const Deadline deadline = deadline_begin(maintenance->options->timeout_ms);
-        Deadline pause = { 0 };
+        Deadline deadline, pause;
         int r = healthy_list_active(maintenance, turn->id, &due.units);
 
         if (r < 0)
@@ -126,6 +144,12 @@ static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
                                 ? ", and this command ends with it. Run it again afterwards: until "
                                   "then the machine stays drained"
                                 : "");
+        r = make_due(maintenance, turn, &due);
+        if (r < 0)
+                return r;
+
+        deadline = deadline_begin(maintenance->options->timeout_ms);
+        pause = deadline_begin(NOTIFY_MS);
         do
                 r = repeat_request(maintenance, turn, &due, &pause);
         while (r == 0 && turn->record.stage != REBOOT_BACK &&
@@ -148,7 +172,8 @@ static void print_done_before(const RebootTurn *turn) {
 static int undrain_when_healthy(Maintenance *maintenance, const RebootTurn *turn) {
         _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
         const OperationSpec drain = drain_of(maintenance, turn->id);
-        int r = healthy_await(maintenance, turn->id, &turn->record.units);
+        int r = quorum_await_caught_up(maintenance, turn->id)
+                        ?: healthy_await(maintenance, turn->id, &turn->record.units);
 
         if (r == 0)
                 r = operations_cancel(&maintenance->operations, &drain, &maintenance->diag);
@@ -167,7 +192,11 @@ int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn) {
         int r = await_membership(maintenance, turn);
         const char *why = why_left_out(maintenance, turn);
 
-        if (r < 0)
+        if (r == 0 && !why && turn->record.stage == REBOOT_READY)
+                r = quorum_await_safe(maintenance, turn->id, QUORUM_RESTART);
+        if (r == -EDOM && !strlist_has(&maintenance->named, turn->id))
+                why = maintenance->diag.message;
+        else if (r < 0)
                 return r;
         if (why) {
                 maintenance_print(stdout, "Machine %s is left out: %s", turn->name, why);

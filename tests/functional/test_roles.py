@@ -51,6 +51,7 @@ ROUTES = [
     ("admin", "POST", "/secrets/none", {}, 204),
     ("admin", "DELETE", "/secrets/none", None, 204),
     ("view", "GET", "/cluster", None, 200),
+    ("view", "GET", "/members", None, 200),
     ("view", "GET", "/drains", None, 200),
     ("view", "GET", "/drains/0123", None, 204),
     ("operate", "PUT", "/drains/0123", None, 409),

@@ -9,6 +9,7 @@
 
 #include "lib/model/entity/entity.h"
 #include "lib/model/entity/versions.h"
+#include "lib/model/quorum.h"
 #include "lib/model/usage.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -103,6 +104,18 @@ static bool recode_verdict(const char *json, size_t n_bytes, Buf *out) {
         return true;
 }
 
+static bool recode_quorum(const char *json, size_t n_bytes, Buf *out) {
+        _cleanup_(quorum_done) Quorum quorum = { 0 };
+        Diag diag = { 0 };
+
+        if (!is_accepted(quorum_decode(json, n_bytes, &quorum, &diag), &diag))
+                return false;
+        if (quorum.n_members > 0 && quorum.members->machine)
+                (void)quorum_decide(&quorum, quorum.members->machine, QUORUM_RESTART, &diag);
+        fuzz_require(quorum_encode(&quorum, out) == 0, "members can be encoded");
+        return true;
+}
+
 static bool recode_error(const char *json, size_t n_bytes, Buf *out) {
         _cleanup_(freep) const char *message = NULL;
         int code, r = error_decode(json, n_bytes, &code, &message);
@@ -133,7 +146,8 @@ static void require_changes(const char *json, size_t n_bytes) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         static const Recode recodes[] = { recode_unit,        recode_page,    recode_wait_request,
                                           recode_wait_result, recode_usages,  recode_doctor,
-                                          recode_versions,    recode_verdict, recode_error };
+                                          recode_versions,    recode_verdict, recode_quorum,
+                                          recode_error };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(buf_done) Buf text = buf_make(MAX_OUTPUT_BYTES);

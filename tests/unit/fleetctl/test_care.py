@@ -21,6 +21,7 @@ class Care(CommandTest):
             self.cluster.replies.update({(method, V1 + path): None for method in ("GET", "PUT", "DELETE")})
         self.serve("drains", {})
         self.serve("reboots", {})
+        self.serve("members", {"members": []})
 
     def serve(self, path, body):
         self.cluster.replies["GET", V1 + path] = body
@@ -118,6 +119,32 @@ class Care(CommandTest):
         self.cluster.states = [{"name": "a.service", "machineID": self.ids[0], "systemdActiveState": "active", "fell": "it did not keep running"}]
         self.fails("reboot --healthy-for=0 --timeout=0.1 web1", "it is back, but a.service does not run there")
         self.assertEqual(self.sent("DELETE"), [])
+
+    def members(self, *others, first="healthy"):
+        """The first machine is a member of the store, with these others."""
+        return {"members": [{"machine": self.ids[0], "health": first}, *({"hostname": "db", "health": "healthy", **other} for other in others)]}
+
+    def test_no_member_is_drained_for_a_reboot_that_the_quorum_forbids(self):
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "ready"})
+        for others, part in (([], "it is the only member"), ([{}], "it is one of two members"), ([{}, {"learner": True}], "it is one of two members"),
+                             ([{}, {"health": "down"}], "because member db is down"), ([{}, {"away": "reboot"}], "while member db is rebooting")):
+            self.serve("members", self.members(*others))
+            self.fails("reboot --force --parallel=4 --timeout=0.1 web1", part)
+        self.serve("members", self.members({}))
+        self.assertIn("Machine web1 is left out: it is one of two members", self.run_raw("reboot", "web*").stdout)
+        self.assertEqual(set(self.sent("PUT")), {f"reboots/{self.ids[0]}"})
+
+    def test_a_member_stays_drained_until_it_has_caught_up(self):
+        self.serve(f"reboots/{self.ids[0]}", {"bootID": "b1", "stage": "back"})
+        self.serve("members", self.members({}, {}, first="behind"))
+        self.fails("reboot --timeout=0.1 web1", "its member of the store has not caught up")
+        self.assertEqual(self.sent("DELETE"), [])
+        self.serve("members", self.members({}, {}))
+        self.assertIn("Machine web1 is back\n", self.run_raw("reboot", "--healthy-for=0", "web1").stdout)
+
+    def test_list_machines_marks_the_members(self):
+        self.serve("members", self.members({"machine": self.ids[1], "leader": True}))
+        self.assertEqual(self.run_raw("list-machines", "--fields=store", "--no-legend").stdout.split(), ["follower", "leader", "-"])
 
 
 if __name__ == "__main__":

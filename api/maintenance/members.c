@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* All records are read as of before the members were asked. So a member that was sent away is either
+ * seen as away, or was asked after its return, or fails the comparisons. */
+
+#include "api/maintenance/members.h"
+
+#include <errno.h>
+
+/* The time for a member to accept a connection and answer. Less than fleetctl's --request-timeout. */
+enum { ANSWER_US = 2 * US_PER_S };
+
+struct MembersCheck {
+        ApiStep then;
+        ClusterRecord cluster;    /* owned */
+        int64_t revision;         /* at which all records are read */
+        int64_t cluster_revision; /* of its last change; 0 = there is none */
+        Quorum quorum;            /* owned */
+        struct {
+                const char
+                        *boot_id; /* owned; NULL unless its machine is in the cluster, and stays */
+                int64_t reboot_revision; /* of the last change; 0 = there is no request */
+        } seen[STORE_MEMBERS_MAX];
+};
+
+void members_check_free(MembersCheck *check) {
+        if (!check)
+                return;
+        for (size_t i = 0; i < check->quorum.n_members; i++)
+                free_text(check->seen[i].boot_id);
+        cluster_record_done(&check->cluster);
+        quorum_done(&check->quorum);
+        free(check);
+}
+
+/* ---- their records */
+
+/* No record has this key, for a member that is not a machine of ours. */
+static RecordKey key_of(const QuorumMember *member, RecordKind kind) {
+        return (RecordKey){ kind, member->machine ?: "none" };
+}
+
+static void range_of_reboot(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = key_of(&call->members->quorum.members[i], RECORD_REBOOT);
+        range->revision = call->members->revision;
+}
+
+/* A request that is due names the boot that is to end, and stays after it has. */
+static int take_reboot(ApiCall *call, size_t i, const RegistryPage *page) {
+        const Record *record = page->n_records > 0 ? page->records : NULL;
+        QuorumMember *member = &call->members->quorum.members[i];
+        const char *boot_id = call->members->seen[i].boot_id;
+
+        call->members->seen[i].reboot_revision = record ? record->mod_revision : 0;
+        if (record && !record->is_bad && record->reboot.stage == REBOOT_DUE &&
+            member->absence != QUORUM_REMOVED &&
+            (!boot_id || streq_optional(boot_id, record->reboot.boot_id)))
+                member->absence = QUORUM_REBOOTS;
+        return 0;
+}
+
+static void read_reboots(ApiCall *call) {
+        api_call_fetch(call, call->members->quorum.n_members, range_of_reboot, take_reboot,
+                       call->members->then);
+}
+
+static void range_of_machine(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = key_of(&call->members->quorum.members[i], RECORD_MACHINE);
+        range->revision = call->members->revision;
+}
+
+static int take_machine(ApiCall *call, size_t i, const RegistryPage *page) {
+        QuorumMember *member = &call->members->quorum.members[i];
+        const MachineRecord *machine;
+
+        if (page->n_records == 0 || page->records->is_bad)
+                return 0;
+        machine = &page->records->machine;
+        if (machine->is_leaving && member->absence == QUORUM_STAYS)
+                member->absence = QUORUM_STOPS;
+        if (!member->hostname && text_copy(machine->hostname, &member->hostname) < 0)
+                return -ENOMEM;
+        return machine->is_leaving ? 0
+                                   : text_copy(machine->boot_id, &call->members->seen[i].boot_id);
+}
+
+/* ---- their answers */
+
+static QuorumAbsence absence_of(const ClusterRecord *cluster, const char *machine) {
+        /* The list also has machines that were removed long ago, and may be joining again. */
+        if (cluster_record_member(cluster, machine) && strlist_has(&cluster->removed, machine))
+                return QUORUM_REMOVED;
+        return streq_optional(cluster->busy, machine) ? QUORUM_MAINTAINED : QUORUM_STAYS;
+}
+
+static int add_member(MembersCheck *check, const StoreMember *asked) {
+        const ClusterMember *known = cluster_record_member(&check->cluster, asked->name);
+        QuorumMember *member = &check->quorum.members[check->quorum.n_members++];
+
+        *member = (QuorumMember){
+                .health = !asked->version     ? QUORUM_DOWN
+                          : asked->is_current ? QUORUM_HEALTHY
+                                              : QUORUM_BEHIND,
+                .absence = absence_of(&check->cluster, asked->name),
+                .is_learner = asked->is_learner,
+                .is_leader = asked->is_leader,
+        };
+        if (text_copy(record_machine_id_is_valid(asked->name) ? asked->name : NULL,
+                      &member->machine) < 0 ||
+            text_copy(known ? known->hostname : NULL, &member->hostname) < 0 ||
+            text_copy(asked->url, &member->url) < 0)
+                return -ENOMEM;
+        return text_copy(asked->version, &member->version);
+}
+
+static int take_answers(MembersCheck *check, const StoreReply *reply) {
+        int r = 0;
+
+        check->quorum.members = calloc(reply->n_members + 1, sizeof(QuorumMember));
+        if (!check->quorum.members)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < reply->n_members; i++)
+                r = add_member(check, &reply->members[i]);
+        return r;
+}
+
+static void on_answers(StoreRequest *request, int status, const StoreReply *reply) {
+        ApiCall *call = container_of(request, ApiCall, status);
+
+        if (call->is_cancelled)
+                api_call_ended_one(call);
+        else if (status != 0)
+                api_call_fail(call, status == -ENOMEM ? status : REGISTRY_E_UNREACHABLE);
+        else if (take_answers(call->members, reply) < 0)
+                api_call_fail(call, -ENOMEM);
+        else
+                api_call_fetch(call, call->members->quorum.n_members, range_of_machine,
+                               take_machine, read_reboots);
+}
+
+static void on_cluster(ApiCall *call, const RegistryPage *page) {
+        const Record *record = page->n_records > 0 ? page->records : NULL;
+        MembersCheck *check = call->members;
+        int r = -EOPNOTSUPP;
+
+        check->revision = page->revision;
+        check->cluster_revision = record ? record->mod_revision : 0;
+        if (record && record->is_bad) {
+                api_call_error(call, 500,
+                               "the record \"cluster\" is damaged, so the members of the store are "
+                               "not known; see: fleetctl doctor");
+                return;
+        }
+        if (record && record->cluster.n_members > 0)
+                r = cluster_record_copy(&record->cluster, &check->cluster)
+                            ?: store_members(registry_store(call->api->registry), &call->status,
+                                             ANSWER_US, on_answers);
+        if (r == -EOPNOTSUPP)
+                check->then(call);
+        else if (r < 0)
+                api_call_fail(call, r);
+}
+
+void api_call_read_members(ApiCall *call, ApiStep then) {
+        members_check_free(call->members);
+        call->members = calloc(1, sizeof(*call->members));
+        if (!call->members) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        call->members->then = then;
+        api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
+}
+
+/* ---- what follows */
+
+const Quorum *api_call_quorum(const ApiCall *call) {
+        return &call->members->quorum;
+}
+
+bool api_call_require_quorum(ApiCall *call, const char *machine, QuorumAction action) {
+        Diag diag = { 0 };
+
+        if (quorum_decide(api_call_quorum(call), machine, action, &diag) == QUORUM_SAFE)
+                return true;
+        api_call_error(call, 409, "machine %s cannot be %s: %s", machine,
+                       action == QUORUM_REMOVE ? "removed" : "rebooted", diag.message);
+        return false;
+}
+
+void api_call_compare_members(ApiCall *call) {
+        const MembersCheck *check = call->members;
+
+        registry_write_if_modified_at(&call->write, (RecordKey){ RECORD_CLUSTER },
+                                      check->cluster_revision);
+        for (size_t i = 0; i < check->quorum.n_members; i++)
+                registry_write_if_modified_at(&call->write,
+                                              key_of(&check->quorum.members[i], RECORD_REBOOT),
+                                              check->seen[i].reboot_revision);
+}
+
+static void show(ApiCall *call) {
+        api_call_reply_value(call, &quorum_schema, api_call_quorum(call));
+}
+
+void api_members(Api *api, HttpExchange *exchange, const char *name) {
+        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
+
+        (void)name;
+        if (call)
+                api_call_read_members(call, show);
+}

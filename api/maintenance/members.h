@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Finds out the state of the replicated store's members, and refuses what would break their quorum
+ * (lib/model/quorum.h).
+ *
+ *   read the record `cluster` --> ask etcd's members --> read their machines and reboot requests
+ *
+ * Without members in that record, it ends after the first step. */
+
+#include "api/api-private.h"
+#include "lib/model/quorum.h"
+
+/* A step: look at the members, then run `then`. */
+void api_call_read_members(ApiCall *call, ApiStep then);
+
+/* What that step found last. Borrowed until it runs again. */
+const Quorum *api_call_quorum(const ApiCall *call);
+
+/* After that step: returns true if the action is safe. Otherwise answers 409 and ends the call. */
+bool api_call_require_quorum(ApiCall *call, const char *machine, QuorumAction action);
+
+/* Add comparisons to call->write that fail if another member was sent away since that step began. Of two
+ * concurrent requests, the later one thus decides again. */
+void api_call_compare_members(ApiCall *call);
+
+/* Free ApiCall.members. Takes NULL. */
+void members_check_free(MembersCheck *check);
+
+/* Handler of GET members. */
+void api_members(Api *api, HttpExchange *exchange, const char *name);

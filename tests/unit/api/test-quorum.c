@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET members, and what the API refuses and doctor finds because of it. */
+
+#include <stdio.h>
+
+#include "lib/store/backend.h"
+#include "tests/unit/api/fixture.h"
+#include "tests/unit/fault.h"
+
+#define MEMBERS                                                                        \
+        "\"members\":[{\"hostname\":\"one\",\"machine\":\"m1\",\"url\":\"https://"     \
+        "10.0.0.1:4379\"},"                                                            \
+        "{\"hostname\":\"two\",\"machine\":\"m2\",\"url\":\"https://10.0.0.2:4379\"}," \
+        "{\"hostname\":\"three\",\"machine\":\"m3\",\"url\":\"https://10.0.0.3:4379\"}]"
+
+static const char due[] = "{\"bootID\":\"b1\",\"stage\":\"due\"}";
+static const char ready[] = "{\"bootID\":\"b1\",\"stage\":\"ready\"}";
+
+/* The store in memory, with members. */
+static struct {
+        StoreVtable vtable;
+        void (*cancel)(StoreRequest *request); /* of the store in memory */
+        Fixture *fixture;
+        StoreMember members[4];
+        size_t n_members;
+        const char *key, *value; /* written once, while the members are being asked */
+} etcd;
+
+static void on_members_due(LoopDeferred *deferred) {
+        if (etcd.key)
+                ck_assert_int_eq(memory_store_write(etcd.fixture->memory, TAKE(etcd.key),
+                                                    store_bytes(etcd.value)),
+                                 0);
+        store_request_finish(container_of(deferred, StoreRequest, completion), 0,
+                             &(StoreReply){ .members = etcd.members, .n_members = etcd.n_members });
+}
+
+static int ask_members(Store *store, StoreRequest *request, uint64_t timeout_us) {
+        (void)timeout_us;
+        request->completion.fn = on_members_due;
+        loop_defer(store->loop, &request->completion);
+        return 0;
+}
+
+static void cancel(StoreRequest *request) {
+        if (request->completion.fn != on_members_due)
+                etcd.cancel(request);
+}
+
+/* Three healthy members, each of them ready to reboot; and m4, which is none. */
+static Fixture *with_three(void) {
+        Fixture *f = fixture_new_with(&(ApiOptions){ .token_limit = 100, .machine = "m1" });
+        static const char *const names[] = { "m1", "m2", "m3", "m4" };
+
+        memset(&etcd, 0, sizeof(etcd));
+        etcd.fixture = f;
+        etcd.vtable = *f->store->vtable;
+        etcd.cancel = etcd.vtable.cancel;
+        etcd.vtable.members = ask_members;
+        etcd.vtable.cancel = cancel;
+        f->store->vtable = &etcd.vtable;
+        etcd.n_members = 3;
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                char key[32];
+
+                etcd.members[i] = (StoreMember){ names[i], "u", "3.5.16", .is_current = true };
+                (void)snprintf(key, sizeof(key), "/fleet/machine/%s", names[i]);
+                put(f, key, "{\"bootID\":\"b1\"}");
+                (void)snprintf(key, sizeof(key), "/fleet/reboot/%s", names[i]);
+                put(f, key, ready);
+        }
+        put(f, "/fleet/cluster", "{" MEMBERS "}");
+        return f;
+}
+
+static void expect_part(Fixture *f, const char *method, const char *path, const char *body,
+                        int status, const char *part) {
+        Reply reply = request(f, method, path, "Content-Type: application/json\r\n", body);
+
+        ck_assert_msg(reply.status == status && strstr(reply.body, part), "%s: %d %s", part,
+                      reply.status, reply.body);
+        reply_free(&reply);
+}
+
+static void expect_refusal(Fixture *f, const char *part) {
+        expect_part(f, "PUT", "/fleet/v1/reboots/m1", due, 409, part);
+        expect(f, "GET", "/fleet/v1/reboots/m1", NULL, 200, ready);
+}
+
+START_TEST(test_members_are_shown) {
+        Fixture *f = with_three();
+
+        etcd.members[0].is_leader = true;
+        etcd.members[1] = (StoreMember){ "m2", "u" };
+        etcd.members[2] = (StoreMember){ "", "p", .is_learner = true };
+        put(f, "/fleet/reboot/m2", due);
+        expect(f, "GET", "/fleet/v1/members", NULL, 200,
+               "{\"members\":[{\"health\":\"healthy\",\"hostname\":\"one\",\"leader\":true,"
+               "\"machine\":\"m1\",\"url\":\"u\",\"version\":\"3.5.16\"},"
+               "{\"away\":\"reboot\",\"health\":\"down\",\"hostname\":\"two\",\"machine\":\"m2\","
+               "\"url\":\"u\"},{\"health\":\"down\",\"learner\":true,\"url\":\"p\"}]}");
+        put(f, "/fleet/cluster", NULL);
+        expect(f, "GET", "/fleet/v1/members", NULL, 200, "{\"members\":[]}");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_one_member_reboots_at_a_time) {
+        Fixture *f = with_three();
+
+        expect(f, "PUT", "/fleet/v1/reboots/m2", due, 204, "");
+        expect_refusal(f, "member two is rebooting");
+        expect(f, "PUT", "/fleet/v1/reboots/m4", due, 204, "");
+        put(f, "/fleet/machine/m2", NULL);
+        expect_refusal(f, "member two is rebooting");
+        put(f, "/fleet/machine/m2", "{\"bootID\":\"b2\"}");
+        etcd.members[1].is_current = false;
+        expect_refusal(f, "member two has not caught up");
+        etcd.members[1].is_current = true;
+        expect(f, "PUT", "/fleet/v1/reboots/m1", due, 204, "");
+        expect(f, "GET", "/fleet/v1/reboots/m1", NULL, 200, due);
+        fixture_free(f);
+}
+END_TEST
+
+/* Each of these happens after the records were read, as by another admin. */
+START_TEST(test_a_member_goes_meanwhile) {
+        static const struct {
+                const char *key, *value, *part;
+        } rows[] = {
+                { "/fleet/reboot/m3", due, "member three is rebooting" },
+                { "/fleet/cluster", "{\"busy\":\"m3\"," MEMBERS "}", "three is being restarted" },
+                { "/fleet/cluster", "{\"removed\":[\"m3\"]," MEMBERS "}",
+                  "three is being removed" },
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                Fixture *f = with_three();
+
+                etcd.key = rows[i].key;
+                etcd.value = rows[i].value;
+                expect_refusal(f, rows[i].part);
+                fixture_free(f);
+        }
+}
+END_TEST
+
+START_TEST(test_no_reboot_without_a_majority) {
+        Fixture *f = with_three();
+
+        put(f, "/fleet/machine/m3", "{\"bootID\":\"b1\",\"leaving\":true}");
+        expect_refusal(f, "three may be shutting down");
+        put(f, "/fleet/machine/m3", NULL);
+        etcd.members[2].version = NULL;
+        expect_refusal(f, "member three is down");
+        etcd.n_members = 2;
+        expect_refusal(f, "one of two members");
+        fixture_free(f);
+}
+END_TEST
+
+static void expect_finding(Fixture *f, const char *part) {
+        expect_part(f, "GET", "/fleet/v1/doctor", NULL, 200, part);
+}
+
+START_TEST(test_doctor_checks_members) {
+        Fixture *f = with_three();
+
+        expect_finding(f, "3 of 3 members healthy; the quorum is 2");
+        etcd.members[1].version = "3.5.1";
+        etcd.members[2].version = "3.4.23";
+        expect_finding(f, "one has 3.5.16, three has 3.4.23");
+        expect_finding(f, "upgrade the older ones");
+        etcd.members[2].version = NULL;
+        expect_finding(f, "this member of the store is missing");
+        etcd.members[2].is_learner = true;
+        expect_finding(f, "a learner that was never promoted");
+        expect_finding(f, "the store has two members");
+        fixture_free(f);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_members_are_shown,       test_one_member_reboots_at_a_time,
+                test_a_member_goes_meanwhile, test_no_reboot_without_a_majority,
+                test_doctor_checks_members,
+        };
+
+        return tests_run("api quorum", tests, ELEMENTSOF(tests));
+}
