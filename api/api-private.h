@@ -262,6 +262,7 @@ void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
 void api_discovery(Api *api, HttpExchange *exchange, const char *name);
 void api_memory(Api *api, HttpExchange *exchange, const char *name);
 void api_metrics(Api *api, HttpExchange *exchange, const char *name);
+void api_file_get(Api *api, HttpExchange *exchange, const char *name);
 void api_file_put(Api *api, HttpExchange *exchange, const char *name);
 void api_journal(Api *api, HttpExchange *exchange, const char *name);
 void api_status(Api *api, HttpExchange *exchange, const char *name);

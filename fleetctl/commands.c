@@ -18,6 +18,7 @@ const Command *const commands[] = {
         &cmd_cat,
         &cmd_plan,
         &cmd_apply,
+        &cmd_export,
         &cmd_history,
         &cmd_diff,
         &cmd_rollback,

@@ -247,6 +247,7 @@ static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit 
                 .path = wanted->path,
                 .file = wanted->file,
                 .desired = wanted->desired,
+                .is_state_given = wanted->is_state_given,
                 .current = current,
                 .kind = !current  ? CHANGE_CREATE
                         : is_same ? CHANGE_NONE

@@ -140,7 +140,8 @@ static const char *describe_new(const Change *change) {
         if (change->workload == WORKLOAD_JOB && !change->is_global)
                 return "new, run";
         if (change->desired == JOB_STATE_LOADED)
-                return "new, loaded: another unit starts it";
+                return !change->is_state_given ? "new, loaded: another unit starts it"
+                                               : "new, loaded";
         return change->is_global ? "new, started on every machine that fits" : "new, started";
 }
 
@@ -161,6 +162,9 @@ static const char *describe_reload(const Change *change, size_t n_units) {
 static const char *describe_stored(const Change *change) {
         QuadletKind kind = quadlet_kind(change->name);
 
+        if (!quadlet_is_resource(kind) && !unit_name_is_template(change->name))
+                return unit_desired(change->current) == JOB_STATE_INACTIVE ? "changed, only stored"
+                                                                           : "changed, unloaded";
         if (kind == QUADLET_IMAGE)
                 return "changed, restarts nothing: run fleetctl restart for its containers";
         return quadlet_is_resource(kind) ? "changed, for machines that do not have it yet"
@@ -176,7 +180,9 @@ static const char *describe_content(const Change *change, size_t n_units, bool r
                 return "changed, run";
         if (change->desired == JOB_STATE_LOADED &&
             (change->former_workload != WORKLOAD_ON_DEMAND || !change->runs))
-                return change->runs ? "changed, stopped: another unit starts it" : "changed";
+                return !change->runs             ? "changed"
+                       : !change->is_state_given ? "changed, stopped: another unit starts it"
+                                                 : "changed, stopped";
         if (!change->runs)
                 return "changed, started";
         if (change->difference == UNIT_CHANGE_RESTART || change->current->former)
@@ -201,9 +207,9 @@ static const char *describe_state(const Change *change) {
                 return "to be unloaded";
         if (change->desired == JOB_STATE_LOADED &&
             unit_desired(change->current) != JOB_STATE_LOADED)
-                return change->runs && !change_keeps_running(change, true)
-                               ? "stopped: another unit starts it"
-                               : "loaded";
+                return !change->runs || change_keeps_running(change, true) ? "loaded"
+                       : !change->is_state_given ? "stopped: another unit starts it"
+                                                 : "stopped";
         if (change_only_differs(change))
                 return describe_differing(change);
         return unit_desired(change->current) == change->desired ? "has failed, started again"

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Uploads the files that are attached to units, before the units themselves. */
+/* Uploads the files that are attached to units, before the units themselves, and reads them. */
+
+#include "fleetctl/client/attached.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -56,4 +58,35 @@ int attached_send(Client *client, const Unit *units, size_t n_units, Diag *diag)
                 if (units[i].options)
                         r = send_of_unit(client, units[i].options, &sent, diag);
         return r;
+}
+
+int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag) {
+        enum { STATUS_FORBIDDEN = 403, STATUS_WRONG_METHOD = 405 };
+        _cleanup_(client_call_done) ClientCall call = { "GET", "files", hash };
+        _cleanup_(freep) const char *message = NULL;
+        Buf *reply = &call.request.reply;
+        char found[UNIT_HASH_BYTES];
+        int r = client_call_send(client, &call, diag);
+
+        if (r < 0)
+                return r;
+        if (call.request.status == STATUS_WRONG_METHOD)
+                return diag_set(diag, -EPERM, "the server is too old to send attached files");
+        if (call.request.status == STATUS_FORBIDDEN ||
+            call.request.status == HTTP_STATUS_NOT_FOUND) {
+                message = api_error_message(&call.request);
+                return diag_set(diag, call.request.status == STATUS_FORBIDDEN ? -EPERM : -ENOENT,
+                                "%s", message ? message : "the server does not send the file");
+        }
+        r = api_reply_check(&call.request, diag);
+        if (r < 0)
+                return r;
+
+        unit_text_hash(reply->data ? reply->data : "", reply->n_bytes, found);
+        if (!streq(found, hash))
+                return diag_set(diag, -EBADMSG, "the server sent another content for the file %s",
+                                hash);
+        *ret_content = *reply;
+        *reply = (Buf){ 0 };
+        return 0;
 }

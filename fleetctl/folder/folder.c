@@ -4,7 +4,7 @@
  * continues with the rest, so that all are reported at once:
  *
  *     files -> one file for each name -> units with their drop-ins -> instances of templates
- *           -> what timers, paths and sockets activate -> what Quadlet files name
+ *           -> what timers, paths and sockets activate -> what Quadlet files name -> fleet.states
  *
  * To systemd, the folder with all folders in it would be its search path. A file's location within it
  * makes no difference. */
@@ -17,6 +17,7 @@
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
+#include "fleetctl/folder/states.h"
 #include "fleetctl/folder/tree-check.h"
 #include "fleetctl/folder/tree.h"
 #include "lib/base/array.h"
@@ -292,6 +293,17 @@ static int check_name_conflicts(Builder *builder, const FolderUnit *unit) {
         return 0;
 }
 
+/* A unit with a fault is not in the folder, and its line would seem to be wrong, too. */
+static int apply_states(Builder *builder) {
+        _cleanup_(freep) char *path = NULL;
+
+        if (!builder->tree.states || builder->faults->n_items > 0)
+                return 0;
+        if (source_join(builder->path, "fleet.states", &path) < 0)
+                return -ENOMEM;
+        return states_apply(builder->tree.states, path, builder->folder, builder->faults);
+}
+
 static int build(Builder *builder) {
         int r;
 
@@ -309,6 +321,8 @@ static int build(Builder *builder) {
                 settle_resource(&builder->folder->units[i]);
                 r = check_name_conflicts(builder, &builder->folder->units[i]);
         }
+        if (r == 0)
+                r = apply_states(builder);
         return r < 0 ? r : tree_check_drop_ins(&builder->tree, builder->faults);
 }
 

@@ -24,7 +24,8 @@ typedef struct FolderUnit {
         UnitFile *file; /* owned; with drop-ins, without Instances= */
         JobState desired; /* launched; loaded if another unit of the folder activates it; inactive
                              for a template, and for what is installed with containers */
-        bool keeps_set;   /* it is only updated with the folder, and does not join its set */
+        bool is_state_given; /* by fleet.states */
+        bool keeps_set;      /* it is only updated with the folder, and does not join its set */
 } FolderUnit;
 
 /* The folder's content. A zeroed one is empty. */

@@ -45,6 +45,8 @@ EntryKind entry_kind(const char *name, bool is_folder) {
                 return folder_kind(name);
         if (streq(name, "fleet.set"))
                 return ENTRY_SET;
+        if (streq(name, "fleet.states"))
+                return ENTRY_STATES;
         return dot && unit_suffix_is_valid(dot + 1) ? ENTRY_UNIT : ENTRY_OTHER;
 }
 

@@ -15,6 +15,7 @@ typedef enum EntryKind {
         ENTRY_DROP_INS, /* a folder with drop-ins, "web.service.d" */
         ENTRY_LINKS,    /* a folder with dependencies in the form of links, "web.service.wants" */
         ENTRY_SET,      /* "fleet.set" */
+        ENTRY_STATES,   /* "fleet.states" */
 } EntryKind;
 
 /* Returns what an entry of this name is. */

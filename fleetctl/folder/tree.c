@@ -15,6 +15,7 @@
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
+#include "fleetctl/folder/states.h"
 #include "lib/base/array.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
@@ -55,6 +56,7 @@ void tree_done(Tree *tree) {
         strlist_done(&tree->drop_in_places);
         strlist_done(&tree->warnings);
         free(tree->set);
+        free(tree->states);
         *tree = (Tree){ 0 };
 }
 
@@ -126,6 +128,25 @@ static int read_set(Walk *walk, const char *path, const struct stat *status, con
         return r < 0 && r != -ENOMEM ? faults_add(walk->faults, path, "%s", diag.message) : r;
 }
 
+static int read_states(Walk *walk, const char *path, const struct stat *status,
+                       const Level *level) {
+        Diag diag = { 0 };
+        size_t n_bytes = 0;
+        int r;
+
+        if (level->outer)
+                return faults_add(walk->faults, path, "this file belongs in the outermost folder");
+
+        r = S_ISREG(status->st_mode)
+                    ? file_read(path, STATES_MAX_BYTES, &walk->tree->states, &n_bytes)
+                    : -EINVAL;
+        if (r < 0)
+                (void)diag_set(&diag, r, "%s", strerror(-r));
+        else if (strlen(walk->tree->states) < n_bytes)
+                r = diag_set(&diag, -EBADMSG, "it has a NUL byte: save it as UTF-8");
+        return r < 0 && r != -ENOMEM ? faults_add(walk->faults, path, "%s", diag.message) : r;
+}
+
 static int read_drop_ins(Walk *walk, const char *path, const char *name, const Level *level) {
         StrList *places = &walk->tree->drop_in_places;
         _cleanup_(freep) char *owner = strndup(name, strlen(name) - strlen(".d"));
@@ -140,8 +161,7 @@ static int read_drop_ins(Walk *walk, const char *path, const char *name, const L
 
 static int read_folder(Walk *walk, const char *path, const struct stat *status, const Level *outer);
 
-/* Others use podman's suffixes, too: eth0.network of systemd-networkd, manual.pod, disk.image. */
-static bool is_namesake(const char *path, const struct stat *status) {
+bool tree_is_namesake(const char *path, const struct stat *status) {
         QuadletKind kind = quadlet_kind(path);
         _cleanup_(freep) char *text = NULL;
         char header[16];
@@ -201,7 +221,7 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
         case ENTRY_FOLDER:
                 return read_folder(walk, path, &status, level);
         case ENTRY_UNIT:
-                return is_namesake(path, &status) ? 0 : read_unit(walk, path, name);
+                return tree_is_namesake(path, &status) ? 0 : read_unit(walk, path, name);
         case ENTRY_DROP_INS:
                 return read_drop_ins(walk, path, name, level);
         case ENTRY_LINKS:
@@ -210,6 +230,8 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
                                   "or, in [Install], WantedBy=");
         case ENTRY_SET:
                 return read_set(walk, path, &status, level);
+        case ENTRY_STATES:
+                return read_states(walk, path, &status, level);
         case ENTRY_OTHER:
                 return check_other(walk, path, name, &status);
         }

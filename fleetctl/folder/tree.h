@@ -4,6 +4,7 @@
 /* The relevant files of a folder, as found on disk. What it means is decided in folder.c. */
 
 #include <stddef.h>
+#include <sys/stat.h>
 
 #include "fleetctl/folder/drop-ins.h"
 #include "lib/base/strlist.h"
@@ -30,6 +31,7 @@ typedef struct Tree {
         StrList drop_in_places; /* the folders that contain folders with drop-ins */
         StrList warnings;       /* as "PATH: what is left out" */
         char *set;              /* owned; from fleet.set, or NULL */
+        char *states;           /* owned; the text of fleet.states, or NULL */
 } Tree;
 
 /* Free everything and zero the struct. */
@@ -42,3 +44,7 @@ void tree_file_done(TreeFile *file);
  * `ret_faults`. Returns 0, -ENOMEM, or -E2BIG if a limit ended the search, which is one of the
  * faults. The caller calls tree_done(), even after an error. */
 int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults);
+
+/* Is this file ignored in spite of its suffix? Others use podman's, too: eth0.network of
+ * systemd-networkd, manual.pod, disk.image. */
+bool tree_is_namesake(const char *path, const struct stat *status);

@@ -45,6 +45,7 @@ typedef struct Change {
         UpdateOptions options;          /* of `file` */
         bool is_triggered;              /* print "Triggered unit X" when it begins */
         bool is_global;                 /* afterwards */
+        bool is_state_given;            /* `desired` comes from the file fleet.states */
         bool changes_set;               /* it belongs to another set afterwards, or to one at all */
         char replaces[UNIT_HASH_BYTES]; /* hash of the present content, or "none" */
         char becomes[UNIT_HASH_BYTES];  /* hash of the content afterwards, or "none" */

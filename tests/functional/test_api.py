@@ -89,6 +89,10 @@ class Api(ClusterTest):
         requests = [(method, "/fleet/v1/secrets/pw", "x", None) for method in ("PUT", "POST", "DELETE")]
         self.assertEqual([(status, "plain TCP" in body) for status, _, body in self.converse(PORT, requests)], [(403, True)] * 3)
 
+    def test_attached_files_are_not_read_over_plain_tcp(self):
+        [(status, _, body)] = self.converse(PORT, [("GET", "/fleet/v1/files/" + "0" * 40, None, None)])
+        self.assertEqual((status, "plain TCP" in body), (403, True))
+
     def test_the_socket(self):
         out = self.machine.exec("stat", "-c", "%a %U %F", "/run/fleet.sock").ok()
         self.assertEqual(out, "660 root socket\n")

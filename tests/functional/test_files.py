@@ -30,6 +30,13 @@ class Files(ClusterTest):
     def machine_of(self, unit):
         return wait_for(lambda: next((machine for machine in self.cluster.machines if machine.is_active(unit)), None), what=f"{unit} to run")
 
+    def check_export(self, machine):
+        machine.put_unit("idle.service", "[Service]\nExecStart=/bin/true\n")
+        machine.fleetctl("load", "idle.service").ok()
+        machine.fleetctl("export", "/root/out").ok()
+        self.assertEqual((machine.root / "root/out/shop.service.files/shop.env").read_text(), "VERSION=2\n")
+        wait_for(lambda: machine.fleetctl("plan", "--exit-code", "/root/out").rc == 0, what="nothing to do")
+
     def test_a_unit_has_its_files(self):
         self.bring(1)
         machine = self.machine_of("shop.service")
@@ -45,6 +52,8 @@ class Files(ClusterTest):
         self.bring(2, "--replace")
         wait_for(lambda: "secret: 2" in machine.journal("shop.service"), what="the new version's output")
         self.assertEqual((folder / "shop.env").read_text(), "VERSION=2\n")
+
+        self.check_export(machine)
 
         # The machine is lost: its successor has the files, too.
         machine.power_off()

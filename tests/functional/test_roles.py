@@ -36,7 +36,6 @@ ROUTES = [
     ("view", "GET", "/state", None, 200),
     ("view", "GET", "/state/web.service", None, 200),
     ("view", "GET", "/versions/shop@.service", None, 200),
-    ("view", "GET", f"/files/{sha1(SECRET)}", None, 405),
     ("view", "GET", "/nothing", None, 404),
     ("view", "POST", "/wait", {"state": "launched", "units": [{"name": "web.service"}]}, 200),
     ("operate", "PUT", "/units/web.service", unit(), 204),
@@ -75,6 +74,7 @@ ROUTES = [
     ("admin", "GET", "/removals/0123", None, 200),
     ("admin", "DELETE", "/removals/0123", None, 204),
     ("admin", "PUT", f"/files/{sha1('x')}", "x", 204),
+    ("admin", "GET", f"/files/{sha1('x')}", None, 200),
     ("admin", "PATCH", "/machines", [{"op": "add", "path": "/0123/metadata/a", "value": "b"}], 204),
     ("admin", "DELETE", "/%75nits/echo@Z9.service", None, 204),
     ("admin", "DELETE", "/units/web.service", None, 204),
@@ -130,6 +130,7 @@ COMMANDS = [
 FRUITLESS = [
     ("none", "fd-forward /run/nothing", "/run/nothing"),
     ("view", "secrets-key install --strict-host-key-checking=false", "host keys"),
+    ("view", "export --set=none exported", "no units"),
     ("view", "ssh --machine=nowhere true", "machine does not exist"),
     ("none", "login nowhere nothing", "not a token"),
     ("none", "logout nowhere", "no login"),

@@ -34,6 +34,7 @@ fuzz_targets = {
   'secret': [unit, base],
   'served': [serve, store, loop, base],
   'settings': [fleetctl_parts, model, unit, base],
+  'states': [fleetctl_parts, model, unit, base],
   'ui-gate': [fleetctl_parts, base],
   'unit-file': [model, unit, base],
   'unit-name': [model, unit, base],

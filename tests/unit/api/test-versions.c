@@ -258,7 +258,10 @@ START_TEST(test_versions_attached_file) {
                           "with fleetctl"));
         expect(f, "PUT", "/fleet/v1/files/x", "A=1\n", 400, NULL);
         expect_too_large(f, path);
+        expect(f, "GET", path, "", 404, NULL);
+        expect(f, "GET", "/fleet/v1/files/x", "", 400, NULL);
         expect(f, "PUT", path, "A=1\n", 204, "");
+        expect(f, "GET", path, "", 200, "A=1\n");
         expect(f, "PUT", UNIT, body, 201, "");
         versions = get(f, "/fleet/versions/a.service");
         ck_assert_msg(strstr(versions, "\"files\":[") && strstr(versions, hash), "%s", versions);

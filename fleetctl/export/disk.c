@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/export/disk.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/macro.h"
+#include "lib/base/strlist.h"
+
+enum { REMOVE_MAX_DESCRIPTORS = 16 };
+
+static int cannot_write(const char *name, int error, Diag *diag) {
+        return diag_set(diag, error, "cannot write %.300s: %s", name, strerror(-error));
+}
+
+static int join(const char *folder, const char *name, char ret_path[PATH_MAX]) {
+        return snprintf(ret_path, PATH_MAX, "%s/%s", folder, name) < PATH_MAX ? 0 : -ENAMETOOLONG;
+}
+
+/* Whether one could not be made shows when the file is opened. */
+static void make_parents(char *path) {
+        for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
+                *slash = '\0';
+                (void)mkdir(path, 0777);
+                *slash = '/';
+        }
+}
+
+static int write_all(int fd, const Buf *content) {
+        for (size_t n_done = 0; n_done < content->n_bytes;) {
+                ssize_t n = write(fd, content->data + n_done, content->n_bytes - n_done);
+
+                if (n < 0)
+                        return -errno;
+                n_done += (size_t)n;
+        }
+        return 0;
+}
+
+int disk_create(const char *folder, const char *name, const Buf *content, DiskMode mode,
+                Diag *diag) {
+        const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+        char path[PATH_MAX];
+        int fd, r = join(folder, name, path);
+
+        if (r < 0)
+                return cannot_write(name, r, diag);
+        fd = open(path, flags, (mode_t)mode);
+        if (fd < 0 && errno == ENOENT) {
+                make_parents(path);
+                fd = open(path, flags, (mode_t)mode);
+        }
+        if (fd < 0)
+                return cannot_write(name, -errno, diag);
+        r = write_all(fd, content);
+        if (close(fd) < 0 && r == 0)
+                r = -errno;
+        return r < 0 ? cannot_write(name, r, diag) : 0;
+}
+
+int disk_link(const char *folder, const char *name, const char *target, Diag *diag) {
+        char path[PATH_MAX];
+        int r = join(folder, name, path);
+
+        if (r == 0 && symlink(target, path) < 0)
+                r = -errno;
+        return r < 0 ? cannot_write(name, r, diag) : 0;
+}
+
+static int move(const char *from, const char *to, const char *name) {
+        char old_path[PATH_MAX], new_path[PATH_MAX];
+        struct stat status;
+
+        if (join(from, name, old_path) < 0 || join(to, name, new_path) < 0)
+                return -ENAMETOOLONG;
+        if (renameat2(AT_FDCWD, old_path, AT_FDCWD, new_path, RENAME_NOREPLACE) == 0)
+                return 0;
+        if (errno != EINVAL && errno != ENOSYS)
+                return -errno;
+
+        /* NFS, for one, does not know the flag. */
+        if (lstat(new_path, &status) == 0)
+                return -EEXIST;
+        return rename(old_path, new_path) < 0 ? -errno : 0;
+}
+
+static int list_all(const char *path, StrList *ret_names) {
+        struct dirent **entries;
+        int n = scandir(path, &entries, NULL, alphasort), r = 0;
+
+        if (n < 0)
+                return -errno;
+        for (int i = 0; i < n; i++) {
+                if (r == 0 && !streq(entries[i]->d_name, ".") && !streq(entries[i]->d_name, ".."))
+                        r = strlist_add(ret_names, entries[i]->d_name);
+                free(entries[i]);
+        }
+        free(entries);
+        return r;
+}
+
+int disk_move_all(const char *from, const char *to, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = list_all(from, &names);
+
+        if (r < 0)
+                return cannot_write(to, r, diag);
+        for (size_t i = 0; i < names.n_items; i++) {
+                r = move(from, to, names.items[i]);
+                if (r == 0)
+                        continue;
+                for (size_t k = 0; k < i; k++)
+                        (void)move(to, from, names.items[k]);
+                return r == -EEXIST ? diag_set(diag, r, "it has %s already: name a new folder",
+                                               names.items[i])
+                                    : cannot_write(names.items[i], r, diag);
+        }
+        return 0;
+}
+
+static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk) {
+        (void)status;
+        (void)type;
+        (void)walk;
+        (void)remove(path);
+        return 0;
+}
+
+void disk_remove(const char *path) {
+        (void)nftw(path, remove_entry, REMOVE_MAX_DESCRIPTORS, FTW_DEPTH | FTW_PHYS);
+}

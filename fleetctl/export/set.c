@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* An instance with its template's content becomes part of Instances= or a link, so that it follows
+ * changes of the template's file. The rules for what is started are not repeated here: the folder is
+ * read, and fleet.states gets the units for which it says something else than the cluster. */
+
+#include "fleetctl/export/set.h"
+
+#include <errno.h>
+#include <limits.h>
+
+#include "fleetctl/export/disk.h"
+#include "fleetctl/folder/instances.h"
+#include "fleetctl/folder/states.h"
+#include "lib/base/text.h"
+#include "lib/unit/unit-name.h"
+
+/* A folder that is being written. */
+typedef struct Writer {
+        Export *export; /* borrowed, like the next three */
+        const Snapshot *cluster;
+        const char *set;
+        const char *folder;
+        bool *is_written; /* owned; an entry for each unit of the cluster */
+        Diag *diag;
+} Writer;
+
+/* The template whose content this unit has, or NULL. */
+static const Unit *find_original(const Snapshot *cluster, const Unit *unit) {
+        _cleanup_(freep) char *name = NULL;
+        const Unit *template;
+
+        if (!unit->options || unit_name_template(unit->name, &name) < 0)
+                return NULL;
+        template = snapshot_unit(cluster, name);
+        return template && template->options && unit_file_equals(template->options, unit->options)
+                       ? template
+                       : NULL;
+}
+
+const char *export_set_of(const Snapshot *cluster, const Unit *unit) {
+        const Unit *template;
+
+        if (unit->set && unit->set[0])
+                return unit->set;
+        template = find_original(cluster, unit);
+        return template && template->set && template->set[0] &&
+                               instances_number(template->name, unit->name) > 0
+                       ? NULL
+                       : "";
+}
+
+static bool is_member(const Writer *writer, const Unit *unit) {
+        return unit && streq_optional(export_set_of(writer->cluster, unit), writer->set);
+}
+
+static bool *is_written(const Writer *writer, const Unit *unit) {
+        return &writer->is_written[unit - writer->cluster->units.units];
+}
+
+/* Does the file of a template in this folder give the unit its content? */
+static bool is_copy(const Writer *writer, const Unit *unit) {
+        return is_member(writer, unit) && unit_name_check(unit->name, NULL) == 0 &&
+               is_member(writer, find_original(writer->cluster, unit));
+}
+
+static int write_own_file(Writer *writer, const Unit *unit) {
+        _cleanup_(freep) char *subfolder = NULL;
+        int r = export_unit(writer->export, unit, 0, writer->folder, &subfolder, writer->diag);
+
+        *is_written(writer, unit) = r == 0;
+        if (r != EXPORT_E_NO_FORM)
+                return r;
+        return strlist_addf(&writer->export->losses, "%s is left out: %s", unit->name,
+                            writer->diag->message);
+}
+
+/* How many instances, from 1 on, does the folder have without a gap? */
+static size_t count_instances(const Writer *writer, const char *template) {
+        const Page *units = &writer->cluster->units;
+        bool has[INSTANCES_MAX + 2] = { false };
+        size_t n = 0;
+
+        for (const Unit *unit = units->units; unit < units->units + units->n_units; unit++) {
+                const size_t number = instances_number(template, unit->name);
+
+                if (number > 0)
+                        has[number] = *is_written(writer, unit) || is_copy(writer, unit);
+        }
+        while (has[n + 1])
+                n++;
+        return n;
+}
+
+static int write_template(Writer *writer, const Unit *template) {
+        const Page *units = &writer->cluster->units;
+        const size_t n_prefix_bytes = strcspn(template->name, "@") + 1;
+        const size_t n_counted = count_instances(writer, template->name);
+        _cleanup_(freep) char *subfolder = NULL;
+        int r = export_unit(writer->export, template, n_counted, writer->folder, &subfolder,
+                            writer->diag);
+
+        /* Its instances then get files of their own. */
+        if (r == EXPORT_E_NO_FORM)
+                return write_own_file(writer, template);
+        *is_written(writer, template) = r == 0;
+
+        for (size_t i = 0; r == 0 && i < units->n_units; i++) {
+                const Unit *unit = &units->units[i];
+                const size_t number = instances_number(template->name, unit->name);
+                const bool is_counted = number > 0 && number <= n_counted;
+
+                if (strncmp(unit->name, template->name, n_prefix_bytes) != 0 ||
+                    !is_copy(writer, unit) || find_original(writer->cluster, unit) != template ||
+                    (!is_counted && strlen(unit->name) > NAME_MAX))
+                        continue;
+                if (!is_counted)
+                        r = disk_link(subfolder, unit->name, template->name, writer->diag);
+                *is_written(writer, unit) = true;
+        }
+        return r;
+}
+
+/* Instances= must not count an instance that is left out, so templates come after other units. */
+static int write_units(Writer *writer) {
+        const Unit *first = writer->cluster->units.units;
+        const Unit *end = first + writer->cluster->units.n_units;
+        int r = 0;
+
+        for (const Unit *unit = first; r == 0 && unit < end; unit++)
+                if (is_member(writer, unit) && !unit_name_is_template(unit->name) &&
+                    !is_copy(writer, unit))
+                        r = write_own_file(writer, unit);
+        for (const Unit *unit = first; r == 0 && unit < end; unit++)
+                if (is_member(writer, unit) && unit_name_is_template(unit->name))
+                        r = write_template(writer, unit);
+        for (const Unit *unit = first; r == 0 && unit < end; unit++)
+                if (is_copy(writer, unit) && !*is_written(writer, unit))
+                        r = write_own_file(writer, unit);
+        return r;
+}
+
+/* Faults of the folder are reported later, with what plan finds. */
+static int write_states(const Writer *writer) {
+        _cleanup_(buf_done) Buf text = buf_make(STATES_MAX_BYTES);
+        _cleanup_(strlist_done) StrList faults = { 0 };
+        _cleanup_(folder_done) Folder folder = { 0 };
+        int r = folder_read(writer->folder, &folder, &faults) == -ENOMEM ? -ENOMEM : 0;
+
+        for (size_t i = 0; r == 0 && i < folder.n_units; i++) {
+                const Unit *unit = snapshot_unit(writer->cluster, folder.units[i].name);
+
+                if (!is_member(writer, unit) || unit_desired(unit) == folder.units[i].desired)
+                        continue;
+                if (text.n_bytes == 0)
+                        r = buf_append_string(&text, "# The states in which apply keeps these "
+                                                     "units. Remove a line to end that.\n");
+                if (r == 0)
+                        r = buf_printf(&text, "%s %s\n", unit->name,
+                                       job_state_to_string(unit_desired(unit)));
+        }
+        if (r < 0 || text.n_bytes == 0)
+                return r;
+        return disk_create(writer->folder, "fleet.states", &text, DISK_PUBLIC, writer->diag);
+}
+
+static int write_name(const Writer *writer) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_SET_MAX_BYTES + 2);
+        int r = buf_printf(&text, "%s\n", writer->set);
+
+        return r < 0 ? r
+                     : disk_create(writer->folder, "fleet.set", &text, DISK_PUBLIC, writer->diag);
+}
+
+int export_set(Export *export, const Snapshot *cluster, const char *set, const char *folder,
+               size_t *ret_n_units, Diag *diag) {
+        _cleanup_(freep) bool *written = calloc(cluster->units.n_units + 1, sizeof(bool));
+        Writer writer = { export, cluster, set, folder, written, diag };
+        int r = written ? write_units(&writer) : -ENOMEM;
+
+        *ret_n_units = 0;
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++)
+                *ret_n_units += written[i];
+        if (r < 0 || *ret_n_units == 0)
+                return r;
+        if (set[0])
+                r = write_name(&writer);
+        return r < 0 ? r : write_states(&writer);
+}
