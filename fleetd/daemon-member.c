@@ -205,6 +205,9 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
         if (is_connected) {
                 daemon->was_connected = true;
                 timer_clear(&daemon->connect_deadline);
+                daemon_stop_search(daemon);
+        } else {
+                daemon_start_search(daemon);
         }
         strlist_done(&daemon->troubles);
         note_trouble(daemon, is_connected || !detail ? "" : detail);
@@ -241,6 +244,7 @@ static void on_connect_deadline(LoopTimer *timer) {
         for (size_t i = 0; i < daemon->troubles.n_items; i++)
                 log_trouble(daemon, daemon->troubles.items[i]);
         strlist_done(&daemon->troubles);
+        daemon_start_search(daemon);
 }
 
 void daemon_start_member(Daemon *daemon) {

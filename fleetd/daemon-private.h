@@ -103,6 +103,7 @@ struct Daemon {
         Reboot *reboot;   /* NULL until this machine is first notified */
         Answers *answers; /* NULL unless this machine has a resolver */
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
+        struct StoreSearch *search; /* NULL unless another machine's built-in store is away */
         StoreListener connection;
         void *signals[5];
         Notify notify;
@@ -213,6 +214,11 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record);
 
 /* Fill the empty list with the URLs to use, if the store is replicated. Returns 0 or -ENOMEM. */
 int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls);
+
+/* While the store is away, ask the authority whether it has moved; and stop asking. Both may be
+ * repeated. */
+void daemon_start_search(Daemon *daemon);
+void daemon_stop_search(Daemon *daemon);
 
 /* Is `path` the certificate that this daemon renews? */
 bool daemon_renews(const Daemon *daemon, const char *path);

@@ -125,6 +125,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_address(daemon);
         daemon_stop_monitor(daemon);
         daemon_stop_keys(daemon);
+        daemon_stop_search(daemon);
         daemon->answers = answers_free(daemon->answers);
         timer_set_in(daemon->loop, &daemon->deadline,
                      store_is_connected(daemon->store) ? DAEMON_END_US : DAEMON_END_CUT_OFF_US);

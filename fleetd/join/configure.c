@@ -104,6 +104,16 @@ bool configure_uses_builtin(const Setup *setup) {
         return store_choose(&facts).is_builtin;
 }
 
+bool configure_has_no_store(const Setup *setup) {
+        const Config *config = &setup->config;
+        _cleanup_(state_done) State state = { 0 };
+        _cleanup_(freep) char *remembered = NULL;
+
+        return config->store == STORE_MODE_AUTO && config->store_listen.n_items == 0 &&
+               config->etcd_servers.n_items == 0 && !*config->etcd_username &&
+               state_init(&state, NULL) == 0 && state_recall(&state, &remembered, NULL) == -ENOENT;
+}
+
 bool configure_port_is_taken(const char *listen) {
         ServeAddress address;
         AddressList parsed;

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetd init: this machine gets the authorities, and serves its built-in store by TLS, unless it uses etcd. */
+/* fleetd init: this machine gets the authorities, and serves its built-in store by TLS, unless it uses etcd.
+ * With --replicated it runs the first member of a replicated store instead (replicate.c). */
 
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "fleetd/address.h"
 #include "fleetd/join/command.h"
-#include "fleetd/join/setup.h"
+#include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/store-choice.h"
@@ -26,6 +27,9 @@ typedef enum InitStore {
         INIT_STORE_OPEN,     /* ...which is served in plain */
         INIT_STORE_OPEN_TLS, /* ...which is served by TLS, to anybody */
         INIT_STORE_ETCD,
+        INIT_STORE_MOVED,      /* a new replicated one, with the records of the present store */
+        INIT_STORE_NEW,        /* ...or without, since the machine leaves its cluster */
+        INIT_STORE_REPLICATED, /* it has a member here already */
 } InitStore;
 
 /* What was found. */
@@ -36,6 +40,10 @@ typedef struct Init {
         char pin[PKI_DIGEST_BYTES];
         PkiCertificate certificate;
 } Init;
+
+static bool is_replicated(const Init *init) {
+        return init->store >= INIT_STORE_MOVED;
+}
 
 /* ---- looking */
 
@@ -114,9 +122,41 @@ static InitStore judge_builtin(const Config *config) {
         return INIT_STORE_OPEN;
 }
 
+static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
+        const bool uses_builtin = configure_uses_builtin(setup);
+        char version[PEER_VERSION_BYTES];
+        int r = etcd_check_machine(version, diag);
+
+        if (r < 0)
+                return r;
+        /* check_cluster() refuses that without --force. */
+        if ((!authority_is_here() || peer_is_here()) && !uses_builtin &&
+            configure_names_file(setup->config.etcd_certfile, MACHINE_CERTIFICATE)) {
+                init->store = INIT_STORE_NEW;
+                return 0;
+        }
+        if (uses_builtin && judge_builtin(&setup->config) != INIT_STORE_OWN)
+                return diag_set(
+                        diag, -EOPNOTSUPP,
+                        "the store is open, and only machines that have joined can follow it: "
+                        "run 'fleetd init' without --replicated first, and 'fleetd join' on "
+                        "the others");
+        init->store = INIT_STORE_MOVED;
+        return replicate_check(setup, uses_builtin, diag);
+}
+
 static int choose_store(Setup *setup, Init *init, Diag *diag) {
         int r;
 
+        if (replicate_is_done(setup)) {
+                init->store = INIT_STORE_REPLICATED;
+                return 0;
+        }
+        if (setup->options.wants_store)
+                return choose_replicated(setup, init, diag);
+        if (peer_is_here() && authority_is_here())
+                return diag_set(diag, -EBUSY,
+                                "'fleetd init --replicated' has not finished here: run that again");
         if (configure_uses_builtin(setup)) {
                 init->store = judge_builtin(&setup->config);
                 return 0;
@@ -202,7 +242,7 @@ static int check_cluster(Setup *setup, const Init *init, Diag *diag) {
                                 "this machine has joined a cluster: run 'fleetd init' on its first "
                                 "machine. "
                                 "--force makes new authorities here");
-        if (authority_is_here())
+        if (authority_is_here() || is_replicated(init))
                 return 0;
 
         /* Only a running fleetd knows the members, and whether they have keys. */
@@ -216,7 +256,9 @@ static int check_cluster(Setup *setup, const Init *init, Diag *diag) {
 static void edit_config(Setup *setup, Init *init) {
         ServeAddress listener = { .port = SETUP_STORE_PORT };
 
-        if (init->store != INIT_STORE_ETCD) {
+        if (is_replicated(init)) {
+                init->store_port = ETCD_CLIENT_PORT;
+        } else if (init->store != INIT_STORE_ETCD) {
                 if (!find_listener(&setup->config, &listener))
                         configure_listen(setup, "store_listen", init->address, listener.port);
                 init->store_port = listener.port;
@@ -272,6 +314,8 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
         /* Another cluster has certified that one, and may have revoked it. */
         if (r == 0 && is_new)
                 r = setup_remove_file(MACHINE_KEY, diag);
+        if (r == 0 && is_new)
+                r = setup_remove_file(CLUSTER_FILE, diag);
         (void)pki_file_read(machine_directory(), AUTHORITY_SETTINGS, &before, NULL);
         if (r == 0)
                 r = authority_create(&changes, diag);
@@ -313,7 +357,8 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
         if (r > 0)
                 setup_report(setup, "created the key for secrets, %s", keyring);
         if (setup_credentials(setup, init->pin, &init->certificate) == CREDENTIALS_VALID &&
-            !has_new_settings && certificate_names(init->address))
+            init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW && !has_new_settings &&
+            certificate_names(init->address))
                 return 0;
         r = authority_certify_self(setup->identity.machine, init->address, &init->certificate,
                                    diag);
@@ -357,11 +402,13 @@ static int record_key(const Setup *setup, const Init *init, Diag *diag) {
         return r < 0 ? diag_wrap(diag, r, "cannot record the key of this machine") : 0;
 }
 
-static int create_token(const Setup *setup, const Init *init, char ret_text[static PKI_TOKEN_BYTES],
-                        Diag *diag) {
+static int create_token(const Setup *setup, const Init *init, bool is_for_store,
+                        char ret_text[static PKI_TOKEN_BYTES], Diag *diag) {
         char hash[PKI_DIGEST_BYTES], path[64];
-        const TokenRequest request = { .token = { .hash = hash, .kind = HOLDER_MACHINE },
-                                       .ttl_s = setup->options.token_ttl_s };
+        const TokenRequest request = {
+                .token = { .hash = hash, .kind = HOLDER_MACHINE, .is_for_store = is_for_store },
+                .ttl_s = setup->options.token_ttl_s
+        };
         _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES);
         PkiToken token;
         int r = pki_token_new(init->pin, &token);
@@ -394,6 +441,7 @@ static bool is_good_token(const Setup *setup, const Init *init, const PkiToken *
 
                 if (streq(list.items[i].id, token->id))
                         return record->kind == HOLDER_MACHINE && !record->is_revoked &&
+                               record->is_for_store == setup->options.wants_store &&
                                record->expires_s > machine_now_s() + setup->options.token_ttl_s / 2;
         }
         return false;
@@ -415,7 +463,7 @@ static int keep_token_file(Setup *setup, const Init *init, Diag *diag) {
                                 "--token-file: %s exists, and is not a file with a token", path);
         if (former && *former && is_good_token(setup, init, &token))
                 return 0;
-        r = create_token(setup, init, text, diag);
+        r = create_token(setup, init, setup->options.wants_store, text, diag);
         if (r < 0)
                 return r;
         text[strlen(text) + 1] = '\0';
@@ -426,7 +474,7 @@ static int keep_token_file(Setup *setup, const Init *init, Diag *diag) {
         return 0;
 }
 
-static int print_command(const Setup *setup, const char *token, Diag *diag) {
+static int print_command(const Setup *setup, bool is_for_store, const char *token, Diag *diag) {
         _cleanup_(freep) char *authorities = NULL, *host = NULL;
         uint16_t port;
         int r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &authorities, diag);
@@ -436,20 +484,24 @@ static int print_command(const Setup *setup, const char *token, Diag *diag) {
         authorities[strcspn(authorities, "\n")] = '\0';
         r = pki_address_parse(authorities, &host, &port, diag);
         if (r == 0)
-                (void)printf("To add a machine, run there:   fleetd join %s %s\n",
+                (void)printf("To add a %s %s %s\n",
+                             is_for_store ? "member of the store, run there:   fleetd join --store"
+                                          : "machine, run there:   fleetd join",
                              port == PKI_PORT ? host : authorities,
                              setup->options.token_file ? "--token-file FILE" : token);
         return r;
 }
 
 static int conclude(Setup *setup, const Init *init, Diag *diag) {
-        char token[PKI_TOKEN_BYTES] = "";
+        char token[PKI_TOKEN_BYTES] = "", store_token[PKI_TOKEN_BYTES] = "";
         int r = 0;
 
         if (setup->options.token_file)
                 r = keep_token_file(setup, init, diag);
         else if (!setup->options.wants_no_token)
-                r = create_token(setup, init, token, diag);
+                r = create_token(setup, init, false, token, diag);
+        if (r == 0 && *token && setup->options.wants_store)
+                r = create_token(setup, init, true, store_token, diag);
         if (r < 0)
                 return r;
 
@@ -459,9 +511,33 @@ static int conclude(Setup *setup, const Init *init, Diag *diag) {
                            "machine, so give it TLS and client certificates, or a firewall.");
         (void)printf("%s machine is a member, and holds the authorities.\n",
                      setup->has_changed ? "This" : "Unchanged: this");
-        if (!setup->options.wants_no_token)
-                r = print_command(setup, token, diag);
+        if (!setup->options.wants_no_token && setup->options.wants_store)
+                r = print_command(setup, true, store_token, diag);
+        if (r == 0 && !setup->options.wants_no_token)
+                r = print_command(setup, false, token, diag);
         return r == 0 && setup->options.wants_wait ? secure_await(setup, diag) : r;
+}
+
+static int start(Setup *setup, Init *init, Diag *diag) {
+        int r = etcd_retire(setup, diag); /* of a run that was interrupted before it had keys */
+
+        r = r ?: make_keys(setup, init, diag);
+        r = r ?: write_settings(setup, init, diag);
+        r = r ?: configure_write(setup, diag);
+        return r ?: service_start_fleet(setup, diag);
+}
+
+/* Machines that join are sent to the new store only once it has the records. */
+static int start_replicated(Setup *setup, Init *init, Diag *diag) {
+        const bool is_new = init->store != INIT_STORE_REPLICATED;
+        int r = is_new ? replicate_begin(setup, init->address, diag) : 0;
+
+        r = r ?: make_keys(setup, init, diag);
+        if (r == 0)
+                r = is_new ? replicate_move(setup, init->address, init->store == INIT_STORE_MOVED,
+                                            diag)
+                           : replicate_resume(setup, init->address, diag);
+        return r ?: write_settings(setup, init, diag);
 }
 
 static int run(Setup *setup, Diag *diag) {
@@ -469,13 +545,8 @@ static int run(Setup *setup, Diag *diag) {
         int r = prepare(setup, &init, diag);
 
         if (r == 0)
-                r = make_keys(setup, &init, diag);
-        if (r == 0)
-                r = write_settings(setup, &init, diag);
-        if (r == 0)
-                r = configure_write(setup, diag);
-        if (r == 0)
-                r = service_start_fleet(setup, diag);
+                r = is_replicated(&init) ? start_replicated(setup, &init, diag)
+                                         : start(setup, &init, diag);
         if (r == 0)
                 r = record_key(setup, &init, diag);
         if (r == 0)

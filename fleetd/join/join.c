@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "fleetd/join/command.h"
-#include "fleetd/join/setup.h"
+#include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/setup/state.h"
@@ -43,6 +43,9 @@ typedef struct Join {
         PkiGrant grant;
         Edit settings;
         bool has_new_settings;
+        char version[PEER_VERSION_BYTES]; /* of etcd, with --store */
+        bool has_member;                  /* of this cluster's store, or the beginnings of one */
+        ClusterRecord cluster;            /* as the authority has sent it */
 } Join;
 
 static void join_done(Join *join) {
@@ -51,6 +54,7 @@ static void join_done(Join *join) {
         pki_secret_freep(&join->key);
         pki_grant_done(&join->grant);
         edit_done(&join->settings);
+        cluster_record_done(&join->cluster);
 }
 
 /* ---- looking */
@@ -108,7 +112,7 @@ static bool has_own_units(void) {
 static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
         if (setup->options.is_forced)
                 return 0;
-        if (authority_is_here() ||
+        if ((authority_is_here() && !join->has_member) ||
             (join->credentials == CREDENTIALS_FOREIGN && join->listed != LISTED_YES))
                 return diag_set(diag, -EALREADY,
                                 "this machine belongs to another cluster than the token, or the "
@@ -152,6 +156,11 @@ static int check_store(const Setup *setup, const Join *join, Diag *diag) {
         int r = 0;
 
         if (setup->options.is_forced || join->uses_builtin)
+                return 0;
+        /* Installing etcd-server starts an etcd, which fleetd would use, or has used for nothing. */
+        if (port &&
+            (configure_has_no_store(setup) ||
+             (config->etcd_servers.n_items == 0 && join->listed == LISTED_NO && !has_own_units())))
                 return 0;
         if (port)
                 r = configure_check_certificate(
@@ -209,6 +218,17 @@ static int need_new_key(Diag *diag) {
         return diag_wrap(diag, -EALREADY, "this machine needs --force to join with a new key");
 }
 
+static int check_members(const Setup *setup, Join *join, Diag *diag) {
+        const char *json = pki_message_get(&join->grant.reply, "cluster");
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        int r = json ? cluster_record_decode(json, strlen(json), &join->cluster, diag) : 0;
+
+        if (r < 0 || !setup->options.wants_store)
+                return r;
+        r = machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
+        return r ?: learner_check(setup, &join->cluster, &addresses, diag);
+}
+
 /* A removed machine keeps its key, and with it the refusal, unless it is forced. */
 static int redeem(const Setup *setup, Join *join, Diag *diag) {
         const bool keeps_key = join->credentials >= CREDENTIALS_EXPIRED &&
@@ -220,7 +240,9 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
                 r = ask(setup, join,
                         (PkiRequest){ .token = &join->token,
                                       .machine_id = setup->identity.machine,
-                                      .hostname = setup->identity.hostname },
+                                      .hostname = setup->identity.hostname,
+                                      .etcd_version = setup->options.wants_store ? join->version
+                                                                                 : NULL },
                         diag);
         /* The protocol gives the reason only as text. */
         if (r == -EKEYREJECTED && keeps_key && strstr(diag->message, "key has been revoked"))
@@ -238,7 +260,7 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
         edit_set(&join->settings, "host", join->grant.host);
         edit_set(&join->settings, "pin", join->token.pin);
         join->has_new_settings = true;
-        return check_store(setup, join, diag);
+        return check_members(setup, join, diag) ?: check_store(setup, join, diag);
 }
 
 /* The certificate is valid, but the machine is out. The authority knows whether it was removed, and may have moved. */
@@ -343,11 +365,24 @@ static int retire_authorities(Setup *setup, Diag *diag) {
         return 0;
 }
 
+/* With --store, learner.c decides by what etcd says. */
+static bool keeps_member(const Setup *setup, const Join *join) {
+        const char *machine = setup->identity.machine;
+
+        return join->has_member && (setup->options.wants_store || !setup->options.is_forced ||
+                                    (cluster_record_member(&join->cluster, machine) &&
+                                     !strlist_has(&join->cluster.removed, machine)));
+}
+
 static int install(Setup *setup, Join *join, Diag *diag) {
         int r = join->settings.error;
 
-        if (r == 0 && authority_is_here())
+        if (r == 0 && !keeps_member(setup, join))
+                r = etcd_retire(setup, diag);
+        if (r == 0 && !keeps_member(setup, join) && authority_is_here())
                 r = retire_authorities(setup, diag);
+        if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
+                r = setup_remove_file(CLUSTER_FILE, diag);
         if (r == 0)
                 r = service_note_restart(diag);
         if (r == 0)
@@ -355,6 +390,9 @@ static int install(Setup *setup, Join *join, Diag *diag) {
                                    0600, diag);
         if (r == 0)
                 r = machine_install(&join->grant, join->key, diag);
+        /* Nobody else gets a certificate for the address of a member. */
+        if (r == 0 && authority_is_here())
+                r = authority_certify_self(setup->identity.machine, own_address(setup), NULL, diag);
         if (r < 0)
                 return r;
         join->certificate = join->grant.issued;
@@ -400,19 +438,28 @@ static bool read_settings(Join *join, const char *name) {
         return true;
 }
 
+/* The first member of a replicated store has never joined. */
+static void read_own_settings(Join *join) {
+        if (pki_file_read(machine_directory(), AUTHORITY_JOIN_CONF, &join->settings.text, NULL) < 0)
+                return;
+        edit_set(&join->settings, "host", join->host);
+        edit_set(&join->settings, "pin", join->token.pin);
+}
+
 static int obtain(Setup *setup, Join *join, Diag *diag) {
         int r;
 
         join->has_new_settings = read_settings(join, JOIN_NEW_SETTINGS);
-        if (!join->has_new_settings)
-                (void)read_settings(join, JOIN_SETTINGS);
+        if (!join->has_new_settings && !read_settings(join, JOIN_SETTINGS) && join->has_member)
+                read_own_settings(join);
         join->listed = find_token(&join->token);
         join->uses_builtin = configure_uses_builtin(setup);
         r = check_machine(setup, join, diag);
         if (r < 0)
                 return r;
         if (join->credentials != CREDENTIALS_VALID || !join->settings.text ||
-            !setup_has_file(keyring_file_name))
+            !setup_has_file(keyring_file_name) ||
+            (setup->options.wants_store && !(join->has_member && authority_is_here())))
                 return redeem(setup, join, diag);
 
         /* A member in good standing stays as it is, even with --force. */
@@ -441,6 +488,49 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         return r < 0 ? r : check_key(setup, join, diag);
 }
 
+/* Finds the address in this machine's record. */
+typedef struct OwnAddress {
+        const char *machine;
+        char text[ADDRESS_BYTES];
+} OwnAddress;
+
+static int note_address(const Machine *machine, void *userdata) {
+        OwnAddress *own = userdata;
+
+        if (streq(machine->id, own->machine) && machine->primary_ip)
+                (void)snprintf(own->text, sizeof(own->text), "%s", machine->primary_ip);
+        return 0;
+}
+
+static int join_store(Setup *setup, const Join *join, Diag *diag) {
+        OwnAddress own = { .machine = setup->identity.machine };
+        int r = service_each_machine(note_address, &own, diag);
+
+        if (r == 0 && !address_is_reachable(own.text))
+                r = diag_set(diag, -EINVAL,
+                             "this machine knows no address by which the other members could reach "
+                             "it: give --address");
+        if (r == 0 && !peer_is_here())
+                r = etcd_configure(setup, own.text, diag);
+        if (r == 0 && !authority_is_here())
+                r = peer_receive_keys(&join->grant.reply, diag);
+        return r ?: learner_join(setup, own.text, join->version, diag);
+}
+
+static int prepare_store(Join *join, Diag *diag) {
+        int r = etcd_check_machine(join->version, diag);
+
+        if (r == 0 && authority_is_here() && !join->has_member &&
+            join->credentials >= CREDENTIALS_UNUSABLE)
+                return diag_set(diag, -EINVAL,
+                                "this is the first machine of the cluster: use 'fleetd init "
+                                "--replicated' here");
+        /* The store may have no quorum without it. */
+        if (r == 0 && join->has_member && etcd_has_data())
+                r = service_do("start", ETCD_UNIT, diag);
+        return r;
+}
+
 static int run(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         uint16_t port;
@@ -451,7 +541,11 @@ static int run(Setup *setup, Diag *diag) {
         if (r < 0)
                 return r;
         join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
-        if (authority_is_here() && join.credentials >= CREDENTIALS_UNUSABLE) {
+        join.has_member = peer_is_here() && join.credentials >= CREDENTIALS_UNUSABLE;
+        r = setup->options.wants_store ? prepare_store(&join, diag) : 0;
+        if (r < 0)
+                return r;
+        if (authority_is_here() && join.credentials >= CREDENTIALS_UNUSABLE && !join.has_member) {
                 if (join.credentials != CREDENTIALS_VALID || *setup->options.address ||
                     setup->options.metadata)
                         return diag_set(
@@ -460,6 +554,8 @@ static int run(Setup *setup, Diag *diag) {
                 r = service_start_fleet(setup, diag);
         } else
                 r = become_member(setup, &join, diag);
+        if (r == 0 && setup->options.wants_store)
+                r = join_store(setup, &join, diag);
         if (r < 0)
                 return r;
 
@@ -467,8 +563,9 @@ static int run(Setup *setup, Diag *diag) {
             !configure_names_file(setup->config.etcd_certfile, MACHINE_CERTIFICATE))
                 (void)puts("Only the API is secured. etcd is yours: whoever can write to it is "
                            "root on every machine.");
-        (void)printf("%s machine is a member of the cluster.\n",
-                     setup->has_changed ? "This" : "Unchanged: this");
+        (void)printf("%s machine is a member of the cluster%s.\n",
+                     setup->has_changed ? "This" : "Unchanged: this",
+                     setup->options.wants_store ? ", and of its store" : "");
         return 0;
 }
 

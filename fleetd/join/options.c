@@ -17,6 +17,7 @@ enum { TIMEOUT_DEFAULT_S = 120, TIMEOUT_MAX_S = 86400 };
 typedef enum Flag {
         FLAG_ADDRESS,
         FLAG_METADATA,
+        FLAG_STORE,
         FLAG_NAME,
         FLAG_LIFETIME,
         FLAG_TOKEN_TTL,
@@ -37,6 +38,9 @@ static const struct {
         { FLAG_ADDRESS, NULL, "--address", "IP", "the address by which others reach this machine" },
         { FLAG_METADATA, NULL, "--metadata", "KEY=VALUE,..",
           "replace the metadata of this machine" },
+        { FLAG_STORE, "init", "--replicated", NULL,
+          "run etcd as the store, and move the records there" },
+        { FLAG_STORE, "join", "--store", NULL, "also become a member of the replicated store" },
         { FLAG_NAME, "init", "--name", "HOST",
           "a further name for its certificate; may be repeated" },
         { FLAG_LIFETIME, "init", "--certificate-lifetime", "TIME",
@@ -140,6 +144,9 @@ static int apply(SetupOptions *options, Flag flag, const char *value, Diag *diag
                 return *value ? 0 : diag_set(diag, -EINVAL, "name a file");
         case FLAG_NO_TOKEN:
                 options->wants_no_token = true;
+                break;
+        case FLAG_STORE:
+                options->wants_store = true;
                 break;
         case FLAG_WAIT:
                 options->wants_wait = true;

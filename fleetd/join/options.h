@@ -17,6 +17,7 @@ typedef struct SetupOptions {
         uint64_t timeout_us;
         bool is_forced;
         bool wants_help;
+        bool wants_store; /* init --replicated, or join --store */
 
         /* init */
         StrList names;        /* owned */

@@ -117,7 +117,7 @@ int service_note_restart(Diag *diag) {
         return r < 0 ? diag_set(diag, -EIO, "cannot write %s: %s", restart_path, strerror(-r)) : 0;
 }
 
-int service_start_fleet(Setup *setup, Diag *diag) {
+int service_restart_fleet(Setup *setup, Diag *diag) {
         const char *listen = setup->config.api_listen;
         const bool was_active = service_is_active(fleet);
         int r = enable(setup, fleet, diag);
@@ -131,6 +131,13 @@ int service_start_fleet(Setup *setup, Diag *diag) {
                 (void)unlink(restart_path);
                 setup_report(setup, was_active ? "restarted %s" : "started %s", fleet);
         }
+        return r;
+}
+
+int service_start_fleet(Setup *setup, Diag *diag) {
+        const char *listen = setup->config.api_listen;
+        int r = service_restart_fleet(setup, diag);
+
         if (r == 0)
                 r = service_await_member(setup, diag);
         if (r == 0 && *listen && !configure_port_is_taken(listen))

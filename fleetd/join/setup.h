@@ -85,6 +85,9 @@ void configure_no_etcd(Setup *setup);
 /* Does the configuration on disk select the built-in store? */
 bool configure_uses_builtin(const Setup *setup);
 
+/* Does it name no store, and has fleetd never chosen one here? */
+bool configure_has_no_store(const Setup *setup);
+
 /* Would fleetd start with the edited text, and find its new ports free? */
 int configure_check(const Setup *setup, Diag *diag);
 
@@ -111,7 +114,10 @@ int service_enable(Setup *setup, const char *unit, Diag *diag);
 /* Have the next service_start_fleet() restart fleetd, also that of a later run. */
 int service_note_restart(Diag *diag);
 
-/* Enable fleet, and start or restart it if needed. Then wait as service_await_member(). */
+/* Enable fleet, and start or restart it if needed. */
+int service_restart_fleet(Setup *setup, Diag *diag);
+
+/* The same; then wait as service_await_member(). */
 int service_start_fleet(Setup *setup, Diag *diag);
 
 /* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID. */

@@ -39,7 +39,10 @@ static int read_renewal(Applicant *applicant, const PkiCertificate *certificate,
 static int read_identity(Applicant *applicant, const PkiMessage *request, Diag *diag) {
         const char *id = pki_message_get(request, "machine");
         const char *hostname = pki_message_get(request, "hostname");
+        const char *version = pki_message_get(request, "store");
 
+        if (version && !peer_version_parse(version, applicant->etcd_version))
+                return diag_set(diag, -EKEYREJECTED, "the request has no valid version of etcd");
         if (!id || strspn(id, "0123456789abcdef") != MACHINE_ID_DIGITS || id[MACHINE_ID_DIGITS])
                 return diag_set(diag, -EKEYREJECTED, "the request has no valid machine ID");
         (void)snprintf(applicant->name, sizeof(applicant->name), "%s", id);

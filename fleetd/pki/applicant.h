@@ -3,6 +3,7 @@
 
 /* Reads a request to the authority, and decides what the certificate may say. Pure. */
 
+#include "fleetd/pki/peers.h"
 #include "lib/pki/message.h"
 #include "lib/pki/token.h"
 
@@ -17,13 +18,14 @@ typedef struct Applicant {
         char hostname[PKI_NAME_BYTES]; /* or "" */
         char fingerprint[PKI_DIGEST_BYTES];
         StrList addresses; /* owned: those that a machine's certificate is to name */
+        char etcd_version[PEER_VERSION_BYTES]; /* "" unless it is to become a member of the store */
 } Applicant;
 
 /* What the authority knows. Borrowed. */
 typedef struct Issuer {
         const char *certificates[_PKI_KIND_MAX]; /* of the authorities */
         const char *machine_id;                  /* of its own machine... */
-        const StrList *hosts;                    /* ...and all its names and addresses */
+        const StrList *hosts;                    /* ...and the names and addresses of the store */
         uint64_t now_s;
 } Issuer;
 

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "fleetd/pki/machine.h"
+#include "fleetd/pki/peers.h"
 #include "lib/base/config-text.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
@@ -83,7 +84,7 @@ static int settings_read(AuthoritySettings *ret_settings, Diag *diag) {
         return r < 0 ? diag_wrap(diag, r, "%s/" AUTHORITY_SETTINGS, machine_directory()) : 0;
 }
 
-static int settings_change(const AuthoritySettings *changes, Diag *diag) {
+int authority_configure(const AuthoritySettings *changes, Diag *diag) {
         _cleanup_(settings_done) AuthoritySettings before = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(PKI_MESSAGE_MAX_BYTES);
         AuthoritySettings after = *changes;
@@ -121,7 +122,7 @@ static int create_key(PkiKind kind, Diag *diag) {
 }
 
 int authority_create(const AuthoritySettings *changes, Diag *diag) {
-        int r = settings_change(changes, diag);
+        int r = authority_configure(changes, diag);
 
         if (r == 0)
                 r = create_key(PKI_PERSON, diag);
@@ -180,6 +181,8 @@ static int list_hosts(const Authority *authority, const char *address, StrList *
 
         if (r == 0)
                 r = machine_addresses(address, hosts->n_items + MACHINE_ADDRESSES_MAX, hosts, diag);
+        if (r == 0)
+                r = peer_own_address(hosts);
         for (size_t i = 0; r == 0 && i < hosts->n_items; i++)
                 r = pki_address_add(authorities, hosts->items[i], PKI_PORT);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(loopback); i++)
@@ -204,6 +207,7 @@ static int certify(const char *key, const char *machine_id, const char *address,
         _cleanup_(authority_done) Authority authority = { 0 };
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
         _cleanup_(strlist_done) StrList hosts = { 0 };
+        PkiSubject subject = { PKI_MACHINE, machine_id, key, &hosts };
         int r;
 
         r = authority_load(&authority, diag);
@@ -211,17 +215,18 @@ static int certify(const char *key, const char *machine_id, const char *address,
                 r = list_hosts(&authority, address, &hosts, &grant.authorities, diag);
         if (r < 0)
                 return r;
-        r = pki_sign(authority.keys[PKI_MACHINE],
-                     &(PkiSubject){ PKI_MACHINE, machine_id, key, &hosts,
-                                    authority.settings.lifetime_s[PKI_MACHINE] },
-                     machine_now_s(), &certificate);
+        subject.lifetime_s = authority.settings.lifetime_s[PKI_MACHINE];
+        r = pki_sign(authority.keys[PKI_MACHINE], &subject, machine_now_s(), &certificate);
         if (r == 0 && ret_certificate)
                 r = pki_certificate_read(certificate, ret_certificate);
         if (r < 0)
                 return diag_set(diag, r, "cannot sign the certificate of this machine: %s",
                                 strerror(-r));
 
-        r = join_file(certificate, AUTHORITY_CROSS, &chain, diag);
+        /* First, since only the other certificate says whether a renewal is due. */
+        r = peer_certify(&subject, diag);
+        if (r == 0)
+                r = join_file(certificate, AUTHORITY_CROSS, &chain, diag);
         if (r == 0)
                 r = join_file(authority.certificates[PKI_MACHINE], AUTHORITY_FORMER, &trusted,
                               diag);

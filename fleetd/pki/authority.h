@@ -39,6 +39,9 @@ bool authority_is_here(void);
 /* Make the authorities unless they exist, and change their settings. -EINVAL for a bad host or lifetime. */
 int authority_create(const AuthoritySettings *changes, Diag *diag);
 
+/* Change only the settings. */
+int authority_configure(const AuthoritySettings *changes, Diag *diag);
+
 /* Read them. */
 int authority_load(Authority *ret_authority, Diag *diag);
 
@@ -46,7 +49,8 @@ int authority_load(Authority *ret_authority, Diag *diag);
 void authority_done(Authority *authority);
 
 /* Sign and install this machine's own certificate, as machine_install() does; makes a key if there is none. It
- * names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the loopback.
+ * names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the loopback. A
+ * member of the replicated store also gets its certificate for the peer port.
  * `ret_certificate` may be NULL. */
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag);

@@ -14,3 +14,6 @@ int command_serve(int argc, char **argv, Diag *diag);
 
 /* replace-authorities [--finish [--force]], which fleetd passes on. */
 int command_replace(int argc, char **argv, Diag *diag);
+
+/* Find out whether the store has become a replicated one; see locate.c. */
+int command_locate(int argc, char **argv, Diag *diag);

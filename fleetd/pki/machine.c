@@ -107,11 +107,10 @@ static bool is_for_installed_key(const PkiGrant *grant) {
                streq(fingerprint, grant->issued.fingerprint);
 }
 
-int machine_renew(const char *address, Diag *diag) {
+int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag) {
         _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
         _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
         _cleanup_(pki_secret_freep) char *key = NULL;
-        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
         int r;
 
         r = pki_file_read(machine_directory(), MACHINE_KEY, &key, diag);
@@ -125,13 +124,19 @@ int machine_renew(const char *address, Diag *diag) {
                 r = machine_addresses(address, MACHINE_ADDRESSES_MAX, &addresses, diag);
         if (r < 0)
                 return r;
-        r = pki_request(&(PkiRequest){ .kind = PKI_MACHINE,
-                                       .authorities = &authorities,
-                                       .key = key,
-                                       .certificate = certificate,
-                                       .machines_ca = machines_ca,
-                                       .addresses = &addresses,
-                                       .attempt_us = RENEW_ATTEMPT_US },
-                        &grant, diag);
+        return pki_request(&(PkiRequest){ .kind = PKI_MACHINE,
+                                          .authorities = &authorities,
+                                          .key = key,
+                                          .certificate = certificate,
+                                          .machines_ca = machines_ca,
+                                          .addresses = &addresses,
+                                          .attempt_us = attempt_us },
+                           ret_grant, diag);
+}
+
+int machine_renew(const char *address, Diag *diag) {
+        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
+        int r = machine_ask(address, RENEW_ATTEMPT_US, &grant, diag);
+
         return r < 0 || !is_for_installed_key(&grant) ? r : machine_install(&grant, NULL, diag);
 }

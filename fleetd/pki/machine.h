@@ -30,6 +30,9 @@ int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag 
 /* Write the files of a grant, and the key that it is for. What is NULL in it stays as it is. */
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag);
 
+/* Ask for a renewed certificate, and install nothing. `attempt_us` as in PkiRequest. */
+int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag);
+
 /* Renew the installed certificate at the authority of another machine. `address` is the one by which others
  * know it, or "". */
 int machine_renew(const char *address, Diag *diag);

@@ -13,11 +13,9 @@ static const struct {
         const char *name;
         int (*run)(int argc, char **argv, Diag *diag);
 } commands[] = {
-        { "init", command_init },
-        { "join", command_join },
-        { "secure", command_secure },
-        { "renew", command_renew },
-        { "replace-authorities", command_replace },
+        { "init", command_init },     { "join", command_join },
+        { "locate", command_locate }, { "secure", command_secure },
+        { "renew", command_renew },   { "replace-authorities", command_replace },
         { "serve", command_serve },
 };
 

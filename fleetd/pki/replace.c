@@ -11,9 +11,11 @@
 #include <unistd.h>
 
 #include "fleetd/pki/authority.h"
+#include "fleetd/pki/cluster.h"
 #include "fleetd/pki/command.h"
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
+#include "fleetd/pki/peers.h"
 #include "lib/base/keyring.h"
 #include "lib/base/spawn.h"
 #include "lib/base/text.h"
@@ -55,16 +57,33 @@ static int call(const char *method, const char *path, const char *json, Buf *bod
         return status < 0 ? status : status >= 300 ? -EIO : 0;
 }
 
-static int restart_daemon(Diag *diag) {
-        char *const words[] = { (char *)"systemctl", (char *)"restart", (char *)"fleet.service",
-                                NULL };
+static int restart(const char *unit, Diag *diag) {
+        char *const words[] = { (char *)"systemctl", (char *)"restart", (char *)unit, NULL };
         pid_t pid = spawn_program(&(Spawn){ .fds = { -1, -1, -1 } }, words, NULL);
         int status;
 
         if (pid < 0 || waitpid(pid, &status, 0) < 0 || status != 0)
-                return diag_set(diag, -EIO,
-                                "cannot restart fleet.service: see journalctl -u fleet");
+                return diag_set(diag, -EIO, "cannot restart %s: see journalctl -u %s", unit, unit);
         return 0;
+}
+
+/* etcd reads the authorities only when it starts. */
+static int restart_member(Diag *diag) {
+        return peer_is_here() ? restart("fleet-etcd.service", diag) : 0;
+}
+
+/* Other members would go on signing with the former keys, and trusting them. */
+static int check_alone(Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        int r = peer_is_here() ? cluster_get(&cluster, diag) : 0;
+
+        if (r < 0 || cluster.n_members <= 1)
+                return r;
+        return diag_set(diag, -EBUSY,
+                        "the store has %zu members, and each has the authorities' keys. Take the "
+                        "others out with 'fleetctl remove', replace the authorities, and add them "
+                        "again with 'fleetd join --force --store'",
+                        cluster.n_members);
 }
 
 static int invite_machines(const char *pin, Diag *diag) {
@@ -197,6 +216,8 @@ static int certify_anew(Diag *diag) {
         PkiCertificate own;
         int r = authority_change_own_key(&own, diag);
 
+        if (r == 0)
+                r = restart_member(diag);
         if (r < 0)
                 return r;
         (void)gethostname(hostname, sizeof(hostname) - 1);
@@ -233,9 +254,13 @@ static int begin(Authority *authority, PkiCertificate *present, Stage stage, Dia
             pki_file_read(machine_directory(), AUTHORITY_ONLY_TOKENS, &listed, NULL) == 0)
                 return diag_set(diag, -EBUSY,
                                 "the store is still open: let every machine join first");
-        r = call("POST", "discard", "{}", NULL, diag);
+        r = stage == STAGE_BEGUN ? 0 : check_alone(diag);
+        if (r == 0)
+                r = call("POST", "discard", "{}", NULL, diag);
         if (r == 0 && stage != STAGE_BEGUN) {
                 r = add_secrets_key(diag);
+                if (r == 0 && peer_is_here())
+                        r = peer_authority_create(diag);
                 if (r == 0)
                         r = write_successors(authority, present->fingerprint, diag);
                 if (r == 0)
@@ -261,7 +286,7 @@ static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
                 r = certify_anew(diag);
         /* It closes the connections of former certificates, over which tokens could still be written. */
         if (r == 0)
-                r = restart_daemon(diag);
+                r = restart("fleet.service", diag);
         if (r == 0)
                 r = call("POST", "discard", "{}", NULL, diag);
         if (r == 0)

@@ -10,6 +10,7 @@
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/model/entity/access.h"
+#include "lib/model/record/cluster.h"
 #include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 
@@ -23,12 +24,32 @@ enum {
 typedef struct Own {
         PkiCertificate certificate;
         StrList certified; /* its certificate's hosts, without the loopback */
-        StrList hosts;     /* also the addresses that it has got since */
+        StrList hosts;     /* also the addresses that it has got since, and those of `members` */
+        ClusterRecord cluster;
+        StrList members; /* the addresses of the members of a replicated store */
 } Own;
 
 static void own_done(Own *own) {
         strlist_done(&own->certified);
         strlist_done(&own->hosts);
+        cluster_record_done(&own->cluster);
+        strlist_done(&own->members);
+}
+
+static int own_read_members(Own *own, Diag *diag) {
+        int r = peer_is_here() ? cluster_record_load(machine_directory(), &own->cluster, diag) : 0;
+
+        for (size_t i = 0; r == 0 && i < own->cluster.n_members; i++) {
+                const ClusterMember *member = &own->cluster.members[i];
+                char host[CLUSTER_HOST_BYTES];
+                uint16_t port;
+
+                if (!strlist_has(&own->cluster.removed, member->machine) &&
+                    cluster_url_parse(member->url, host, &port) && pki_host_is_valid(host))
+                        r = strlist_add_once(&own->members, host)
+                                    ?: strlist_add_once(&own->hosts, host);
+        }
+        return r;
 }
 
 static int own_read(Own *own, Diag *diag) {
@@ -45,7 +66,8 @@ static int own_read(Own *own, Diag *diag) {
         strlist_remove(&own->certified, "localhost");
         strlist_remove(&own->certified, "127.0.0.1");
         strlist_remove(&own->certified, "::1");
-        return machine_addresses(NULL, SIZE_MAX, &own->hosts, diag);
+        r = machine_addresses(NULL, SIZE_MAX, &own->hosts, diag);
+        return r ?: own_read_members(own, diag);
 }
 
 /* Returns as local_call(). All clients wait during a call, so a failed one is not repeated for as long as it has
@@ -92,6 +114,7 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                 .kind = applicant->kind == PKI_MACHINE ? HOLDER_MACHINE : HOLDER_PERSON,
                 .name = *applicant->name ? applicant->name : NULL,
                 .hostname = *applicant->hostname ? applicant->hostname : NULL,
+                .is_for_store = *applicant->etcd_version,
         };
         int status;
 
@@ -160,6 +183,30 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
         return r < 0 ? r : add_file(reply, "settings", AUTHORITY_JOIN_CONF, diag);
 }
 
+static int grant_store(const Authority *authority, const Applicant *applicant, const Own *own,
+                       PkiMessage *reply, Diag *diag) {
+        _cleanup_(freep) char *json = NULL;
+        char version[PEER_VERSION_BYTES];
+        int r = 0;
+
+        pki_message_add_all(reply, "member", &own->members);
+        if (applicant->kind == PKI_MACHINE && own->cluster.n_members > 0)
+                r = cluster_record_encode(&own->cluster, &json);
+        pki_message_add(reply, "cluster", json);
+        if (r < 0 || !*applicant->etcd_version)
+                return r;
+
+        if (!peer_is_here())
+                return diag_set(diag, -EKEYREJECTED,
+                                "the store is not replicated: run 'fleetd init --replicated' on "
+                                "the authority's machine first");
+        if (own->cluster.n_members == 0)
+                return diag_set(diag, -EAGAIN, "'fleetd init --replicated' has not finished");
+        r = peer_version(version, diag);
+        r = r ?: peer_version_check(applicant->etcd_version, version, diag);
+        return r ?: peer_send_keys(authority, reply, diag);
+}
+
 static int decide(Signer *signer, const PkiMessage *request, const char *peer, const Address *from,
                   PkiMessage *reply, Diag *diag) {
         _cleanup_(applicant_done) Applicant applicant = { 0 };
@@ -184,6 +231,8 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
                 r = ask_cluster(signer, &applicant, &source, &entry, diag);
         if (r == 0)
                 r = grant(authority, &applicant, &entry, peer, reply, diag);
+        if (r == 0)
+                r = grant_store(authority, &applicant, &own, reply, diag);
         if (r < 0)
                 return r;
         pki_message_add_all(reply, "host", &own.certified);
@@ -194,6 +243,9 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
         log_line(LOG_INFO, "Certified the %s %s at %s, key %s, %s%s", pki_kind_name(applicant.kind),
                  *applicant.name ? applicant.name : entry.key.name, address, applicant.fingerprint,
                  applicant.has_token ? "by the token " : "as a renewal", applicant.token.id);
+        if (*applicant.etcd_version)
+                log_line(LOG_NOTICE, "Gave the keys of the authorities to %s, for the store",
+                         applicant.name);
         return 0;
 }
 

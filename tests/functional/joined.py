@@ -17,6 +17,11 @@ def join_arguments(output):
     return re.search(r"fleetd join (\S+) (fleet1-\S+)", output).groups()
 
 
+def store_arguments(output):
+    """The same for the command that adds a member of the store."""
+    return re.search(r"fleetd join --store (\S+) (fleet1-\S+)", output).groups()
+
+
 class JoinedCluster(Cluster):
     """`init_options` are for `fleetd init`. `address` and `token` are what it printed."""
 

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd init --replicated: the first member of the store.
+ *
+ *   start etcd --> serve the present store --> close and copy it --> write fleet.conf --> restart fleetd
+ *
+ * Until fleet.conf names the new store nobody uses it, so an interrupted run begins again. The other
+ * machines follow when the present store goes away (fleetd/members/search.c). */
+
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetd/join/etcd.h"
+#include "fleetd/pki/machine.h"
+#include "fleetd/setup/state.h"
+#include "fleetd/store-choice.h"
+#include "fleetd/store-tool/place.h"
+#include "lib/base/text.h"
+#include "lib/pki/files.h"
+#include "lib/registry/migrate.h"
+#include "lib/serve/serve.h"
+
+/* fleetd has the file open, so a store that is not shared is served here while it is copied. */
+#define LOCAL_LISTEN "127.0.0.1:4378"
+
+enum { POLL_MS = 200 };
+
+static bool names_store(const Config *config) {
+        return config->store_listen.n_items == 0 && config->store != STORE_MODE_BUILTIN &&
+               config->etcd_servers.n_items > 0 &&
+               configure_names_file(config->etcd_certfile, MACHINE_CERTIFICATE);
+}
+
+bool replicate_is_done(const Setup *setup) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+        char url[ETCD_URL_BYTES];
+
+        if (!authority_is_here() || peer_own_address(&own) < 0 || own.n_items == 0)
+                return false;
+        etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
+        return !setup_has_file(ETCD_UNUSED_MARK) || strlist_has(&setup->config.etcd_servers, url);
+}
+
+/* ---- the present store */
+
+/* The etcd that fleetd has found on this machine by itself, or NULL. The caller frees it. */
+static char *found_etcd(const Config *config) {
+        _cleanup_(state_done) State state = { 0 };
+        _cleanup_(freep) char *remembered = NULL;
+
+        if (config->store != STORE_MODE_AUTO || config->store_listen.n_items > 0 ||
+            state_init(&state, NULL) < 0 || state_recall(&state, &remembered, NULL) < 0 ||
+            streq(remembered, STORE_BUILTIN_NAME))
+                return NULL;
+        return TAKE(remembered);
+}
+
+static int refuse_other(const Machine *machine, void *userdata) {
+        return streq(machine->id, userdata) ? 0 : -EALREADY;
+}
+
+int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
+        const Config *config = &setup->config;
+        _cleanup_(freep) char *found = found_etcd(config);
+        int r = 0;
+
+        if (uses_builtin)
+                return 0;
+        if (config->store == STORE_MODE_ETCD || config->etcd_servers.n_items > 0 ||
+            *config->etcd_username)
+                r = -EALREADY;
+        else if (found) {
+                r = service_do("start", "fleet.service", diag);
+                r = r ?: service_await_member(setup, diag);
+                r = r ?: service_each_machine(refuse_other, (char *)setup->identity.machine, diag);
+        }
+        if (r != -EALREADY)
+                return r;
+        return diag_set(
+                diag, -EOPNOTSUPP,
+                "this cluster uses an etcd of your own, which --replicated leaves alone. To "
+                "give that up, first move to the built-in store with 'fleetd store copy'");
+}
+
+static bool has_file_of_store(void) {
+        _cleanup_(state_done) State state = { 0 };
+
+        return state_init(&state, NULL) < 0 || access(state.store_path, F_OK) == 0;
+}
+
+/* Does not wait for the API: an interrupted run may have left the store closed. */
+static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        ServeAddress listener;
+        int r;
+
+        if (setup->config.store_listen.n_items == 0)
+                edit_set(&setup->edit, "store_listen", LOCAL_LISTEN);
+        configure_files(setup, "store", MACHINES_CA);
+        r = configure_write(setup, diag);
+        r = r ?: service_restart_fleet(setup, diag);
+        r = r ?: serve_address_parse(setup->config.store_listen.items[0], &listener, diag);
+        if (r < 0)
+                return r;
+        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
+                        : streq(listener.host, "::")    ? "::1"
+                                                        : listener.host,
+                        listener.port, ret_url);
+        return 0;
+}
+
+/* `ret_url` is "" if there is no store yet. */
+static int find_source(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        _cleanup_(freep) char *found = found_etcd(&setup->config);
+
+        (void)snprintf(ret_url, ETCD_URL_BYTES, "%s", found ? found : "");
+        if (found || (!has_file_of_store() && !service_is_active("fleet.service")))
+                return 0;
+        return serve_builtin(setup, ret_url, diag);
+}
+
+/* ---- the move */
+
+/* The two stores. */
+typedef struct Move {
+        Loop *loop;
+        StorePlace from, to; /* `from` is zeroed if there is nothing to copy */
+        bool has_closed;
+} Move;
+
+static void move_done(Move *move) {
+        store_place_close(&move->from);
+        store_place_close(&move->to);
+        (void)loop_free(move->loop);
+}
+
+static int open_place(const Setup *setup, Loop *loop, const char *url, StorePlace *place,
+                      Diag *diag) {
+        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        _cleanup_(freep) char *ca = text_format("%s/" MACHINES_CA, machine_directory()),
+                              *certificate = text_format("%s/" MACHINE_CERTIFICATE,
+                                                         machine_directory()),
+                              *key = text_format("%s/" MACHINE_KEY, machine_directory());
+        Config config = setup->config; /* borrowed */
+
+        if (!ca || !certificate || !key)
+                return -ENOMEM;
+        config.etcd_username = config.etcd_password = (char *)"";
+        if (begins_with(url, "https:")) {
+                config.etcd_cafile = ca;
+                config.etcd_certfile = certificate;
+                config.etcd_keyfile = key;
+        }
+        while (store_place_open(place, loop, &config, url, true, diag) < 0) {
+                if (env_now_us(env_system()) >= deadline_us)
+                        return -ETIMEDOUT;
+                service_pause(POLL_MS);
+        }
+        return 0;
+}
+
+static int copy(Setup *setup, Move *move, Diag *diag) {
+        const RegistryMigrateOptions options = { .prefix = setup->config.etcd_key_prefix,
+                                                 .from_name = move->from.name,
+                                                 .to_name = move->to.name,
+                                                 .copier = "'fleetd init --replicated'",
+                                                 .moves = true,
+                                                 .replaces = true };
+        RegistryMigrateReport report;
+        int r = registry_migrate(move->loop, move->from.store, move->to.store, &options, &report,
+                                 diag);
+
+        if (r < 0)
+                return diag_wrap(diag, -EIO, "cannot copy the records");
+        move->has_closed = true;
+        setup_report(setup, "moved %zu records to the replicated store", report.n_records);
+        return 0;
+}
+
+static void edit_store(Setup *setup, const char *address) {
+        char url[ETCD_URL_BYTES];
+
+        etcd_format_url(address, ETCD_CLIENT_PORT, url);
+        configure_no_serving(setup);
+        edit_set(&setup->edit, "etcd_servers", url);
+        edit_set(&setup->edit, "etcd_username", NULL);
+        edit_set(&setup->edit, "etcd_password", NULL);
+        configure_files(setup, "etcd", MACHINES_CA);
+}
+
+static int switch_over(Setup *setup, Move *move, const char *address, Diag *diag) {
+        int r = move->from.store ? copy(setup, move, diag) : 0;
+
+        edit_store(setup, address);
+        r = r ?: configure_write(setup, diag);
+        if (r < 0 && move->has_closed)
+                (void)registry_open_store(move->loop, move->from.store,
+                                          setup->config.etcd_key_prefix, move->from.name,
+                                          &(Diag){ 0 });
+        r = r ?: setup_remove_file(ETCD_UNUSED_MARK, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        return r ?: etcd_record(setup, true, diag);
+}
+
+/* The cluster accepts no changes meanwhile, so a lost terminal must not end this halfway. */
+static int switch_undisturbed(Setup *setup, Move *move, const char *address, Diag *diag) {
+        static const int signals[] = { SIGHUP, SIGINT, SIGTERM };
+        struct sigaction former[ELEMENTSOF(signals)];
+        int r;
+
+        for (size_t i = 0; i < ELEMENTSOF(signals); i++)
+                (void)sigaction(signals[i], &(struct sigaction){ .sa_handler = SIG_IGN },
+                                &former[i]);
+        r = switch_over(setup, move, address, diag);
+        for (size_t i = 0; i < ELEMENTSOF(signals); i++)
+                (void)sigaction(signals[i], &former[i], NULL);
+        return r;
+}
+
+int replicate_begin(Setup *setup, const char *address, Diag *diag) {
+        int r = pki_file_write(machine_directory(), ETCD_UNUSED_MARK, "", 0644, diag);
+
+        r = r ?: etcd_set_aside(setup, diag);
+        r = r ?: etcd_configure(setup, address, diag);
+        return r ?: peer_authority_create(diag);
+}
+
+int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag) {
+        char from[ETCD_URL_BYTES] = "", to[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        _cleanup_(move_done) Move move = { 0 };
+        _cleanup_(freep) char *members = NULL;
+        int r;
+
+        etcd_format_url(address, ETCD_CLIENT_PORT, to);
+        etcd_format_url(address, ETCD_PEER_PORT, peer);
+        members = text_format("%s=%s", setup->identity.machine, peer);
+        r = members ? loop_new(&move.loop, env_system()) : -ENOMEM;
+        r = r ?: etcd_start_new(setup, members, true, diag);
+        r = r ?: open_place(setup, move.loop, to, &move.to, diag);
+        r = r ?: service_enable(setup, ETCD_UNIT, diag);
+        if (r == 0 && moves)
+                r = find_source(setup, from, diag);
+        if (r == 0 && *from)
+                r = open_place(setup, move.loop, from, &move.from, diag);
+        return r ?: switch_undisturbed(setup, &move, address, diag);
+}
+
+int replicate_resume(Setup *setup, const char *address, Diag *diag) {
+        int r;
+
+        if (!etcd_has_data())
+                return diag_set(
+                        diag, -ENODATA,
+                        "the member of the store on this machine has no data. If other "
+                        "members run, use 'fleetd join --store'; otherwise 'fleetd restore'");
+        if (!names_store(&setup->config))
+                edit_store(setup, address);
+        r = service_enable(setup, ETCD_UNIT, diag);
+        r = r ?: configure_write(setup, diag);
+        r = r ?: setup_remove_file(ETCD_UNUSED_MARK, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        return r ?: etcd_record(setup, true, diag);
+}

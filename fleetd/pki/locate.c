@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-pki locate, which fleetd runs while it cannot reach a built-in store (fleetd/members/search.c).
+ * It succeeds if the authority says that the store is replicated now, and then has written the
+ * members to this machine's copy of the record `cluster`. */
+
+#include "fleetd/pki/command.h"
+#include "fleetd/pki/machine.h"
+#include "lib/base/env.h"
+#include "lib/model/record/cluster.h"
+#include "lib/pki/files.h"
+
+enum { ATTEMPT_US = 3 * US_PER_S };
+
+int command_locate(int argc, char **argv, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, told = { 0 };
+        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
+        const char *json;
+        int r;
+
+        (void)argv;
+        if (argc > 1)
+                return diag_set(diag, -EINVAL, "Usage: fleet-pki locate");
+        r = machine_ask("", ATTEMPT_US, &grant, diag);
+        if (r < 0)
+                return r;
+        json = pki_message_get(&grant.reply, "cluster");
+        r = json ? cluster_record_decode(json, strlen(json), &told, diag) : 0;
+        if (r < 0)
+                return r;
+        (void)cluster_record_load(machine_directory(), &known, NULL);
+        if (told.n_members == 0 || told.epoch < known.epoch)
+                return diag_set(diag, -ENOENT, "the store has not moved");
+        return pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
+}
