@@ -4,8 +4,10 @@
  * SIGURG when it has started: a signal needs no descriptor on the machines that never run it, and this
  * one is ignored by a daemon that does not expect it. */
 
+#include "fleetd/answers/saved.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
+#include "lib/unit/endpoint.h"
 
 static void on_unneeded(void *userdata) {
         Daemon *daemon = userdata;
@@ -17,6 +19,39 @@ static bool is_down(const char *machine, const char *unit, void *userdata) {
         const Daemon *daemon = userdata;
 
         return streq(machine, daemon->identity->machine) && agent_knows_down(daemon->agent, unit);
+}
+
+static void on_saved(void *userdata) {
+        agent_copy_outdated(((const Daemon *)userdata)->agent);
+}
+
+static int pack_saved(Buf *out, void *userdata) {
+        return saved_pack(((const Daemon *)userdata)->runtime->names_directory, out);
+}
+
+/* Answers that exist already would not read their files again. */
+static void on_copy(AgentCopyEvent event, const char *saved, void *userdata) {
+        Daemon *daemon = userdata;
+        int r;
+
+        if (event != AGENT_COPY_USED || !*saved)
+                return;
+        daemon->answers = answers_free(daemon->answers);
+        r = saved_unpack(daemon->runtime->names_directory, saved);
+        if (r < 0)
+                log_line(LOG_WARNING,
+                         "Cannot write the last answers for DNS to %s: %s. Some names do not "
+                         "resolve until the store is back",
+                         daemon->runtime->names_directory, strerror(-r));
+        else
+                log_line(LOG_NOTICE, "Using the last answers for %d name%s under " ENDPOINT_DOMAIN,
+                         r, r == 1 ? "" : "s");
+        daemon_on_resolver(daemon);
+}
+
+void daemon_keep_answers(AgentOptions *options) {
+        options->pack_extra = pack_saved;
+        options->on_copy = on_copy;
 }
 
 void daemon_update_answers(Daemon *daemon) {
@@ -32,6 +67,7 @@ void daemon_on_resolver(void *userdata) {
                                          .answers_directory = daemon->runtime->names_directory,
                                          .on_unneeded = on_unneeded,
                                          .is_down = is_down,
+                                         .on_saved = daemon->disk ? on_saved : NULL,
                                          .userdata = daemon };
 
         if (daemon->answers)

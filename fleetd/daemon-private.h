@@ -269,6 +269,9 @@ void daemon_check_refusal(Daemon *daemon, const char *why);
 /* Handler of SIGURG: serve the resolver, if there is one. */
 void daemon_on_resolver(void *userdata);
 
+/* Have the resolver's answers kept with the copy of the schedule. The userdata must be the daemon. */
+void daemon_keep_answers(AgentOptions *options);
+
 /* Tell the answers for the resolver, if there are any, about the store and agent_ttl. */
 void daemon_update_answers(Daemon *daemon);
 

@@ -20,6 +20,7 @@ dns = executable('fleet-dns', leak_check, 'dns/main.c',
   install: true,
   install_dir: guard_dir)
 answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'answers/inquiries.c', 'answers/name.c', 'answers/retention.c',
+  'answers/saved.c',
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]

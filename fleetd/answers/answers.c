@@ -75,7 +75,8 @@ static void read_asked(Answers *answers) {
         /* Without a watch, the directory is read at every retry. */
         answers->is_unsure = r < 0;
         answers->ended_us = 0;
-        if (is_asked_for(answers, ANSWER_READY_FILE))
+        /* Without the store, an answer could not be read again. After a boot, nobody has asked yet. */
+        if (!answers->is_store_away && is_asked_for(answers, ANSWER_READY_FILE))
                 FOREACH_IN_MAP_SAFE (Name, name, &answers->names, node)
                         if (!is_asked_for(answers, name->key))
                                 name_free(name, true);
@@ -144,8 +145,10 @@ void answers_review(Answers *answers) {
 }
 
 void answers_set_store(Answers *answers, bool is_available, uint64_t ttl_us) {
-        if (is_available && answers->is_store_away)
+        if (is_available && answers->is_store_away) {
                 answers->back_us = loop_now_us(answers->loop);
+                answers->is_unsure = true;
+        }
         answers->is_store_away = !is_available;
         answers->ttl_us = ttl_us;
         answers_work_at(answers, 0);

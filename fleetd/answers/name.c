@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "fleetd/answers/private.h"
+#include "fleetd/answers/saved.h"
 #include "lib/base/array.h"
 #include "lib/base/file.h"
 
@@ -188,31 +189,65 @@ static void find_down_entries(Name *name) {
         }
 }
 
-int name_publish(Name *name) {
-        _cleanup_(buf_done) Buf text = buf_make(ANSWER_FILE_MAX_BYTES);
-        char path[PATH_MAX];
+static int format_entries(const Name *name, bool with_down, Buf *text) {
         int r = 0;
-
-        if (!answer_key_is_host(name->key))
-                find_down_entries(name);
-        if (!name->is_known || !name->is_dirty)
-                return 0;
 
         for (size_t i = 0; r == 0 && i < name->n_entries; i++) {
                 const Entry *entry = &name->entries[i];
 
-                if (entry->is_down)
-                        continue;
-                r = buf_printf(&text, "%s %" PRIx64 " %s %s\n", entry->data, (uint64_t)entry->lease,
-                               entry->unit, entry->machine);
+                if (with_down || !entry->is_down)
+                        r = buf_printf(text, "%s %" PRIx64 " %s %s\n", entry->data,
+                                       (uint64_t)entry->lease, entry->unit, entry->machine);
         }
-        if (r < 0)
-                return r;
+        return r;
+}
+
+static int write_answer(Name *name) {
+        _cleanup_(buf_done) Buf text = buf_make(ANSWER_FILE_MAX_BYTES);
+        char path[PATH_MAX];
+        int r = format_entries(name, false, &text);
 
         make_path(name, path);
         (void)mkdir(name->answers->options.answers_directory, 0755);
-        r = file_write(path, text.data ?: "", text.n_bytes, 0644);
+        if (r == 0)
+                r = file_write(path, text.data ?: "", text.n_bytes, 0644);
         name->is_dirty = r < 0;
+        name->is_saved = false;
+        return r;
+}
+
+static int set_saved(const Name *name, const char *lines) {
+        const AnswersOptions *options = &name->answers->options;
+        const int r = saved_set(options->answers_directory, name->key, lines);
+
+        if (r > 0 && options->on_saved)
+                options->on_saved(options->userdata);
+        return r < 0 ? r : 0;
+}
+
+/* A unit of this machine that is down now may run after a boot. */
+static int save_answer(Name *name) {
+        _cleanup_(buf_done) Buf text = buf_make(ANSWER_FILE_MAX_BYTES);
+        int r = format_entries(name, true, &text);
+
+        if (r == 0 && text.data)
+                r = set_saved(name, text.data);
+        name->is_saved = r == 0;
+        return r;
+}
+
+int name_publish(Name *name) {
+        const Answers *answers = name->answers;
+        int r;
+
+        if (!answer_key_is_host(name->key))
+                find_down_entries(name);
+        if (!name->is_known)
+                return 0;
+
+        r = name->is_dirty ? write_answer(name) : 0;
+        if (r == 0 && answers->options.on_saved && !answers->is_store_away && !name->is_saved)
+                r = save_answer(name);
         return r;
 }
 
@@ -271,8 +306,10 @@ void name_free(Name *name, bool with_file) {
         char path[PATH_MAX];
 
         make_path(name, path);
-        if (with_file)
+        if (with_file) {
                 (void)unlink(path);
+                (void)set_saved(name, NULL);
+        }
         hash_map_remove(&name->answers->names, &name->node);
         registry_follow_stop(&name->follow);
         for (size_t i = 0; i < name->n_entries; i++)

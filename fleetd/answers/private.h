@@ -44,6 +44,7 @@ typedef struct Name {
         size_t n_entries;
         bool is_known;      /* it was listed, by this fleetd or an earlier one */
         bool is_dirty;      /* its file is outdated */
+        bool is_saved;      /* its saved answer is not */
         bool is_incomplete; /* it has lost a record, for lack of room */
         bool is_sought;     /* a host name that the scan under way looks for */
         char key[ANSWER_KEY_BYTES];
@@ -104,7 +105,7 @@ void name_on_record(Name *name, const Record *record);
 /* Remove an entry; the last one takes its place. */
 void name_remove_entry(Name *name, size_t i);
 
-/* Write the file if it is outdated. Returns 0 or a negative errno. */
+/* Write the file and the saved answer if they are outdated. Returns 0 or a negative errno. */
 int name_publish(Name *name);
 
 /* The key of a machine's host name; false if it has none, or no address. */

@@ -24,6 +24,7 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
                 return 0;
         }
 
+        daemon_keep_answers(options);
         options->disk = daemon->disk = schedule_disk_new(daemon->loop, state.directory);
         options->boot = (AgentBootRules){ .cluster = "", .wait_us = daemon->config->agent_ttl_us };
         return daemon->disk ? daemon_read_authority(daemon->pin, &addresses) : -ENOMEM;

@@ -60,8 +60,7 @@ static void on_expiry(LoopTimer *timer) {
         Table *table = container_of(timer, Table, expiry);
 
         FOREACH_IN_MAP_SAFE (TableName, name, &table->names, node)
-                if (idle_ms(table, name) >=
-                    (name->answer.n_endpoints > 0 ? TABLE_USED_EXPIRES_MS : TABLE_EMPTY_EXPIRES_MS))
+                if (name->answer.n_endpoints == 0 && idle_ms(table, name) >= TABLE_EMPTY_EXPIRES_MS)
                         forget(table, name);
         if (table->names.n_nodes > 0)
                 timer_set_in(table->loop, timer, (uint64_t)TABLE_EMPTY_EXPIRES_MS * US_PER_MS);

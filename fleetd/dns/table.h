@@ -4,8 +4,8 @@
 /* The names that were asked for on this machine, with fleetd's answers (answer.h).
  *
  * Anyone can make up names, but none with endpoints. So names without endpoints have a limit of their
- * own, expire soon, and make room for each other. A name with endpoints is kept long: a program that
- * holds its connections for hours must still find it while the store is away. */
+ * own, expire soon, and make room for each other. A name with endpoints does not expire: a program
+ * that holds its connections for weeks must still find it while the store is away, or after a boot. */
 
 #include "fleetd/dns/zone.h"
 #include "lib/base/hash-map.h"
@@ -18,7 +18,6 @@ enum {
         TABLE_EMPTY_YIELDS_MS = 250,
         TABLE_EMPTY_EXPIRES_MS = 60 * 1000,
         TABLE_USED_YIELDS_MS = 10 * 60 * 1000,
-        TABLE_USED_EXPIRES_MS = 24 * 60 * 60 * 1000,
 };
 
 /* One name. */

@@ -31,6 +31,7 @@ fuzz_targets = {
   'record': [model, unit, base],
   'requirements': [model, unit, base],
   'schedule': [agent, model, unit, base],
+  'saved-answers': [answers, dns_parts, base],
   'secret': [unit, base],
   'served': [serve, store, loop, base],
   'settings': [fleetctl_parts, model, unit, base],

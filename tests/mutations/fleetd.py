@@ -6,7 +6,7 @@ MUTATIONS = [
      "if (c->presence == PRESENCE_SAME_LEASE)", "if (c->presence == PRESENCE_SAME_LEASE || c->presence == PRESENCE_NEW_LEASE)",
      "tests/unit/fleetd/test-answers", "a machine that returns has time to announce its units again"),
     ("dns-forgets-names-before-the-resolver-runs", "fleetd/answers/answers.c",
-     "if (is_asked_for(answers, ANSWER_READY_FILE))", "if (true)",
+     " && is_asked_for(answers, ANSWER_READY_FILE))", ")",
      "tests/unit/fleetd/test-answers", "the last answers outlive a stop of the resolver"),
     ("dns-junk-evicts-names-in-use", "fleetd/dns/table.c",
      "victim = oldest_empty ?: oldest_used;", "victim = oldest_used ?: oldest_empty;",

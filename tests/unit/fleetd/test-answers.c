@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "fleetd/answers/private.h"
+#include "fleetd/answers/saved.h"
 #include "fleetd/dns/table.h"
 #include "lib/registry/write.h"
 #include "tests/sim/rig.h"
@@ -23,6 +24,7 @@ static struct {
         Table table;
         Answers *answers;
         int64_t granted;
+        unsigned n_saves;
         const char *down_machine; /* whose units are known to be down, or NULL */
 } f;
 
@@ -50,6 +52,11 @@ static bool is_down(const char *machine, const char *unit, void *userdata) {
         (void)unit;
         (void)userdata;
         return streq_optional(machine, f.down_machine);
+}
+
+static void on_saved(void *userdata) {
+        (void)userdata;
+        f.n_saves++;
 }
 
 static void set_down(const char *machine) {
@@ -84,8 +91,9 @@ static void set_store(bool is_available) {
 }
 
 static void start_daemon(bool has_store) {
-        const AnswersOptions options = { f.rig.registries[f.daemon], f.asked, f.answered,
-                                         on_unneeded, is_down };
+        const AnswersOptions options = {
+                f.rig.registries[f.daemon], f.asked, f.answered, on_unneeded, is_down, on_saved
+        };
 
         f.answers = answers_free(f.answers);
         ck_assert(answers_are_needed(&options));
@@ -438,6 +446,92 @@ START_TEST(test_names_in_use_are_limited) {
 }
 END_TEST
 
+/* Loses /run, and starts again without the store. Returns what saved_unpack() does. */
+static int boot(bool is_resolver_first) {
+        _cleanup_(buf_done) Buf copy = buf_make(SAVED_MAX_BYTES);
+        int r;
+
+        ck_assert_int_eq(saved_pack(f.answered, &copy), 0);
+        f.answers = answers_free(f.answers);
+        stop_resolver();
+        ck_assert_int_eq(nftw(f.answered, remove_one, 4, FTW_DEPTH), 0);
+
+        if (is_resolver_first)
+                start_resolver();
+        r = saved_unpack(f.answered, copy.data ?: "");
+        start_daemon(false);
+        run_ms(2 * (uint64_t)ANSWERS_LINGER_US / US_PER_MS);
+        if (!is_resolver_first)
+                start_resolver();
+        return r;
+}
+
+START_TEST(test_saved_answers_outlive_a_boot) {
+        set_up();
+        (void)join(1, true);
+        (void)join(2, true);
+        expect("web", "12");
+        expect("node2.machine", "2");
+        expect("nothing", "");
+        ck_assert_uint_eq(f.n_saves, 2);
+
+        set_down("m1");
+        expect("web", "2");
+        ck_assert_uint_eq(f.n_saves, 2);
+        for (int i = 0; i < 2; i++) {
+                ck_assert_int_eq(boot(i == 1), 2);
+                expect("web", "2");
+                expect("node2.machine", "2");
+                expect("nothing", "?");
+        }
+        set_down(NULL);
+        expect("web", "12");
+        ck_assert_uint_eq(f.n_saves, 2);
+        tear_down();
+}
+END_TEST
+
+START_TEST(test_saved_answer_is_the_last_with_endpoints) {
+        _cleanup_(buf_done) Buf copy = buf_make(SAVED_MAX_BYTES);
+        int64_t lease;
+
+        set_up();
+        lease = join(1, true);
+        expect("web", "1");
+        lose(lease);
+        run_ms(2 * (uint64_t)GRACE_MS);
+        expect("web", "");
+        ck_assert_int_eq(boot(false), 1);
+        expect("web", "1");
+
+        /* With the store, it goes again; and with the name, so does what is saved. */
+        set_store(true);
+        run_ms(3 * (uint64_t)TTL_MS);
+        expect("web", "");
+        run_ms(2 * (uint64_t)TABLE_EMPTY_EXPIRES_MS);
+        for (int i = 0; i < 5; i++)
+                settle();
+        ck_assert_int_eq(saved_pack(f.answered, &copy), 0);
+        ck_assert_uint_eq(copy.n_bytes, 0);
+        ck_assert_uint_eq(f.n_saves, 2);
+        tear_down();
+}
+END_TEST
+
+START_TEST(test_saved_answers_are_limited) {
+        _cleanup_(buf_done) Buf text = buf_make(4 * (size_t)SAVED_MAX_BYTES);
+
+        set_up();
+        for (int i = 0; i < 3; i++)
+                ck_assert_int_eq(buf_printf(&text, "=n%d\n%*s\n", i, SAVED_MAX_BYTES / 3, ""), 0);
+        ck_assert_int_eq(buf_append_string(&text, "=../asked/x\n=small\n10.0.0.5 - -\n=cut"), 0);
+        ck_assert_int_eq(saved_unpack(f.answered, text.data), 4);
+        ck_assert_int_eq(boot(false), 3);
+        expect("small", "5");
+        tear_down();
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_retention_rule,
                                        test_withdrawal_and_single_loss,
@@ -446,6 +540,9 @@ int main(void) {
                                        test_own_endpoint_needs_no_store,
                                        test_evidence_ends_the_retention_after_an_outage,
                                        test_host_names,
+                                       test_saved_answers_outlive_a_boot,
+                                       test_saved_answer_is_the_last_with_endpoints,
+                                       test_saved_answers_are_limited,
                                        test_junk_evicts_no_name_in_use,
                                        test_names_in_use_are_limited };
 
