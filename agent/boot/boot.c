@@ -34,6 +34,7 @@
 
 enum {
         BOOT_RETRY_US = US_PER_S,
+        BOOT_LEADER_US = 2 * US_PER_S, /* the longest delay of a shutdown */
         NOTE_BYTES = 96,
 };
 
@@ -50,7 +51,8 @@ typedef struct Boot {
         void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
         uint64_t wait_us;
         BootPhase phase;
-        LoopTimer timer; /* WAITING: set until the time is up */
+        LoopTimer timer;          /* WAITING: set until the time is up */
+        uint64_t leader_until_us; /* of agent_boot_awaits_leader(); 0 = not asked yet */
         AgentDiskTask task;
         char *text; /* owned: the file, while RUNNING */
         Copy copy;  /* of that text */
@@ -365,6 +367,24 @@ void agent_delete_copy(Agent *agent) {
         tell(boot, AGENT_COPY_DELETED, "");
 }
 
+/* systemd stops the units at the same time, so they may be gone before the leader has answered. It either
+ * removes an assignment, or marks it. */
+bool agent_boot_awaits_leader(Agent *agent) {
+        Boot *boot = boot_of(agent);
+
+        if (!boot || boot->writer.is_deleted || boot->phase != BOOT_OVER)
+                return false;
+        if (boot->leader_until_us == 0) {
+                boot->leader_until_us = loop_now_us(agent->loop) + BOOT_LEADER_US;
+                timer_set_at(agent->loop, &boot->timer, boot->leader_until_us);
+        }
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                if (unit->assignment_state == AGENT_ASSIGNMENT_KNOWN &&
+                    !unit->assignment.is_leaving)
+                        return timer_is_set(&boot->timer);
+        return false;
+}
+
 void agent_boot_close(Agent *agent) {
         if (!boot_of(agent))
                 return;
@@ -432,6 +452,13 @@ static void boot_report(const AgentUnit *unit, StateRecord *state) {
                 state->waits = boot_verdict_to_string(*verdict_of(unit));
 }
 
+/* A machine that shuts down has stopped and unloaded the unit, but the copy needs its assignment. */
+static unsigned boot_uses(const AgentUnit *unit) {
+        return boot_of(unit->agent) && unit->assignment_state != AGENT_ASSIGNMENT_NONE
+                       ? AGENT_USES_OBJECT
+                       : 0;
+}
+
 const AgentFeature boot_feature = {
         .unit_bytes = sizeof(uint8_t),
         .agent_bytes = sizeof(Boot *),
@@ -442,4 +469,5 @@ const AgentFeature boot_feature = {
         .ended = boot_ended,
         .request_done = boot_request_done,
         .report = boot_report,
+        .uses = boot_uses,
 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The copy of the schedule on disk, and the boot from it: what agent.c calls. Without
+/* The copy of the schedule on disk, and the boot from it: what the rest of the agent calls. Without
  * AgentOptions.disk, all of these do nothing. */
 
 #include "agent/core/unit.h"
@@ -16,6 +16,10 @@ void agent_boot_start(Agent *agent);
 
 /* The store has begun to list the schedule: nothing more is taken from the copy. */
 void agent_boot_end(Agent *agent);
+
+/* The machine shuts down and has no unit left. Must it stay a moment, to learn which of them the leader
+ * has moved? The loop turns when that is over. */
+bool agent_boot_awaits_leader(Agent *agent);
 
 /* The agent is closing. Its scope waits for the last write. */
 void agent_boot_close(Agent *agent);

@@ -18,6 +18,7 @@
 #include <assert.h>
 #include <syslog.h>
 
+#include "agent/boot/boot.h"
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 #include "agent/units/job.h"
@@ -113,6 +114,6 @@ void agent_leave_turn(Agent *agent) {
                 agent_work(agent);
         }
         if (agent->stay == AGENT_EMPTIES && agent->stats.n_leaving == 0 &&
-            agent->stats.n_locks == 0 && agent->left)
+            agent->stats.n_locks == 0 && agent->left && !agent_boot_awaits_leader(agent))
                 loop_defer(agent->loop, &agent->leaving);
 }
