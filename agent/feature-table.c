@@ -10,7 +10,8 @@ const AgentFeature *const agent_features[] = {
         &boot_feature, /* boot/boot.c: keeps the schedule on disk, and boots from it */
 
         /* Next: what follows must know whether Exclusive units may still run here. */
-        &deadline_feature, /* units/exclusive.c: stops them before the lease can expire */
+        &deadline_feature,  /* units/exclusive.c: stops them before the lease can expire */
+        &followers_feature, /* restore/followers.c: and after a restore */
 
         /* Those that defer a step */
         &predecessor_feature,  /* moves/await-predecessor.c: until the old copy has gone */
@@ -41,5 +42,6 @@ const AgentFeature *const agent_features[] = {
         &lock_feature,      /* units/exclusive.c: takes and releases the lock */
         &note_feature,      /* units/request-note.c: remembers the request for the next run */
         &differing_feature, /* units/differing.c: leaves it alone after a restore */
+        &found_feature,     /* restore/found.c: also if that store does not have it here */
         NULL,
 };

@@ -38,6 +38,8 @@ agent = static_library('agent', [
     'order/wait-for.c',
     'requests/doctor.c',
     'requests/reboot.c',
+    'restore/followers.c',
+    'restore/found.c',
     'units/announce.c',
     'units/dependencies.c',
     'units/differing.c',

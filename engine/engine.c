@@ -578,6 +578,10 @@ bool engine_is_leading(const Engine *engine) {
         return engine->election.fence > 0;
 }
 
+size_t engine_n_machines(const Engine *engine) {
+        return engine->cluster.n_present;
+}
+
 EngineStats engine_stats(const Engine *engine) {
         EngineStats stats = engine->stats;
 

@@ -81,6 +81,9 @@ void engine_await_machines(Engine *engine, uint64_t ttl_us);
 /* Does this machine lead? */
 bool engine_is_leading(const Engine *engine);
 
+/* How many machines are present; 0 unless this one leads. */
+size_t engine_n_machines(const Engine *engine);
+
 /* Read the numbers. This walks all units in view. */
 EngineStats engine_stats(const Engine *engine);
 

@@ -160,32 +160,60 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
         membership_reconsider(membership);
 }
 
+static void log_set_back(const Membership *membership, int64_t revision, int64_t lost) {
+        const unsigned long long ours = registry_epoch(membership->registry),
+                                 theirs = registry_store_epoch(membership->registry);
+        const LogSubject subject = { .machine = membership->machine };
+
+        if (theirs > ours)
+                log_about(LOG_NOTICE, &subject,
+                          "The store was restored from a backup, and has the epoch %llu", theirs);
+        else if (theirs < ours)
+                log_about(LOG_ERR, &subject,
+                          "The store has the epoch %llu, and a restore has replaced it by one with "
+                          "the epoch %llu. This machine stays out and its units keep running. Run "
+                          "'fleetd follow ADDRESS' here, with the address of the restored store",
+                          theirs, ours);
+        else
+                log_about(LOG_ERR, &subject,
+                          "etcd was emptied or restored: it is at revision %lld and does not have "
+                          "what it "
+                          "had at %lld. This machine stays out and its units keep running. To "
+                          "continue with "
+                          "etcd as it is, restart fleet on every machine; units that etcd does not "
+                          "know "
+                          "any more are stopped then",
+                          (long long)revision, (long long)lost);
+}
+
+static void note_restored(const Membership *membership) {
+        if (registry_store_epoch(membership->registry) > registry_epoch(membership->registry) &&
+            membership->listener.on_restored)
+                membership->listener.on_restored(membership->listener.userdata);
+}
+
 /* Continuing with this older store would stop every unit that it does not know, so that decision is
  * left to whoever restarts us. */
 static void on_set_back(RegistryFollow *follow, int64_t revision, int64_t lost) {
         Membership *membership = container_of(follow, Membership, follow);
-        LogSubject subject = { .machine = membership->machine };
 
-        if (membership->view == MEMBERSHIP_VIEW_SET_BACK)
+        if (membership->view == MEMBERSHIP_VIEW_SET_BACK) {
+                note_restored(membership);
                 return;
+        }
 
         membership->view = MEMBERSHIP_VIEW_SET_BACK;
         /* The store's states of this machine are outdated but on this lease: the next run must not
          * take them for its own. */
         if (membership->lease_path)
                 lease_file_note_set_back(membership->lease_path);
-        log_about(
-                LOG_ERR, &subject,
-                "etcd was emptied or restored: it is at revision %lld and does not have what it "
-                "had at %lld. This machine stays out and its units keep running. To continue with "
-                "etcd as it is, restart fleet on every machine; units that etcd does not know "
-                "any more are stopped then",
-                (long long)revision, (long long)lost);
+        log_set_back(membership, revision, lost);
         if (membership_is_member(membership))
                 membership_drop(membership, "etcd is not what it was");
         /* The snapshot may have our lease. Renewing it would keep this machine a member for the
          * machines that continue, and perhaps their leader, although it does nothing for them. */
         lease_renounce(&membership->lease);
+        note_restored(membership);
 }
 
 const RegistryFollowFns membership_follow_fns = { .on_reset = on_reset,

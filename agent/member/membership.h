@@ -32,6 +32,9 @@ typedef struct MembershipListener {
          * open again. While it is closed, a registered machine stays registered but nothing lasting
          * may be written, and an unregistered one waits. May be NULL. */
         void (*on_closed)(bool is_closed, void *userdata);
+        /* The store has a higher epoch than the one that this run has used: only a new run can follow it.
+         * May be NULL. */
+        void (*on_restored)(void *userdata);
         void *userdata;
 } MembershipListener;
 

@@ -3,7 +3,8 @@
 /* Each unit has a note of the request for which it has its content, and of that assignment's revision
  * (request-note.h). An assignment with other content that is older in both comes from a backup. The
  * note then takes the assignment's request instead, and the unit differs until a later one: a restored
- * etcd uses the lost generations again.
+ * etcd uses the lost generations again. After `fleetd restore` all revisions are higher; there, the note
+ * is known to be from a lower epoch.
  *
  * The next run of the daemon cannot learn any of this from the store. Without the note, it replaces the
  * unit.
@@ -19,22 +20,54 @@
 #include "lib/base/log.h"
 #include "lib/model/health.h"
 
-DEFINE_UNIT_STATE(is_superseded, bool, differing_feature)
+typedef struct Differing {
+        bool is_superseded;
+        bool is_from_disk; /* it got its assignment before the epoch of any store was known */
+} Differing;
+
+DEFINE_UNIT_STATE(differing_of, Differing, differing_feature)
+DEFINE_AGENT_STATE(base_on_disk, int64_t, differing_feature)
 
 bool agent_is_superseded(const AgentUnit *unit) {
-        return *is_superseded(unit);
+        return differing_of(unit)->is_superseded;
 }
 
 static bool is_differing(const AgentUnit *unit) {
         return agent_note(unit).mark == NOTE_DIFFERS;
 }
 
+static void differing_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
+        const Registry *registry = unit->agent->registry;
+
+        differing_of(unit)->is_from_disk = registry_awaits_epoch(registry);
+        if (registry_awaits_epoch(registry))
+                *base_on_disk(unit->agent) = registry_base(registry);
+        /* A unit that is placed where it was found owes no restart from before the backup. */
+        if (former->generation == 0 && unit->restarted < unit->assignment.restart &&
+            unit->assignment.restart < (uint64_t)registry_epoch_base(registry))
+                unit->restarted = unit->assignment.restart;
+}
+
 /* The generation alone is not enough: a global unit gets its former one back with its former
  * content. */
-static bool assignment_is_restored(RequestNote note, uint64_t request, uint64_t written) {
+static bool assignment_is_restored(AgentUnit *unit, uint64_t request, uint64_t written) {
+        const RequestNote note = agent_note(unit);
+
         if (note.mark == NOTE_DIFFERS)
                 return request <= note.request;
-        return request < note.request && written < note.written;
+        return request < note.request &&
+               (written < note.written || agent_note_predates_restore(unit));
+}
+
+/* With the same content, it was started after the backup. */
+static bool runs_otherwise(AgentUnit *unit, const HostUnit *host_unit) {
+        if (!agent_is_running(host_unit->active) || unit->bar != AGENT_BAR_NONE ||
+            agent_lacks_lock(unit))
+                return false;
+        return !streq(host_unit->hash, unit->assignment.file) ||
+               (registry_epoch(unit->agent->registry) > 0 &&
+                !agent_assignment_starts(&unit->assignment) &&
+                agent_note(unit).mark != NOTE_LOADED);
 }
 
 static void update_note(AgentUnit *unit) {
@@ -42,32 +75,48 @@ static void update_note(AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         const RequestNote note = agent_note(unit),
                           plain = { note.request, note.written, NOTE_PLAIN };
+        const bool predates = agent_note_predates_restore(unit);
+        Differing *differing = differing_of(unit);
         uint64_t request, written;
+        bool is_restored;
 
         if (!host_unit || !agent_unit_is_present(unit)) {
-                *is_superseded(unit) = false;
+                differing->is_superseded = false;
                 agent_note_write(unit, (RequestNote){ 0 });
                 return;
         }
         if (!assignment) {
-                agent_note_write(unit, plain);
+                if (!predates || note.mark == NOTE_DIFFERS)
+                        agent_note_write(unit, plain);
                 return;
         }
 
         request = assignment->restart > assignment->generation ? assignment->restart
                                                                : assignment->generation;
-        written = (uint64_t)(registry_base(unit->agent->registry) + unit->assignment_revision);
+        written = (uint64_t)((differing->is_from_disk ? *base_on_disk(unit->agent)
+                                                      : registry_base(unit->agent->registry)) +
+                             unit->assignment_revision);
+        is_restored = assignment_is_restored(unit, request, written);
         if (request != note.request || written != note.written)
-                *is_superseded(unit) = assignment_is_restored(note, request, written) &&
-                                       streq(host_unit->active, "inactive");
-        if (streq(host_unit->hash, assignment->file))
-                agent_note_content(unit, request, written);
-        else if (assignment_is_restored(note, request, written) &&
-                 agent_is_running(host_unit->active) && unit->bar == AGENT_BAR_NONE &&
-                 !agent_lacks_lock(unit))
+                differing->is_superseded = (is_restored ||
+                                            (note.mark == NOTE_RAN && note.request == request)) &&
+                                           streq(host_unit->active, "inactive");
+        if (is_restored && runs_otherwise(unit, host_unit)) {
                 agent_note_write(unit, (RequestNote){ request, written, NOTE_DIFFERS });
-        else
+                return;
+        }
+        if (!streq(host_unit->hash, assignment->file)) {
                 agent_note_write(unit, plain);
+                return;
+        }
+
+        /* A socket or timer has started it, and it is loaded as the restored store wants. */
+        if (predates && note.mark == NOTE_LOADED && request <= note.request &&
+            !agent_assignment_starts(assignment) && unit->done_generation == 0) {
+                unit->reached = JOB_STATE_LOADED;
+                agent_set_done(unit, assignment->generation, NULL);
+        }
+        agent_note_content(unit, request, written);
 }
 
 /* If the unit differs, its assignment's request counts as done. */
@@ -106,7 +155,9 @@ static void differing_report(const AgentUnit *unit, StateRecord *state) {
 }
 
 const AgentFeature differing_feature = {
-        .unit_bytes = sizeof(bool),
+        .unit_bytes = sizeof(Differing),
+        .agent_bytes = sizeof(int64_t),
+        .on_assignment = differing_on_assignment,
         .update = differing_update,
         .describe = differing_describe,
         .ended = differing_ended,

@@ -40,6 +40,7 @@
 #include "agent/core/step.h"
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
+#include "agent/restore/followers.h"
 #include "agent/units/exclusive.h"
 #include "agent/units/socket.h"
 #include "lib/base/log.h"
@@ -154,7 +155,7 @@ static bool must_await_lock(const AgentUnit *unit) {
         return assignment_is_exclusive(unit) &&
                (!agent_may_run_exclusive(unit->agent) || !agent_is_alone(unit->agent) ||
                 deadline_of(unit->agent)->n_ending > 0 || !lock_is_good(unit) ||
-                is_reported_done(unit));
+                is_reported_done(unit) || (!is_there(unit) && agent_why_no_exclusive(unit->agent)));
 }
 
 /* Is the unit's file on this machine known to be Exclusive? */
@@ -164,6 +165,10 @@ static bool file_is_exclusive(const AgentUnit *unit) {
 
         return agent_unit_read(unit, &file) >= 0 &&
                requirements_new(&requirements, file, unit->name) >= 0 && requirements->exclusive;
+}
+
+bool agent_is_exclusive_here(const AgentUnit *unit) {
+        return is_there(unit) && file_is_exclusive(unit);
 }
 
 /* Is the unit on this machine, and bound to the guard? */
@@ -191,6 +196,8 @@ static const char *lock_text(const AgentUnit *unit) {
                 return NULL;
         if (!agent_may_run_exclusive(unit->agent))
                 return "is Exclusive, and waits until this machine has renewed its lease";
+        if (agent_why_no_exclusive(unit->agent))
+                return agent_why_no_exclusive(unit->agent);
         if (lock_of(unit) && lock_of(unit)->is_others)
                 return lock_of(unit)->text;
         if (!agent_is_alone(unit->agent) ||
@@ -227,8 +234,7 @@ static void lock_retry_later(AgentLock *lock) {
 
 /* Ending */
 
-/* The unit is no longer allowed here: have it stopped and unloaded. */
-static void unit_bar(AgentUnit *unit) {
+void agent_bar(AgentUnit *unit) {
         if (lock_of(unit))
                 lock_of(unit)->is_sure = false;
         unit->done_generation = 0;
@@ -276,7 +282,7 @@ static void agent_expire(Agent *agent, const char *why) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
                 if (!lock_of(unit))
                         continue;
-                unit_bar(unit);
+                agent_bar(unit);
                 n += unit->bar != AGENT_BAR_NONE;
         }
 
@@ -318,6 +324,7 @@ static void agent_watch_deadline(Agent *agent) {
 
 void agent_exclusive_close(Agent *agent) {
         timer_clear(&deadline_of(agent)->expiry);
+        agent_followers_close(agent);
 }
 
 void agent_set_alone_from(Agent *agent, uint64_t until_us) {
@@ -427,7 +434,7 @@ static void deadline_adopt(AgentUnit *unit) {
         agent_note_lapse(unit->agent);
         if ((deadline_of(unit->agent)->has_lapsed || is_ending) && assignment_is_exclusive(unit) &&
             unit->assignment.desired == JOB_STATE_LAUNCHED)
-                unit_bar(unit);
+                agent_bar(unit);
 }
 
 static int deadline_begin(AgentOp *op) {
@@ -478,7 +485,7 @@ static void lock_is_others(AgentLock *lock, const Record *record) {
         if (is_there(lock->unit) || lock->unit->op) {
                 log_unit(LOG_WARNING, lock->unit->name,
                          "%s is stopped here, since another machine may run it", lock->unit->name);
-                unit_bar(lock->unit);
+                agent_bar(lock->unit);
         }
 }
 

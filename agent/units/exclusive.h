@@ -12,6 +12,12 @@ bool agent_has_lock(const AgentUnit *unit);
  * with another stop time? */
 bool agent_lacks_lock(const AgentUnit *unit);
 
+/* Is the unit on this machine, with content that is Exclusive? Reads its file. */
+bool agent_is_exclusive_here(const AgentUnit *unit);
+
+/* The unit is no longer allowed here: have it stopped and unloaded. */
+void agent_bar(AgentUnit *unit);
+
 /* Take over the lock recorded in held/<machine>/<unit>. */
 void agent_adopt_lock(AgentUnit *unit, const Record *record);
 

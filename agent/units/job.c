@@ -238,9 +238,17 @@ static void job_stay_failed(AgentJob *job, const char *why) {
         agent_mark_work(unit);
 }
 
-/* The record of a global job is not restored with the store, and a later request has replaced it. */
-static bool job_is_superseded(const AgentJob *job) {
-        return job->unit->job_kind == AGENT_JOB_GLOBAL && agent_is_superseded(job->unit);
+/* The record of a global job is not restored with the store, and a later request has replaced it. That
+ * of another job is, and this machine has seen it succeed since the backup. */
+static bool job_is_superseded(const AgentJob *job, JobPast past) {
+        const AgentUnit *unit = job->unit;
+
+        if (!agent_is_superseded(unit))
+                return false;
+        if (unit->job_kind == AGENT_JOB_GLOBAL)
+                return past == PAST_NONE;
+        return job->generation < (uint64_t)registry_epoch_base(unit->agent->registry) &&
+               past != PAST_ENDED;
 }
 
 static void job_on_record(JobRuns *runs) {
@@ -259,7 +267,7 @@ static void job_on_record(JobRuns *runs) {
         else if (past == PAST_FAILED && job_has_other_content(job))
                 job_stay_failed(job, "its last run has failed or was missed, and new content alone "
                                      "does not start it; to run it: fleetctl start");
-        else if (past == PAST_NONE && job_is_superseded(job))
+        else if (job_is_superseded(job, past))
                 job_end(job, JOB_END_SUCCEEDED);
         else if (past == PAST_NONE || past == PAST_FAILED)
                 job_write(job, JOB_CLAIMING);

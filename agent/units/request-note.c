@@ -33,6 +33,7 @@ static const char *const marks[] = {
         [NOTE_PLAIN] = "",
         [NOTE_DIFFERS] = " differs",
         [NOTE_LOADED] = " loaded",
+        [NOTE_RAN] = " ran",
 };
 
 DEFINE_UNIT_STATE(note_of, RequestNote, note_feature)
@@ -110,11 +111,39 @@ void agent_note_write(AgentUnit *unit, RequestNote note) {
 }
 
 void agent_note_content(AgentUnit *unit, uint64_t request, uint64_t written) {
-        const bool is_loaded = unit->assignment.desired == JOB_STATE_LOADED &&
-                               unit->done_generation == request && !unit->why;
+        const bool is_done = unit->done_generation == request && !unit->why;
+        const RequestNote *note = note_of(unit);
+        NoteMark mark = NOTE_PLAIN;
 
-        agent_note_write(unit,
-                         (RequestNote){ request, written, is_loaded ? NOTE_LOADED : NOTE_PLAIN });
+        if (is_done && unit->assignment.desired == JOB_STATE_LOADED)
+                mark = NOTE_LOADED;
+        else if ((is_done && unit->job_kind == AGENT_JOB_SINGLE) ||
+                 (note->mark == NOTE_RAN && note->request == request))
+                mark = NOTE_RAN;
+        agent_note_write(unit, (RequestNote){ request, written, mark });
+}
+
+bool agent_note_predates_restore(AgentUnit *unit) {
+        const uint64_t base = (uint64_t)registry_epoch_base(unit->agent->registry);
+
+        if (base == 0)
+                return false;
+        agent_note_recall(unit);
+        return note_of(unit)->request != 0 && note_of(unit)->written < base;
+}
+
+void agent_note_adopt_epoch(AgentUnit *unit) {
+        RequestNote note = *note_of(unit);
+
+        note.written = (uint64_t)registry_epoch_base(unit->agent->registry);
+        agent_note_write(unit, note);
+}
+
+uint64_t agent_note_written_s(const AgentUnit *unit) {
+        char path[PATH_MAX];
+        struct stat st;
+
+        return link_path(unit, "", path) && lstat(path, &st) == 0 ? (uint64_t)st.st_mtime : 0;
 }
 
 static void note_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {

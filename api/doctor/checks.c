@@ -53,6 +53,8 @@ static const char *stray_remedy(const DoctorStray *stray) {
                 { "kept/", "remove it with etcdctl del; a version with this content cannot be "
                            "rolled back to, and a File= with it must be applied again" },
                 { "endpoint/", "remove it with etcdctl del; if the unit runs there, restart it" },
+                { "awaited/",
+                  "run 'fleetd follow ADDRESS' there; if it is lost, fleetctl remove it" },
                 { "hold/", "when the unit runs on no machine, remove it with etcdctl del" },
                 { "held/", "run 'systemctl restart fleet' on that machine; if it stays, remove it "
                            "with etcdctl del" },
@@ -60,6 +62,9 @@ static const char *stray_remedy(const DoctorStray *stray) {
 
         if (stray->is_note)
                 return NULL;
+        if (streq(stray->why, doctor_why_lacking))
+                return "to keep it, fleetctl start or apply it; to end it, systemctl stop it on "
+                       "that machine";
         for (size_t i = 0; i < ELEMENTSOF(remedies); i++)
                 if (strncmp(stray->key, remedies[i].prefix, strlen(remedies[i].prefix)) == 0)
                         return remedies[i].remedy;

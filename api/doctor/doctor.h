@@ -140,6 +140,9 @@ void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed);
 /* Free everything. */
 void doctor_view_done(DoctorView *view);
 
+/* DoctorStray.why for the state of a unit that was created or started after the backup. */
+extern const char doctor_why_lacking[];
+
 /* The i-th kind of record to read, for i < _RECORD_KIND_MAX. Every kind occurs once. */
 RecordKind doctor_view_kind(size_t i);
 

@@ -126,6 +126,8 @@ int doctor_view_stray(DoctorView *view, const char *key, const char *why, bool i
 }
 
 /* Adds a stray record with its key as in docs/records.md. */
+const char doctor_why_lacking[] = "it runs, and the restored store lacks it or has it as inactive";
+
 static int view_stray(DoctorView *view, const Record *record, const char *why, bool is_note) {
         const char *machine = record->key.machine, *unit = record->key.unit;
         _cleanup_(freep) char *key = NULL;
@@ -340,6 +342,8 @@ static int apply_state(DoctorView *view, const Record *record) {
         if (!assignment || compare_assignment(assignment, &record->key) != 0) {
                 bool is_there = node && container_of(node, DoctorMachine, node)->is_present;
 
+                if (is_there && record->state.is_differing)
+                        return view_stray(view, record, doctor_why_lacking, false);
                 return view_stray(view, record,
                                   is_there ? "it is not scheduled there: its machine is ending it"
                                            : "its machine is not there",
@@ -408,6 +412,14 @@ static int apply_job(DoctorView *view, const Record *record) {
         return 0;
 }
 
+static int apply_awaited(DoctorView *view, const Record *record) {
+        _cleanup_(freep) char *why = text_format(
+                "machine %s has not followed the restore, so Exclusive units wait",
+                record->awaited.hostname ?: record->key.machine);
+
+        return why ? view_stray(view, record, why, false) : -ENOMEM;
+}
+
 /* The kinds whose values are examined, each after those that it refers to. Records of all other kinds
  * only have to parse. */
 static const struct {
@@ -432,6 +444,7 @@ static const struct {
         { RECORD_REBOOT, apply_operation },
         { RECORD_METADATA, apply_metadata },
         { RECORD_ENDPOINT, apply_endpoint },
+        { RECORD_AWAITED, apply_awaited },
 };
 
 /* The index of a kind in `readers`, or their number if it has none. */

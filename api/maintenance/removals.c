@@ -113,6 +113,7 @@ static void on_member(ApiCall *call, const RegistryPage *page) {
         }
         api_call_begin_write(call);
         registry_write_if_absent(write, (RecordKey){ RECORD_MACHINE, machine });
+        registry_write_delete(write, (RecordKey){ RECORD_AWAITED, machine });
         registry_write_delete(write, (RecordKey){ RECORD_METADATA, machine });
         registry_write_delete(write, (RecordKey){ RECORD_OPERATION, machine, drain });
         registry_write_delete(write, (RecordKey){ RECORD_PROGRESS, machine, drain });

@@ -35,6 +35,7 @@
 #include "engine/schedule/activation-pairs.h"
 #include "engine/schedule/candidates.h"
 #include "engine/schedule/fit.h"
+#include "engine/schedule/found.h"
 #include "engine/schedule/layout.h"
 #include "engine/schedule/reasons.h"
 #include "engine/schedule/target.h"
@@ -694,9 +695,28 @@ static void recheck_chains(Cluster *cluster) {
         cluster->has_new_chains = false;
 }
 
+/* Moves dirty units to where they were found. If one does not fit there, the first pass takes it away. */
+static int place_found(Cluster *cluster) {
+        int r = 0;
+
+        FOREACH_IN_LIST (ClusterMachine, machine, &cluster->finders, found_node)
+                for (size_t i = 0; r == 0 && i < machine->found.n_entries; i++) {
+                        const Refusal *found = &machine->found.entries[i];
+                        ClusterUnit *unit = cluster_find_unit(cluster, found->unit);
+
+                        if (!unit || !list_node_is_linked(&unit->dirty_node) ||
+                            !found_is_due(unit, machine, found))
+                                continue;
+                        if (!list_is_empty(&unit->assignments))
+                                found_make_room(cluster, unit, machine);
+                        r = place_on(cluster, unit, machine);
+                }
+        return r;
+}
+
 int placement_plan(Cluster *cluster) {
         Round round = { .cluster = cluster, .n_layout_steps = LAYOUT_ROUND_STEPS_MAX };
-        int r = 0;
+        int r = place_found(cluster);
 
         recheck_chains(cluster);
         candidates_init(&round.candidates, cluster);

@@ -290,6 +290,23 @@ static int machine_take_record(ClusterMachine *machine, const Record *record) {
         return 0;
 }
 
+static int machine_take_found(Cluster *cluster, ClusterMachine *machine, const Refusals *found) {
+        int r;
+
+        refusals_done(&machine->found);
+        list_remove(&machine->found_node);
+        r = refusals_copy(found, &machine->found);
+        if (machine->found.n_entries > 0)
+                list_append(&cluster->finders, &machine->found_node);
+        for (size_t i = 0; i < machine->found.n_entries; i++) {
+                ClusterUnit *unit = cluster_find_unit(cluster, machine->found.entries[i].unit);
+
+                if (unit)
+                        cluster_mark_dirty(cluster, unit);
+        }
+        return r;
+}
+
 static int cluster_apply_machine(Cluster *cluster, const Record *record) {
         bool is_there = !record->is_deleted;
         bool is_leaving = is_there && !record->is_bad && record->machine.is_leaving;
@@ -307,6 +324,9 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
                 return -ENOMEM;
 
         r = machine_take_record(machine, record);
+        if (r == 0)
+                r = machine_take_found(cluster, machine,
+                                       is_present ? &record->machine.found : &(Refusals){ 0 });
         if (r < 0)
                 return r;
         machine->has_record = !record->is_deleted;

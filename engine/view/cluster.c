@@ -88,6 +88,8 @@ static void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
         metadata_done(&machine->merged);
         refusals_done(&machine->refused);
         refusals_done(&machine->unstarted);
+        refusals_done(&machine->found);
+        list_remove(&machine->found_node);
         list_remove(&machine->unhealthy_node);
         free(machine->id);
         free(machine);

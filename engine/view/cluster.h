@@ -59,6 +59,8 @@ struct ClusterMachine {
         FeatureLevel level;      /* from its last readable record; without one, ours */
         Refusals refused;        /* from its record */
         Refusals unstarted;      /* from its record: units that may leave it, as it is unhealthy */
+        Refusals found;          /* from its record: units that run there since before a restore */
+        ListNode found_node;     /* Cluster.finders, while there are any */
         ListNode unhealthy_node; /* Cluster.unhealthy_machines, while its record says so */
         List assignments;        /* ClusterAssignment.machine_node */
         size_t n_assignments;    /* how many */
@@ -163,6 +165,7 @@ struct Cluster {
         ClusterMachine **by_id; /* owned: the present machines; by ID while is_sorted */
         size_t n_present;
         List unhealthy_machines; /* ClusterMachine.unhealthy_node */
+        List finders;            /* ClusterMachine.found_node */
         List leaving_machines;   /* ClusterMachine.leaving_node: machines that are leaving */
         List dirty;              /* units to plan */
         List uncommitted;        /* units whose wanted and stored records may differ */

@@ -70,7 +70,9 @@ Registry *registry_free(Registry *registry) {
 }
 
 int64_t registry_base(const Registry *registry) {
-        return registry->base;
+        const int64_t least = registry_epoch_base(registry);
+
+        return registry->base > least ? registry->base : least;
 }
 
 void registry_set_base(Registry *registry, int64_t base) {

@@ -76,6 +76,24 @@ int64_t registry_base(const Registry *registry);
 /* Set that number, after reading `origin`. */
 void registry_set_base(Registry *registry, int64_t base);
 
+/* Epochs (docs/backups.md). A restore raises the epoch to the time in seconds, and its store continues
+ * from the base epoch * REGISTRY_EPOCH_REVISIONS. So each generation tells which epoch it is from. */
+enum { REGISTRY_EPOCH_REVISIONS = 100000 };
+
+/* From now on, believe a store only once its epoch has been read. A lower one than `known` counts as set
+ * back. So does a higher one, unless it is the first store. Call it before the loop runs. */
+void registry_check_epoch(Registry *registry, uint64_t known);
+
+/* The epoch that the registry has accepted, or was given; and the base of that epoch. */
+uint64_t registry_epoch(const Registry *registry);
+int64_t registry_epoch_base(const Registry *registry);
+
+/* The epoch of the store that was checked last. */
+uint64_t registry_store_epoch(const Registry *registry);
+
+/* Is the epoch still the one that was given, because no store has been accepted yet? */
+bool registry_awaits_epoch(const Registry *registry);
+
 /* The underlying store, for leases and its state. Borrowed. */
 Store *registry_store(const Registry *registry);
 

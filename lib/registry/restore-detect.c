@@ -20,6 +20,10 @@
  * at which it was found. So the right store is trusted again after clients were connected to a
  * wrong one.
  *
+ * Before all that, a machine that has joined by token reads the epoch in the record `cluster`. A store with
+ * a lower one has been replaced by a restore. It is asked again from time to time, since records may be on
+ * their way into it. A higher one is accepted only by a registry that has believed no store yet.
+ *
  * Revisions in answers to reads are those of the whole store. No member of etcd answers from its
  * own state alone, because linearizable reads wait for the others.
  */
@@ -30,13 +34,14 @@
 
 #include "lib/registry/key.h"
 
-enum { CHECK_RETRY_US = 500 * US_PER_MS };
+enum { CHECK_RETRY_US = 500 * US_PER_MS, EPOCH_RETRY_US = 3 * US_PER_S };
 
 /* The pending read. It outlives a registry that has been freed or has dropped it. */
 struct RestoreCheck {
         StoreRequest request;
         Registry *registry; /* borrowed, or NULL */
         enum {
+                CHECK_EPOCH,  /* read the record `cluster` */
                 CHECK_THEN,   /* read the key at the witness's revision */
                 CHECK_BEFORE, /* read it at the revision before */
                 CHECK_NOW,    /* only learn the store's current revision */
@@ -72,6 +77,7 @@ static bool check_matches(const RestoreDetector *history, const RestoreCheck *ch
                                                                           history->revision;
         case CHECK_BEFORE:
                 return reply->n_kvs > 0;
+        case CHECK_EPOCH:
         case CHECK_NOW:
                 break;
         }
@@ -100,18 +106,68 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
 static void check_send(RestoreCheck *check) {
         Registry *registry = check->registry;
         RestoreDetector *history = &registry->history;
+        _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES);
         StoreRange range = { .key = { history->key.data, history->key.n_bytes },
                              .keys_only = true };
+        int r = 0;
 
-        if (check->step != CHECK_NOW)
+        if (check->step == CHECK_EPOCH) {
+                r = record_key_encode(registry, &(RecordKey){ .kind = RECORD_CLUSTER }, &key);
+                range = (StoreRange){ .key = { key.data, key.n_bytes } };
+        } else if (check->step != CHECK_NOW)
                 range.revision = history->revision - (check->step == CHECK_BEFORE);
-        if (store_range(registry->store, &check->request, &range, registry->call_timeout_us,
-                        on_answer) == 0) {
+        if (r == 0 && store_range(registry->store, &check->request, &range,
+                                  registry->call_timeout_us, on_answer) == 0) {
                 history->check = check;
                 return;
         }
         free(check);
         timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
+}
+
+/* A record that cannot be read changes nothing. */
+static int read_epoch(Registry *registry, const StoreReply *reply) {
+        _cleanup_(freep) char *strings = NULL;
+        Record record;
+        int r;
+
+        if (reply->n_kvs == 0) {
+                registry->history.store_epoch = 0;
+                return 0;
+        }
+        r = record_decode(registry, reply->kvs, false, false, &record, &strings);
+        if (r < 0)
+                return r;
+        registry->history.store_epoch = record.is_bad ? registry->history.epoch
+                                                      : record.cluster.epoch;
+        record_done(&record);
+        return 0;
+}
+
+/* Takes ownership of the check. */
+static void check_epoch(RestoreCheck *check, const StoreReply *reply) {
+        Registry *registry = check->registry;
+        RestoreDetector *history = &registry->history;
+
+        if (read_epoch(registry, reply) < 0) {
+                timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
+        } else if (history->store_epoch < history->epoch ||
+                   (history->store_epoch > history->epoch &&
+                    history->epoch_state == EPOCH_ACCEPTED)) {
+                timer_set_in(registry->loop, &history->retry, EPOCH_RETRY_US);
+                if (history->state != HISTORY_DIVERGED || history->store_epoch > history->epoch)
+                        set_diverged(registry, reply->revision, history->seen);
+        } else {
+                history->epoch = history->store_epoch;
+                history->epoch_state = EPOCH_ACCEPTED;
+                if (history->revision > 0) {
+                        check->step = CHECK_THEN;
+                        check_send(check);
+                        return;
+                }
+                set_trusted(registry, history->low == 0);
+        }
+        free(check);
 }
 
 static void on_answer(StoreRequest *request, int status, const StoreReply *reply) {
@@ -124,7 +180,7 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
         registry->history.check = NULL;
         if (status == -ECANCELED)
                 return; /* the store is closing */
-        if (status == STORE_E_COMPACTED && check->step != CHECK_NOW) {
+        if (status == STORE_E_COMPACTED && check->step != CHECK_NOW && check->step != CHECK_EPOCH) {
                 /* The revision is compacted, or in the future: ask for the store's current
                  * revision. */
                 check->step = CHECK_NOW;
@@ -133,6 +189,8 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
                 timer_set_in(registry->loop, &registry->history.retry,
                              CHECK_RETRY_US +
                                      env_random_below(loop_env(registry->loop), CHECK_RETRY_US));
+        } else if (check->step == CHECK_EPOCH) {
+                check_epoch(TAKE(check), reply);
         } else if (check->step == CHECK_THEN && registry->history.is_deletion &&
                    reply->n_kvs == 0) {
                 check->step = CHECK_BEFORE;
@@ -150,6 +208,7 @@ static void check_begin(Registry *registry) {
                 return;
         }
         check->registry = registry;
+        check->step = registry->history.epoch_state == EPOCH_UNCHECKED ? CHECK_THEN : CHECK_EPOCH;
         check_send(check);
 }
 
@@ -172,7 +231,7 @@ void restore_detect_on_connection(Registry *registry, bool is_connected) {
         RestoreDetector *history = &registry->history;
 
         check_drop(history);
-        if (history->revision == 0)
+        if (history->revision == 0 && history->epoch_state == EPOCH_UNCHECKED)
                 return;
 
         history->state = HISTORY_UNCLEAR;
@@ -203,6 +262,33 @@ void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revi
         /* If there is no memory for the key, there is no witness until the next change. */
         history->revision = buf_append(&history->key, key.data, key.n_bytes) == 0 ? revision : 0;
         history->is_deletion = is_deletion;
+}
+
+void registry_check_epoch(Registry *registry, uint64_t known) {
+        RestoreDetector *history = &registry->history;
+
+        history->epoch = history->store_epoch = known;
+        history->epoch_state = EPOCH_GIVEN;
+        restore_detect_on_connection(registry, store_is_connected(registry->store));
+}
+
+uint64_t registry_epoch(const Registry *registry) {
+        return registry->history.epoch;
+}
+
+int64_t registry_epoch_base(const Registry *registry) {
+        const uint64_t max = (UINT64_C(1) << 52) / REGISTRY_EPOCH_REVISIONS; /* as JSON can hold */
+
+        return (int64_t)(registry->history.epoch < max ? registry->history.epoch : max) *
+               REGISTRY_EPOCH_REVISIONS;
+}
+
+uint64_t registry_store_epoch(const Registry *registry) {
+        return registry->history.store_epoch;
+}
+
+bool registry_awaits_epoch(const Registry *registry) {
+        return registry->history.epoch_state == EPOCH_GIVEN;
 }
 
 void restore_detect_init(Registry *registry) {

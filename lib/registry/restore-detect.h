@@ -31,8 +31,15 @@ typedef struct RestoreDetector {
         int64_t now;      /* current revision of the store when its history was found to be
                              different... */
         int64_t lost;     /* ...and a revision it should have but does not */
-        RestoreCheck *check; /* the pending check, or NULL */
-        LoopTimer retry;     /* set after a failed check */
+        enum {
+                EPOCH_UNCHECKED, /* this registry does not care */
+                EPOCH_GIVEN,     /* no store has been accepted yet */
+                EPOCH_ACCEPTED,
+        } epoch_state;
+        uint64_t epoch;       /* see registry_epoch() */
+        uint64_t store_epoch; /* see registry_store_epoch() */
+        RestoreCheck *check;  /* the pending check, or NULL */
+        LoopTimer retry;      /* set after a failed check */
 } RestoreDetector;
 
 /* Start without a witness: the first store is trusted. */

@@ -14,7 +14,7 @@ MUTATIONS = [
      "        if (false) {\n                lease_on_absent(lease);",
      "tests/sim/simulate", "a machine that lost its lease comes back"),
     ("history-is-never-asked-for", "lib/registry/restore-detect.c",
-     "        if (history->revision == 0)\n                return;\n\n        history->state = HISTORY_UNCLEAR;",
+     "        if (history->revision == 0 && history->epoch_state == EPOCH_UNCHECKED)\n                return;\n\n        history->state = HISTORY_UNCLEAR;",
      "        if (true)\n                return;\n\n        history->state = HISTORY_UNCLEAR;",
      "tests/sim/simulate", "no unit stops because the store was restored"),
     ("follow-suspects-a-slow-list", "lib/registry/follow.c",

@@ -10,6 +10,7 @@
 
 #include "agent/health/unstarted.h"
 #include "agent/member/lease-file.h"
+#include "agent/restore/found.h"
 #include "lib/base/log.h"
 #include "lib/host/health.h"
 
@@ -69,6 +70,7 @@ static MachineRecord machine_record(SimMachine *machine) {
                                  .version = version,
                                  .level = LEVEL_CURRENT,
                                  .refused = *agent_refused(machine->agent),
+                                 .found = *agent_found(machine->agent),
                                  .unhealthy = host_health_to_string(host_health(machine->host)),
                                  .is_leaving = machine->is_leaving };
 
@@ -144,6 +146,8 @@ void sim_start(Sim *sim, size_t i) {
         registry = sim->rig.registries[machine->client];
         registry_set_call_timeout(registry, machine->timeout_us);
         registry_set_polling(registry, machine->poll_us);
+        if (machine->checks_epoch)
+                registry_check_epoch(registry, machine->known_epoch);
         run = lease_file_read(machine->lease_path, machine->id, registry_prefix(registry));
         agent_options.earlier_lease = run.is_foreign ? 0 : run.lease;
         ck_assert_int_eq(host_fake_new(&machine->host, machine->fake, machine->loop), 0);

@@ -38,8 +38,10 @@ typedef struct SimMachine {
         uint64_t timeout_us;  /* etcd_request_timeout */
         uint64_t poll_us; /* engine_reconcile_interval, if disable_watches is set; 0 = it is not */
         bool is_engine_disabled;
-        FakeMachine *fake; /* owned */
-        size_t client;     /* the daemon's client, in Sim.rig */
+        bool checks_epoch;    /* as a machine that has joined by token */
+        uint64_t known_epoch; /* ...and what it has on disk */
+        FakeMachine *fake;    /* owned */
+        size_t client;        /* the daemon's client, in Sim.rig */
         Host *host; /* owned; this and what follows is NULL while the daemon is not running */
         Agent *agent;
         Engine *engine;

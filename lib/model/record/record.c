@@ -68,6 +68,8 @@ static const Field machine_fields[] = {
         { "authority", MEMBER(MachineRecord, has_authority) },
         { "bootID", MEMBER(MachineRecord, boot_id) },
         { "facts", MEMBER(MachineRecord, facts) },
+        { "found", MEMBER_ARRAY(MachineRecord, found.entries, found.n_entries), .max = REFUSALS_MAX,
+          .element = &refusal_schema },
         { "hostname", MEMBER(MachineRecord, hostname) },
         { "leaving", MEMBER(MachineRecord, is_leaving) },
         { "level", MEMBER(MachineRecord, level) },
@@ -477,6 +479,9 @@ static int origin_finish(void *value, Diag *diag) {
         return 0;
 }
 
+static const Field awaited_fields[] = { { "hostname", MEMBER(AwaitedRecord, hostname) } };
+const Schema awaited_record_schema = { SCHEMA(AwaitedRecord, awaited_fields) };
+
 static const Field origin_fields[] = {
         { "revision", MEMBER(OriginRecord, revision), FIELD_ALWAYS },
 };
@@ -498,6 +503,7 @@ static bool is_verb(const char *text) {
 }
 
 static const RecordFormat formats[_RECORD_KIND_MAX] = {
+        [RECORD_AWAITED] = { "awaited/", RECORD_HAS_MACHINE, NULL, &awaited_record_schema },
         [RECORD_DOCTOR] = { "checkup/ask", RECORD_IS_LOCAL, NULL, &doctor_record_schema },
         [RECORD_CLOSED] = { "closed", RECORD_IS_LOCAL, NULL, &closed_record_schema },
         [RECORD_CLUSTER] = { "cluster", 0, NULL, &cluster_record_schema },

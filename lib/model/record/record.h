@@ -42,6 +42,9 @@ typedef struct MachineRecord {
         Refusals refused;      /* units that it cannot run */
         const char *unhealthy; /* why it cannot start units, or NULL */
         Refusals unstarted; /* while unhealthy: its units that systemd was never asked to start */
+        /* After a restore: units that it has without an assignment. Each is to be placed here if its record
+         * has this generation, or if it has no machine. */
+        Refusals found;
         bool is_leaving;    /* it is leaving the cluster and handing over its units */
         bool has_store;     /* it has the built-in store */
         bool has_authority; /* it has the keys of the authorities */
@@ -341,9 +344,17 @@ typedef struct OriginRecord {
 } OriginRecord;
 DECLARE_RECORD(OriginRecord, origin_record)
 
+/* awaited/<machine>: a machine that has yet to follow a restore. Written by `fleetd restore`; deleted by
+ * that machine's agent, or by the API when the machine is removed. */
+typedef struct AwaitedRecord {
+        const char *hostname; /* or NULL */
+} AwaitedRecord;
+DECLARE_RECORD(AwaitedRecord, awaited_record)
+
 /* The kinds of records, ordered by the first component of their keys. Each needs a row in `formats`
  * (record.c) and, if it has a schema, a member in Record. */
 typedef enum RecordKind {
+        RECORD_AWAITED,   /* awaited/<machine> */
         RECORD_DOCTOR,    /* checkup/ask */
         RECORD_CLOSED,    /* closed */
         RECORD_CLUSTER,   /* cluster */
@@ -455,6 +466,7 @@ typedef struct Record {
                 ClosedRecord closed;
                 ClusterRecord cluster;
                 OriginRecord origin;
+                AwaitedRecord awaited;
                 VersionsRecord versions;
                 SetRecord set;
                 SecretRecord secret;

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: a unit that is here from before a restore, and has no assignment in the restored store. It
+ * was created, started or moved here after the backup. Its record is watched:
+ *
+ *   ASKING --> missing, or inactive as in the backup   LACKING: it keeps running, and differs
+ *          --> to be loaded or launched                CLAIMED: the leader is asked to place it here
+ *          --> anything else                           released: it is handed over, or stopped
+ *
+ * A claim wins against the machine that has the unit in the backup, where it may just have been started.
+ * So none is made for a copy that was itself started after the restore, as on a machine that boots late,
+ * nor against a request that was made before this machine followed. The leader does not say that it
+ * declines a claim: that ends after a while.
+ */
+
+#include "agent/restore/found.h"
+
+#include <syslog.h>
+
+#include "agent/feature-table.h"
+#include "agent/units/request-note.h"
+#include "lib/base/log.h"
+
+enum { CLAIM_US = 30 * US_PER_S /* for a leader, or the next one, to notice it */ };
+
+typedef enum FoundState {
+        FOUND_ASKING,
+        FOUND_LACKING,
+        FOUND_CLAIMED,
+        FOUND_RELEASED,
+} FoundState;
+
+typedef struct Found {
+        AgentUnit *unit; /* back pointer */
+        RegistryFollow follow;
+        LoopTimer timer; /* ends a claim */
+        FoundState state;
+        uint64_t generation; /* of the unit's record; 0 = it has none */
+        bool is_wanted;      /* that record has it loaded or launched */
+        bool was_destroyed;
+} Found;
+
+/* What the machine's record is to say. */
+typedef struct FoundList {
+        Refusals units;
+        bool is_outdated;
+} FoundList;
+
+static const char why_lacking[] =
+        "it keeps running, although the restored store lacks it or has it "
+        "as inactive";
+
+DEFINE_UNIT_OBJECT(found, Found, found_feature)
+DEFINE_AGENT_STATE(list_of, FoundList, found_feature)
+
+const Refusals *agent_found(const Agent *agent) {
+        return &list_of(agent)->units;
+}
+
+/* ---- the record */
+
+static void found_set(Found *found, FoundState state) {
+        AgentUnit *unit = found->unit;
+
+        if (state == FOUND_LACKING && found->state != state)
+                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, why_lacking);
+        if (state == FOUND_CLAIMED && found->state != state)
+                timer_set_in(unit->agent->loop, &found->timer, CLAIM_US);
+        found->state = state;
+        list_of(unit->agent)->is_outdated = true;
+        agent_mark(unit);
+}
+
+static FoundState found_judge(const Found *found) {
+        const Registry *registry = found->unit->agent->registry;
+        const bool is_from_backup = found->generation < (uint64_t)registry_epoch_base(registry);
+
+        if (found->state == FOUND_RELEASED || found->was_destroyed)
+                return FOUND_RELEASED;
+        if (!found->is_wanted)
+                return is_from_backup ? FOUND_LACKING : FOUND_RELEASED;
+        if (found->state != FOUND_ASKING)
+                return FOUND_CLAIMED;
+        return is_from_backup && agent_note_written_s(found->unit) <= registry_epoch(registry)
+                       ? FOUND_CLAIMED
+                       : FOUND_RELEASED;
+}
+
+static void on_record(RegistryFollow *follow, const Record *record) {
+        Found *found = container_of(follow, Found, follow);
+
+        found->was_destroyed |= record->is_deleted;
+        if (!record->is_deleted && !record->is_bad) {
+                found->generation = record->unit.generation;
+                found->is_wanted = record->unit.desired != JOB_STATE_INACTIVE;
+        }
+        if (follow->is_synced)
+                found_set(found, found_judge(found));
+}
+
+static void on_synced(RegistryFollow *follow, int64_t revision) {
+        Found *found = container_of(follow, Found, follow);
+
+        (void)revision;
+        found_set(found, found_judge(found));
+}
+
+static void on_claim_over(LoopTimer *timer) {
+        found_set(container_of(timer, Found, timer), FOUND_RELEASED);
+}
+
+/* ---- the unit */
+
+static void found_close(AgentUnit *unit) {
+        if (!found_of(unit))
+                return;
+        registry_follow_stop(&found_of(unit)->follow);
+        timer_clear(&found_of(unit)->timer);
+        free(TAKE(*found_slot(unit)));
+        refusals_done(&list_of(unit->agent)->units);
+        list_of(unit->agent)->is_outdated = true;
+}
+
+static void found_begin(AgentUnit *unit) {
+        static const RegistryFollowFns fns = { .on_record = on_record, .on_synced = on_synced };
+        const RegistryFollowKey key = { .key = { .kind = RECORD_UNIT, .unit = unit->name } };
+        Found *found = calloc(1, sizeof(*found));
+
+        if (!found)
+                return;
+        *found = (Found){ .unit = unit, .timer.fn = on_claim_over };
+        if (registry_follow_start(unit->agent->registry, &found->follow, &key, 1, &fns) < 0)
+                free(found);
+        else
+                *found_slot(unit) = found;
+}
+
+static bool is_found(AgentUnit *unit) {
+        if (unit->assignment_state != AGENT_ASSIGNMENT_NONE || unit->bar != AGENT_BAR_NONE ||
+            unit->agent->stay != AGENT_STAYS || !agent_unit_is_present(unit))
+                return false;
+        return agent_note_predates_restore(unit) &&
+               (agent_unit_is_running(unit) || agent_note(unit).mark == NOTE_LOADED);
+}
+
+/* A unit that is only loaded may be the service of a timer or socket that the backup lacks, too. */
+static bool is_of_no_use(const AgentUnit *idle) {
+        if (found_of(idle)->state != FOUND_LACKING || agent_unit_is_running(idle))
+                return false;
+        FOREACH_IN_MAP (AgentUnit, unit, &idle->agent->units, node)
+                if (found_of(unit) && agent_unit_is_running(unit))
+                        return false;
+        return true;
+}
+
+static bool found_update(AgentUnit *unit) {
+        const bool was_found = found_of(unit);
+
+        if (was_found && (found_of(unit)->state == FOUND_RELEASED || is_of_no_use(unit)))
+                agent_note_adopt_epoch(unit);
+        if (is_found(unit)) {
+                if (!was_found)
+                        found_begin(unit);
+                if (!found_of(unit))
+                        agent_retry_later(unit);
+                return found_of(unit);
+        }
+        if (!was_found)
+                return true;
+
+        found_close(unit);
+        agent_mark_state(unit);
+        FOREACH_IN_MAP (AgentUnit, other, &unit->agent->units, node)
+                if (found_of(other) && !agent_unit_is_running(other))
+                        agent_mark_work(other);
+        return true;
+}
+
+static void found_describe(const AgentUnit *unit, AgentSituation *situation) {
+        situation->is_differing |= !!found_of(unit);
+}
+
+static void found_report(const AgentUnit *unit, StateRecord *state) {
+        if (!found_of(unit))
+                return;
+        state->is_differing = found_of(unit)->state == FOUND_LACKING;
+        state->waits = state->is_differing ? why_lacking
+                                           : "runs on: whether it stays here is not decided yet";
+}
+
+static unsigned found_uses(const AgentUnit *unit) {
+        return found_of(unit) ? AGENT_USES_OBJECT : 0;
+}
+
+/* ---- the list */
+
+/* What finds no room, or no memory, is listed when another unit has left the list. */
+static void list_add(Agent *agent, FoundState state) {
+        FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
+                if (found_of(unit) && found_of(unit)->state == state &&
+                    refusals_set(&list_of(agent)->units, unit->name,
+                                 state == FOUND_CLAIMED ? found_of(unit)->generation : 0, "") < 0)
+                        return;
+}
+
+static void found_turn(Agent *agent) {
+        FoundList *list = list_of(agent);
+
+        if (!list->is_outdated)
+                return;
+        list->is_outdated = false;
+        refusals_done(&list->units);
+        list_add(agent, FOUND_CLAIMED);
+        list_add(agent, FOUND_LACKING);
+        if (agent->on_refused)
+                agent->on_refused(agent->userdata);
+}
+
+const AgentFeature found_feature = {
+        .unit_bytes = sizeof(Found *),
+        .agent_bytes = sizeof(FoundList),
+        .turn = found_turn,
+        .update = found_update,
+        .describe = found_describe,
+        .report = found_report,
+        .uses = found_uses,
+        .close = found_close,
+        .free = found_close,
+};

@@ -1,0 +1,384 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A store as `fleetd restore` leaves it: older records, a higher epoch, and machines that follow one by
+ * one. */
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "tests/sim/cluster.h"
+#include "tests/unit/fault.h"
+
+enum { MACHINES = 3 };
+
+/* The agents' notes are files, so the real clock says whether a unit was started before the restore. */
+static const uint64_t future = UINT64_C(40000000000), past = 1000;
+
+static const char plain[] = "[Service]\nExecStart=/a\n";
+static const char job[] = "[Service]\nType=oneshot\nExecStart=/a\n";
+static const char exclusive[] = "[Service]\nExecStart=/a\nTimeoutStopSec=1\n"
+                                "[X-Fleet]\nExclusive=true\n[X-Fake]\nStopDelayMs=3900\n";
+static const JobState LAUNCHED = JOB_STATE_LAUNCHED;
+
+typedef struct Scene {
+        Sim sim;
+        char folders[MACHINES][160];
+        int64_t backup; /* its revision */
+        uint64_t epoch;
+} Scene;
+
+/* Only machine 0 runs at first, so that it gets the first units. */
+static Sim *scene_init(Scene *scene) {
+        Sim *sim = &scene->sim;
+
+        *scene = (Scene){ 0 };
+        sim_init(sim, 1, 0, false);
+        for (size_t i = 0; i < MACHINES; i++) {
+                SimMachine *machine = &sim->machines[sim_add_machine(sim)];
+
+                (void)snprintf(scene->folders[i], sizeof(scene->folders[i]), "%s/notes%zu",
+                               sim->directory, i);
+                machine->requests_path = scene->folders[i];
+                machine->checks_epoch = true;
+        }
+        sim_start(sim, 0);
+        rig_run_ms(&sim->rig, 1000);
+        return sim;
+}
+
+static void scene_done(Scene *scene) {
+        static const char *const units[] = { "a.service", ".a.service", "b.service" };
+        char path[200];
+
+        for (size_t i = 0; i < MACHINES; i++) {
+                if (scene->sim.machines[i].agent)
+                        sim_stop(&scene->sim, i);
+                for (size_t k = 0; k < ELEMENTSOF(units); k++) {
+                        (void)snprintf(path, sizeof(path), "%s/%s", scene->folders[i], units[k]);
+                        (void)unlink(path);
+                }
+                (void)rmdir(scene->folders[i]);
+        }
+        sim_done(&scene->sim);
+}
+
+static void back_up(Scene *scene) {
+        rig_run_ms(&scene->sim.rig, 2000);
+        scene->backup = rig_revision(&scene->sim.rig);
+}
+
+static void set_epoch(Sim *sim, uint64_t epoch) {
+        char json[64];
+
+        (void)snprintf(json, sizeof(json), "{\"epoch\":%llu}", (unsigned long long)epoch);
+        rig_set(&sim->rig, "cluster", json);
+}
+
+static void await_machine(Sim *sim, size_t i, bool is_awaited) {
+        char key[64], json[64];
+
+        (void)snprintf(key, sizeof(key), "awaited/%s", sim->machines[i].id);
+        (void)snprintf(json, sizeof(json), "{\"hostname\":\"host%zu\"}", i);
+        if (is_awaited)
+                rig_set(&sim->rig, key, json);
+        else
+                rig_remove(&sim->rig, key);
+}
+
+/* No daemon runs afterwards, and the store has no lease and no lock. */
+static void restore(Scene *scene, uint64_t epoch) {
+        Sim *sim = &scene->sim;
+        char key[80];
+
+        rig_run_ms(&sim->rig, 2000);
+        for (size_t i = 0; i < MACHINES; i++)
+                if (sim->machines[i].agent)
+                        sim_stop(sim, i);
+        ck_assert_int_eq(memory_store_roll_back(sim->rig.memory, scene->backup), 0);
+        rig_run_ms(&sim->rig, (SIM_TTL_S + 1) * UINT64_C(1000));
+        rig_remove(&sim->rig, "hold/a.service");
+        for (size_t i = 0; i < MACHINES; i++) {
+                (void)snprintf(key, sizeof(key), "held/%s/a.service", sim->machines[i].id);
+                rig_remove(&sim->rig, key);
+                await_machine(sim, i, true);
+        }
+        set_epoch(sim, scene->epoch = epoch);
+}
+
+static void follow(Sim *sim, size_t i) {
+        sim_start(sim, i);
+        rig_run_ms(&sim->rig, 1000);
+}
+
+/* A request in the restored store. */
+static void request(Scene *scene, const char *unit, JobState desired) {
+        rig_set_unit(&scene->sim.rig, unit, plain, desired,
+                     scene->epoch * REGISTRY_EPOCH_REVISIONS +
+                             (uint64_t)rig_revision(&scene->sim.rig) + 1);
+        rig_run_ms(&scene->sim.rig, 60000);
+}
+
+static unsigned starts(const Sim *sim, size_t i, const char *unit) {
+        return fake_machine_unit_starts(sim->machines[i].fake, unit);
+}
+
+static bool runs_only_on(const Sim *sim, size_t i, const char *unit) {
+        return fake_machine_unit_is_active(sim->machines[i].fake, unit) &&
+               sim_running(sim, unit) == 1;
+}
+
+static bool says(Sim *sim, size_t i, const char *unit, const char *text) {
+        return strstr(sim_state(sim, i, unit), text);
+}
+
+/* The backup has it on machine 0, and it runs on machine 1. It was restarted before the backup. */
+static void move_after_backup(Scene *scene) {
+        Sim *sim = scene_init(scene);
+
+        sim_submit(sim, "a.service", plain, LAUNCHED);
+        sim_wait_copies(sim, "a.service", 1, 1000);
+        sim_restart(sim, "a.service", NULL);
+        back_up(scene);
+        follow(sim, 1);
+        sim_power_off(sim, 0);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(runs_only_on(sim, 1, "a.service"));
+}
+
+START_TEST(test_a_unit_that_has_moved_keeps_its_process) {
+        for (size_t first = 0; first < 2; first++) {
+                Scene scene;
+                Sim *sim = &scene.sim;
+
+                move_after_backup(&scene);
+                restore(&scene, future);
+                follow(sim, first);
+                rig_run_ms(&sim->rig, 100000);
+                follow(sim, 1 - first);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert(runs_only_on(sim, 1, "a.service"));
+                ck_assert_uint_eq(starts(sim, 1, "a.service"), 1);
+                ck_assert(!says(sim, 1, "a.service", "waits"));
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+START_TEST(test_a_copy_from_after_the_restore_gives_way) {
+        Scene scene;
+        Sim *sim = &scene.sim;
+
+        move_after_backup(&scene);
+        restore(&scene, past);
+        follow(sim, 0);
+        follow(sim, 1);
+        rig_run_ms(&sim->rig, 2000);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_stop_since_the_restore_reaches_a_late_follower) {
+        Scene scene;
+        Sim *sim = &scene.sim;
+
+        move_after_backup(&scene);
+        restore(&scene, future);
+        follow(sim, 0);
+        request(&scene, "a.service", JOB_STATE_INACTIVE);
+        follow(sim, 1);
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
+        scene_done(&scene);
+}
+END_TEST
+
+/* The backup lacks it, has it as inactive, or as loaded. */
+START_TEST(test_a_later_unit_differs_until_its_next_request) {
+        for (unsigned i = 0; i < 6; i++) {
+                const bool is_kept = i % 2;
+                Scene scene;
+                Sim *sim = scene_init(&scene);
+
+                sim_submit(sim, "b.service", plain, LAUNCHED);
+                if (i >= 2)
+                        sim_submit(sim, "a.service", plain,
+                                   i >= 4 ? JOB_STATE_LOADED : JOB_STATE_INACTIVE);
+                back_up(&scene);
+                sim_submit(sim, "a.service", plain, LAUNCHED);
+                restore(&scene, future);
+                for (size_t k = 0; k < MACHINES; k++)
+                        follow(sim, k);
+                rig_run_ms(&sim->rig, 100000);
+                sim_crash(sim, 0);
+                follow(sim, 0);
+                rig_run_ms(&sim->rig, 100000);
+                ck_assert(runs_only_on(sim, 0, "a.service"));
+                ck_assert_msg(says(sim, 0, "a.service", "\"differs\":true"), "case %u", i);
+                ck_assert(!says(sim, 0, "b.service", "differs"));
+
+                request(&scene, "a.service", is_kept ? LAUNCHED : JOB_STATE_INACTIVE);
+                ck_assert_uint_eq(sim_running(sim, "a.service"), is_kept);
+                ck_assert(!is_kept || starts(sim, 0, "a.service") == 1);
+                ck_assert_uint_eq(starts(sim, 1, "a.service") + starts(sim, 2, "a.service"), 0);
+                ck_assert(!says(sim, 0, "a.service", "differs"));
+                scene_done(&scene);
+        }
+}
+END_TEST
+
+START_TEST(test_a_later_unit_that_is_stopped_by_hand_is_unloaded) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        back_up(&scene);
+        sim_submit(sim, "a.service", plain, LAUNCHED);
+        restore(&scene, future);
+        follow(sim, 0);
+        fake_machine_unit_stop(sim->machines[0].fake, "a.service");
+        sim_wait_state(sim, 0, "a.service", NULL, 5000);
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_later_content_differs_in_a_higher_epoch) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        sim_submit(sim, "a.service", plain, LAUNCHED);
+        back_up(&scene);
+        sim_submit(sim, "a.service", "[Service]\nExecStart=/b\n", LAUNCHED);
+        restore(&scene, future);
+        follow(sim, 0);
+        ck_assert(says(sim, 0, "a.service", "\"differs\":true"));
+        ck_assert_uint_eq(starts(sim, 0, "a.service"), 2);
+        request(&scene, "a.service", LAUNCHED);
+        ck_assert_uint_eq(starts(sim, 0, "a.service"), 3);
+        scene_done(&scene);
+}
+END_TEST
+
+/* The backup has the request, but not the run. */
+START_TEST(test_a_job_that_ran_after_the_backup_is_not_repeated) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        sim_submit(sim, "a.service", job, LAUNCHED);
+        scene.backup = rig_revision(&sim->rig);
+        restore(&scene, future);
+        ck_assert_uint_eq(starts(sim, 0, "a.service"), 1);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert_uint_eq(starts(sim, 0, "a.service"), 1);
+        ck_assert_ptr_nonnull(strstr(rig_get(&sim->rig, "job/a.service") ?: "", "\"ended\":true"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_exclusive_units_wait_for_every_machine) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+
+        sim_submit(sim, "a.service", exclusive, LAUNCHED);
+        back_up(&scene);
+        restore(&scene, future);
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(says(sim, 0, "a.service", "waits for host1, host2 to follow"));
+        follow(sim, 1);
+        rig_run_ms(&sim->rig, 60000);
+        ck_assert(says(sim, 0, "a.service", "waits for host2 to follow"));
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 0);
+        await_machine(sim, 2, false);
+        sim_wait_copies(sim, "a.service", 1, 2000);
+
+        /* A restart of the daemon, which must ask again, stops nothing. */
+        rig_run_ms(&sim->rig, 2000);
+        sim_crash(sim, 0);
+        follow(sim, 0);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+/* The former store has answered up to the moment in which the machine follows. */
+START_TEST(test_a_machine_has_followed_once_its_exclusive_units_have_stopped) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+        char key[64];
+
+        sim_submit(sim, "a.service", exclusive, LAUNCHED);
+        rig_run_ms(&sim->rig, 2000);
+        sim_stop(sim, 0);
+        set_epoch(sim, future);
+        await_machine(sim, 0, true);
+        (void)snprintf(key, sizeof(key), "awaited/%s", sim->machines[0].id);
+        follow(sim, 0);
+        ck_assert_uint_eq(sim_running(sim, "a.service"), 1);
+        ck_assert_uint_eq(sim_copies(sim, "a.service"), 0);
+        ck_assert(rig_has(&sim->rig, key));
+        rig_run_ms(&sim->rig, 10000);
+        ck_assert(!rig_has(&sim->rig, key));
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_store_of_a_lower_epoch_is_not_believed) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+        SimMachine *machine = &sim->machines[0];
+
+        sim_submit(sim, "a.service", plain, LAUNCHED);
+        rig_run_ms(&sim->rig, 2000);
+        sim_stop(sim, 0);
+        sim_destroy(sim, "a.service");
+        sim_remove_row(sim, 0, "a.service");
+        set_epoch(sim, past - 1);
+        machine->known_epoch = past;
+        follow(sim, 0);
+        rig_run_ms(&sim->rig, 100000);
+        ck_assert(membership_is_set_back(machine->membership));
+        ck_assert_int_eq(membership_lease(machine->membership), 0);
+        ck_assert(runs_only_on(sim, 0, "a.service"));
+
+        set_epoch(sim, past);
+        rig_run_ms(&sim->rig, 10000);
+        ck_assert_int_ne(membership_lease(machine->membership), 0);
+        scene_done(&scene);
+}
+END_TEST
+
+START_TEST(test_a_running_daemon_does_not_change_its_epoch) {
+        Scene scene;
+        Sim *sim = scene_init(&scene);
+        const Registry *registry = sim->rig.registries[sim->machines[0].client];
+
+        sim_cut(sim, 0, true);
+        rig_run_ms(&sim->rig, 1000);
+        set_epoch(sim, past);
+        sim_cut(sim, 0, false);
+        rig_run_ms(&sim->rig, 10000);
+        ck_assert(membership_is_set_back(sim->machines[0].membership));
+        ck_assert_uint_eq(registry_epoch(registry), 0);
+        ck_assert_uint_eq(registry_store_epoch(registry), past);
+        scene_done(&scene);
+}
+END_TEST
+
+int main(void) {
+        const TTest *const tests[] = {
+                test_a_unit_that_has_moved_keeps_its_process,
+                test_a_copy_from_after_the_restore_gives_way,
+                test_a_stop_since_the_restore_reaches_a_late_follower,
+                test_a_later_unit_differs_until_its_next_request,
+                test_a_later_unit_that_is_stopped_by_hand_is_unloaded,
+                test_later_content_differs_in_a_higher_epoch,
+                test_a_job_that_ran_after_the_backup_is_not_repeated,
+                test_exclusive_units_wait_for_every_machine,
+                test_a_machine_has_followed_once_its_exclusive_units_have_stopped,
+                test_a_store_of_a_lower_epoch_is_not_believed,
+                test_a_running_daemon_does_not_change_its_epoch,
+        };
+
+        return tests_run("sim epochs", tests, ELEMENTSOF(tests));
+}
