@@ -126,14 +126,7 @@ static int make_due(Maintenance *maintenance, const RebootTurn *turn, const Rebo
         }
 }
 
-static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
-        _cleanup_(reboot_record_done)
-                RebootRecord due = { .stage = REBOOT_DUE, .boot_id = TAKE(turn->record.boot_id) };
-        Deadline deadline, pause;
-        int r = healthy_list_active(maintenance, turn->id, &due.units);
-
-        if (r < 0)
-                return r;
+static void print_due(const RebootTurn *turn) {
         if (turn->record.stage == REBOOT_DUE)
                 maintenance_print(stdout, "Machine %s was already told to reboot; waiting for it",
                                   turn->name);
@@ -144,9 +137,24 @@ static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
                                 ? ", and this command ends with it. Run it again afterwards: until "
                                   "then the machine stays drained"
                                 : "");
+}
+
+static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
+        _cleanup_(reboot_record_done)
+                RebootRecord due = { .stage = REBOOT_DUE, .boot_id = TAKE(turn->record.boot_id) };
+        Deadline deadline, pause;
+        int r = healthy_list_active(maintenance, turn->id, &due.units);
+
+        if (r < 0)
+                return r;
+        /* On that machine itself, there may be no time to say it afterwards. */
+        if (turn->is_here)
+                print_due(turn);
         r = make_due(maintenance, turn, &due);
         if (r < 0)
                 return r;
+        if (!turn->is_here)
+                print_due(turn);
 
         deadline = deadline_begin(maintenance->options->timeout_ms);
         pause = deadline_begin(NOTIFY_MS);
