@@ -213,6 +213,19 @@ START_TEST(test_pki_applicants) {
 }
 END_TEST
 
+START_TEST(test_pki_versions_of_etcd) {
+        static const char *const bad[] = { "", "3", "3.", ".4", "v3.4", "3.4444444" };
+        char version[PEER_VERSION_BYTES];
+
+        for (size_t i = 0; i < ELEMENTSOF(bad); i++)
+                ck_assert_msg(!peer_version_parse(bad[i], version), "%s", bad[i]);
+        ck_assert(peer_version_parse("3.10.2-rc.1\n", version));
+        ck_assert_str_eq(version, "3.10");
+        ck_assert_int_eq(peer_version_check(version, "3.10", NULL), 0);
+        ck_assert_int_eq(peer_version_check(version, "3.1", NULL), -EKEYREJECTED);
+}
+END_TEST
+
 static Source source(const char *text) {
         const AddressList list = address_list_parse(text, 1);
 
@@ -254,6 +267,7 @@ int main(void) {
                 test_pki_certificate_times,
                 test_pki_member_gets_no_host_of_the_store,
                 test_pki_applicants,
+                test_pki_versions_of_etcd,
                 test_pki_guesses_are_limited_for_a_minute,
                 test_pki_busiest_source_makes_room,
         };
