@@ -41,6 +41,7 @@ api = static_library('api', [
     'maintenance/operations.c',
     'maintenance/reboots.c',
     'maintenance/removals.c',
+    'maintenance/take-out.c',
     'secrets/call.c',
     'secrets/list.c',
     'secrets/reencrypt.c',

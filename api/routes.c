@@ -85,6 +85,8 @@ static const ApiRoute routes[] = {
         { "/machines", API_CLASS_MACHINES,
           METHODS([HTTP_GET] = { api_machines_list, ROLE_VIEW },
                   [HTTP_PATCH] = { api_machines_patch, ROLE_ADMIN }) },
+        { "/members/", API_CLASS_OPERATIONS,
+          METHODS([HTTP_DELETE] = { api_member_delete, ROLE_ADMIN }) },
         { "/memory", API_CLASS_DOCTOR, METHODS([HTTP_GET] = { api_memory, ROLE_VIEW }) },
         { "/rebalance/", API_CLASS_OPERATIONS,
           METHODS([HTTP_GET] = { api_rebalance, ROLE_VIEW },

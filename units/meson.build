@@ -46,3 +46,5 @@ install_data('fleet.socket', 'fleet-authority.socket', 'fleet-boot.service', 'fl
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
 install_data('fleet-host-names.service', 'fleet-etcd.service', install_dir: unitdir)
+configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'pki': guard_dir / 'fleet-pki' },
+  install: true, install_dir: unitdir)

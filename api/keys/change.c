@@ -186,6 +186,36 @@ static void on_written(ApiCall *call, int status) {
                 change_reply(call);
 }
 
+/* The CRL would cut a member off from its peers, whatever that does to the quorum. */
+static void on_cluster(ApiCall *call, const RegistryPage *page) {
+        const char *machine = change_of(call)->answer.items[0].key.name;
+
+        if (page->n_records > 0 && cluster_record_member(&page->records->cluster, machine))
+                api_call_error(call, 409,
+                               "machine %s is a member of the store: use 'fleetctl remove', which "
+                               "takes it out first",
+                               machine);
+        else
+                api_call_write(call, on_written);
+}
+
+/* Would a machine be left without a valid key? */
+static bool shuts_out_machine(const ChangeCall *change, const RegistryPage *page) {
+        const KeyEntry *first = change->answer.n_items > 0 ? change->answer.items : NULL;
+
+        if (!first || first->key.kind != HOLDER_MACHINE || !first->key.name)
+                return false;
+        for (size_t i = 0; i < page->n_records; i++) {
+                const Record *other = &page->records[i];
+
+                if (other->public_key.kind == HOLDER_MACHINE && other->public_key.revoked_s == 0 &&
+                    streq_optional(other->public_key.name, first->key.name) &&
+                    !is_meant(&change->whom, other))
+                        return false;
+        }
+        return true;
+}
+
 static void on_keys(ApiCall *call, const RegistryPage *page) {
         ChangeCall *change = change_of(call);
         const RevocationRequest *whom = &change->whom;
@@ -198,6 +228,8 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
 
         if (r < 0)
                 api_call_fail(call, r);
+        else if (change->n_changes > 0 && shuts_out_machine(change, page))
+                api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
         else if (change->n_changes > 0)
                 api_call_write(call, on_written);
         else if (change->is_known || change->verb == CHANGE_DISCARD)

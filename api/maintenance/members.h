@@ -29,3 +29,6 @@ void members_check_free(MembersCheck *check);
 
 /* Handler of GET members. */
 void api_members(Api *api, HttpExchange *exchange, const char *name);
+
+/* Handler of DELETE members/MACHINE, in take-out.c. */
+void api_member_delete(Api *api, HttpExchange *exchange, const char *name);

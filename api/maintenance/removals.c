@@ -84,13 +84,21 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
         if (page->more && page->n_records > 0)
                 read_page(self, RECORD_MACHINE, page->records[page->n_records - 1].key.machine,
                           on_machines);
-        else if (self->is_too_old && !removal->is_store_built_in)
+        else if (self->is_too_old && !removal->is_store_built_in && !removal->is_store_replicated)
                 api_call_error(call, 409,
                                "the fleetd of machine %s is too old to say whether it has the "
                                "store: upgrade it, or drain it and stop fleet there",
                                self->machine);
         else
                 read_page(self, RECORD_PLACEMENT, NULL, on_placements);
+}
+
+static void on_cluster(ApiCall *call, const RegistryPage *page) {
+        RemovalCall *self = container_of(call, RemovalCall, call);
+
+        self->removal.is_store_replicated = page->n_records > 0 &&
+                                            page->records->cluster.n_members > 0;
+        read_page(self, RECORD_MACHINE, NULL, on_machines);
 }
 
 /* DELETE */
@@ -145,7 +153,8 @@ void api_removal(Api *api, HttpExchange *exchange, const char *name) {
         memcpy(self->machine, name, strlen(name) + 1);
         self->removal.is_server = streq_optional(api->options.machine, name);
         if (is_read)
-                read_page(self, RECORD_MACHINE, NULL, on_machines);
+                api_call_read(&self->call, &(RegistryRange){ .key = { RECORD_CLUSTER } },
+                              on_cluster);
         else
                 api_call_attempt(&self->call, read_member);
 }

@@ -89,3 +89,12 @@ int client_finish_removal(Client *client, const char *machine, Diag *diag) {
                 return r;
         return call_run(client, (AccessCall){ "DELETE", "removals", machine }, NULL, NULL, diag);
 }
+
+int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag) {
+        return call_run(client, (AccessCall){ "GET", "cluster", .reply = &cluster_record_schema },
+                        NULL, ret_cluster, diag);
+}
+
+int client_take_out(Client *client, const char *machine, Diag *diag) {
+        return call_run(client, (AccessCall){ "DELETE", "members", machine }, NULL, NULL, diag);
+}

@@ -8,6 +8,7 @@
 #include "fleetctl/client/client.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/removal.h"
+#include "lib/model/record/cluster.h"
 
 /* Create a token, list those that have not expired, or revoke one. */
 int client_create_token(Client *client, const char *id, const TokenRequest *request,
@@ -30,3 +31,9 @@ int client_get_removal(Client *client, const char *machine, Removal *ret_removal
 
 /* Evict a machine that is gone, if it has units, and delete its drain, reboot request and metadata. */
 int client_finish_removal(Client *client, const char *machine, Diag *diag);
+
+/* Read the record `cluster`. */
+int client_get_cluster(Client *client, ClusterRecord *ret_cluster, Diag *diag);
+
+/* Ask for the machine's member, if it has one, to be taken out of the replicated store. */
+int client_take_out(Client *client, const char *machine, Diag *diag);

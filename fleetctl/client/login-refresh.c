@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "fleetctl/client/client.h"
+#include "fleetctl/client/access.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
 #include "lib/pki/client.h"
@@ -78,6 +78,17 @@ static int choose_endpoints(const Login *login, const Page *machines, StrList *c
         return r;
 }
 
+/* Every member of a replicated store renews certificates. An older server does not know the route. */
+static void learn_authorities(const Login *login, Client *client) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(strlist_done) StrList authorities = { 0 };
+
+        if (client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 && cluster.n_members > 0 &&
+            login_read_lines(login->directory, LOGIN_AUTHORITIES, &authorities, NULL) == 0 &&
+            cluster_record_authorities(&cluster, &authorities) == 0)
+                (void)login_write_lines(login->directory, LOGIN_AUTHORITIES, &authorities, NULL);
+}
+
 int login_learn_endpoints(const Login *login, const Options *options, Diag *diag) {
         Options own = { .driver = "API", .request_timeout_ms = options->request_timeout_ms };
         _cleanup_(client_freep) Client *client = NULL;
@@ -89,6 +100,8 @@ int login_learn_endpoints(const Login *login, const Options *options, Diag *diag
         r = client_new(&own, NULL, &client, diag);
         if (r == 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, &machines, diag);
+        if (r == 0)
+                learn_authorities(login, client);
         if (r == 0)
                 r = choose_endpoints(login, &machines, &chosen);
         return r < 0 ? r : login_write_lines(login->directory, LOGIN_ENDPOINTS, &chosen, diag);

@@ -14,7 +14,7 @@ void login_refresh(const Options *options);
 /* Give it a moment to finish: in a container, it would end with the command. Takes NULL. */
 void login_refresh_await(const Login *login);
 
-/* Learn the endpoints now. Errors as client_list(). */
+/* Learn the endpoints and the authorities now. Errors as client_list(). */
 int login_learn_endpoints(const Login *login, const Options *options, Diag *diag);
 
 /* Set the endpoints and the files of `options` to those of the login, from which it then borrows. */

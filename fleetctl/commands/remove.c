@@ -2,8 +2,8 @@
 
 /* remove: takes a machine out of the cluster for good.
  *
- *   check --> drain, if it is a member --> revoke its keys --> wait until its lease has expired
- *         --> evict it --> delete its drain and metadata
+ *   check --> drain, if it is a member --> take it out of the replicated store --> revoke its keys
+ *         --> wait until its lease has expired --> evict it --> delete its drain and metadata
  *
  * Each step can be repeated, and the command keeps no state. The drain stays until the machine is gone, so
  * that it gets no unit meanwhile. Its lease and its locks are never touched: the time that they take to end
@@ -15,10 +15,17 @@
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/maintenance/moves.h"
+#include "fleetctl/maintenance/quorum.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/wait.h"
 
-enum { ID_BYTES = 32, LIST_MAX_BYTES = 8192 };
+enum {
+        ID_BYTES = 32,
+        LIST_MAX_BYTES = 8192,
+        LEAVE_MS = 45000,
+        RESTART_MS = 60000,
+        TAKE_OUT_ATTEMPTS = 5
+};
 
 /* One invocation. */
 typedef struct Remove {
@@ -28,7 +35,8 @@ typedef struct Remove {
         char *id, *name;
         size_t n_keys, n_valid_keys; /* of this machine, at the start */
         Removal removal;
-        Page units; /* that it kept while it was missing */
+        bool was_in_store; /* it was a member of the replicated store */
+        Page units;        /* that it kept while it was missing */
 } Remove;
 
 static void remove_done(Remove *self) {
@@ -119,8 +127,14 @@ static int find(Remove *self, const char *word) {
 
 /* ---- whether it may go */
 
+/* The members of a replicated store restart because of this very command. */
+static Deadline answer_deadline(const Remove *self) {
+        return deadline_begin(self->maintenance.answer_ms +
+                              (self->removal.is_store_replicated ? RESTART_MS : 0));
+}
+
 static int look(Remove *self) {
-        const Deadline deadline = deadline_begin(self->maintenance.answer_ms);
+        const Deadline deadline = answer_deadline(self);
         int r;
 
         do {
@@ -131,9 +145,13 @@ static int look(Remove *self) {
         return r;
 }
 
+static bool is_store_ours(const Remove *self) {
+        return self->removal.is_store_built_in || self->removal.is_store_replicated;
+}
+
 /* Does the revocation cut it off from the store? */
 static bool loses_store(const Remove *self) {
-        return self->removal.is_store_built_in && self->n_keys > 0;
+        return is_store_ours(self) && self->n_keys > 0;
 }
 
 /* Its own API would fail halfway. */
@@ -173,7 +191,7 @@ static int check(Remove *self) {
                                 "cluster; move the store first");
         if (self->maintenance.options->force || was_forced)
                 return 0;
-        if (removal->has_authority)
+        if (removal->has_authority && !removal->is_store_replicated)
                 return diag_set(diag, -EPERM,
                                 "it has the keys of the authorities, without which nobody joins, "
                                 "logs in or renews a certificate; --force removes it anyway");
@@ -210,8 +228,63 @@ static int drain(Remove *self) {
         return r;
 }
 
+static int await_quorum(Remove *self) {
+        int r = self->removal.is_store_replicated
+                        ? quorum_await_safe(&self->maintenance, self->id, QUORUM_REMOVE)
+                        : 0;
+
+        self->was_in_store |= r > 0;
+        return r < 0 ? r : 0;
+}
+
+/* The API refuses if another member has gone away since we looked. */
+static int request_take_out(Remove *self) {
+        for (int i = 1;; i++) {
+                int r = await_quorum(self);
+
+                if (r < 0)
+                        return r;
+                r = client_take_out(self->client, self->id, &self->maintenance.diag);
+                if (r == 0 || i == TAKE_OUT_ATTEMPTS || !(r == -EREMOTEIO || is_transient(r)))
+                        return r;
+        }
+}
+
+static int await_take_out(Remove *self) {
+        Maintenance *maintenance = &self->maintenance;
+        const Deadline deadline = moves_deadline(maintenance);
+
+        do {
+                _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+                int r = client_get_cluster(self->client, &cluster, &maintenance->diag);
+
+                if (r < 0 ? !is_transient(r) : !cluster_record_member(&cluster, self->id))
+                        return r;
+        } while (maintenance_pause(maintenance, &deadline));
+        return diag_set(&maintenance->diag, -ETIMEDOUT,
+                        "the other members have not taken it out of the store within %g s "
+                        "(--timeout), and keep trying; see journalctl -u fleet-members there",
+                        (double)deadline.span_ms / 1000);
+}
+
+/* A member that was taken out leaves the cluster by itself. If it has left before its key is revoked, two
+ * remaining members need not restart, which would pause the store. */
+static int take_out(Remove *self) {
+        int r = request_take_out(self) ?: await_take_out(self);
+        const Deadline deadline = deadline_begin(LEAVE_MS);
+
+        if (r != 0 || !self->was_in_store)
+                return r;
+        maintenance_print(stdout, "Machine %s is no longer a member of the store", self->name);
+        do
+                r = look(self);
+        while (r == 0 && self->removal.is_member &&
+               maintenance_pause(&self->maintenance, &deadline));
+        return r;
+}
+
 static int revoke_keys(Remove *self) {
-        const Deadline deadline = deadline_begin(self->maintenance.answer_ms);
+        const Deadline deadline = answer_deadline(self);
         _cleanup_(key_list_done) KeyList keys = { 0 };
         int r;
 
@@ -250,7 +323,7 @@ static int await_departure(Remove *self) {
 }
 
 static int evict_and_forget(Remove *self) {
-        const Deadline deadline = deadline_begin(self->maintenance.answer_ms);
+        const Deadline deadline = answer_deadline(self);
         const ListScope scope = { .machines = &(StrList){ &self->id, 1 } };
         Diag *diag = &self->maintenance.diag;
         int r;
@@ -293,7 +366,11 @@ static void report_access(const Remove *self) {
                                   "The cluster has issued no key to it, so nothing keeps it from "
                                   "joining again. If it has a certificate of fleet-certs, run: "
                                   "fleetctl revoke --key=host.pem");
-        if (!self->removal.is_store_built_in)
+        if (self->was_in_store)
+                maintenance_print(stdout,
+                                  "It deletes the keys of the authorities as soon as it reaches a "
+                                  "member. If it is in the wrong hands, replace the authorities");
+        if (!is_store_ours(self))
                 maintenance_print(stdout,
                                   "fleet cannot close your etcd to it. As long as etcd admits it, "
                                   "it can be a member, and is root on the cluster: revoke its "
@@ -327,10 +404,12 @@ static void report_removed(const Remove *self) {
 }
 
 static int carry_out(Remove *self) {
-        int r = look(self) ?: check(self) ?: ask_another_machine(self);
+        int r = look(self) ?: check(self) ?: await_quorum(self) ?: ask_another_machine(self);
 
         if (r == 0 && self->removal.is_member)
                 r = drain(self);
+        if (r == 0 && self->removal.is_store_replicated)
+                r = take_out(self);
         if (r == 0 && self->n_keys > 0)
                 r = revoke_keys(self) ?: look(self);
         if (r == 0 && self->removal.is_member && loses_store(self))
@@ -385,10 +464,13 @@ const Command cmd_remove = {
         .usage = "[--force] [--timeout=SECONDS] [--parallel=N] MACHINE",
         .summary = "Take a machine out of the cluster for good",
         .description = "Drains the machine if it is there, evicts it if it is not, and\n"
-                       "revokes its key at the built-in store and every API. It may keep\n"
+                       "revokes its key at fleet's own store and every API. It may keep\n"
                        "running units until it is shut down. An Exclusive unit waits\n"
                        "as long as for any lost machine. The last machine with the store\n"
                        "is refused. The command is safe to interrupt and to repeat.\n"
+                       "\n"
+                       "A member of the replicated store is taken out of it, unless that\n"
+                       "would break the quorum. It then stops etcd and fleet.\n"
                        "\n"
                        "On your own etcd, or without a key from fleetd join, the machine\n"
                        "stays a member until you stop fleet there. MACHINE is a host name,\n"

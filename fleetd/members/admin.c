@@ -213,10 +213,12 @@ int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status) {
                                      .used_bytes = (uint64_t)status->db_size_in_use,
                                      .is_learner = status->is_learner };
         (void)snprintf(ret_status->version, sizeof(ret_status->version), "%s", status->version);
+        for (size_t i = 0; i < status->n_errors; i++)
+                ret_status->is_full |= strstr(status->errors[i], "NOSPACE") != NULL;
         return 0;
 }
 
-int admin_decode_is_full(const GrpcMessage *message, uint64_t id, bool *ret_is_full) {
+int admin_decode_alarms(const GrpcMessage *message, AdminMembers *ret_full) {
         _cleanup_(arena_done) Arena arena = { 0 };
         const Admin__AlarmResponse *list;
         ProtobufCMessage *decoded;
@@ -224,10 +226,10 @@ int admin_decode_is_full(const GrpcMessage *message, uint64_t id, bool *ret_is_f
         if (etcd_message_decode(&admin__alarm_response__descriptor, message, &arena, &decoded) != 0)
                 return -EBADMSG;
         list = (const Admin__AlarmResponse *)decoded;
-        *ret_is_full = false;
-        for (size_t i = 0; i < list->n_alarms; i++)
-                *ret_is_full |= list->alarms[i]->member == id &&
-                                list->alarms[i]->alarm == ALARM_NOSPACE;
+        *ret_full = (AdminMembers){ 0 };
+        for (size_t i = 0; i < list->n_alarms && ret_full->n_items < CLUSTER_MEMBERS_MAX; i++)
+                if (list->alarms[i]->alarm == ALARM_NOSPACE)
+                        ret_full->items[ret_full->n_items++].id = list->alarms[i]->member;
         return 0;
 }
 
@@ -296,20 +298,18 @@ int admin_defragment(const char *url, Diag *diag) {
         return exchange_run(&exchange, MAINTENANCE "Defragment", NULL, DEFRAGMENT_US);
 }
 
-int admin_is_full(const char *url, uint64_t id, bool *ret_is_full, Diag *diag) {
+int admin_disarm(const char *url, Diag *diag) {
         _cleanup_(exchange_done) Exchange exchange = { .url = url, .diag = diag };
+        Admin__AlarmRequest request = ADMIN__ALARM_REQUEST__INIT;
+        AdminMembers full = { 0 };
         int r = exchange_run(&exchange, MAINTENANCE "Alarm", NULL, CHANGE_US);
 
-        return r
-                       ?: exchange_decoded(&exchange,
-                                           admin_decode_is_full(exchange.reply, id, ret_is_full));
-}
-
-int admin_disarm(const char *url, uint64_t id, Diag *diag) {
-        Admin__AlarmRequest request = ADMIN__ALARM_REQUEST__INIT;
-
+        r = r ?: exchange_decoded(&exchange, admin_decode_alarms(exchange.reply, &full));
         request.action = ALARM_DEACTIVATE;
-        request.member = id;
         request.alarm = ALARM_NOSPACE;
-        return change(url, MAINTENANCE "Alarm", &request.base, NULL, diag);
+        for (size_t i = 0; r == 0 && i < full.n_items; i++) {
+                request.member = full.items[i].id;
+                r = change(url, MAINTENANCE "Alarm", &request.base, NULL, diag);
+        }
+        return r;
 }

@@ -38,6 +38,7 @@ typedef struct AdminStatus {
         uint64_t size_bytes, used_bytes; /* of its file */
         char version[32];
         bool is_learner;
+        bool is_full; /* some member has raised the alarm NOSPACE */
 } AdminStatus;
 
 /* List the members, as far as this one knows; it needs no quorum. A learner refuses. */
@@ -65,11 +66,10 @@ int admin_status(const char *url, AdminStatus *ret_status, Diag *diag);
 /* Defragment the member's file. It serves nobody meanwhile. */
 int admin_defragment(const char *url, Diag *diag);
 
-/* Find out whether the member `id` has raised the alarm NOSPACE; and take it back. */
-int admin_is_full(const char *url, uint64_t id, bool *ret_is_full, Diag *diag);
-int admin_disarm(const char *url, uint64_t id, Diag *diag);
+/* Take back the alarm NOSPACE, whichever members have raised it. */
+int admin_disarm(const char *url, Diag *diag);
 
-/* Decode the answers. Return 0, -EBADMSG or -ENOMEM. */
+/* Decode the answers; of members that are full, only the IDs are set. Return 0, -EBADMSG or -ENOMEM. */
 int admin_decode_members(const GrpcMessage *message, AdminMembers *ret_members);
 int admin_decode_status(const GrpcMessage *message, AdminStatus *ret_status);
-int admin_decode_is_full(const GrpcMessage *message, uint64_t id, bool *ret_is_full);
+int admin_decode_alarms(const GrpcMessage *message, AdminMembers *ret_full);

@@ -6,11 +6,13 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "fleetd/pki/peers.h"
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/keyring.h"
 #include "lib/base/state-directory.h"
 #include "lib/base/text.h"
+#include "lib/model/record/cluster.h"
 #include "lib/pki/files.h"
 
 /* Several attempts fit into what is left of the shortest lifetime. */
@@ -86,6 +88,25 @@ int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
         return write_files(grant, key, pin, authorities.data ? authorities.data : "", diag);
 }
 
+/* A member of the store signs for itself, and its authority refuses to sign for it. */
+static int follow_members(StrList *authorities) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(strlist_done) StrList own = { 0 };
+        int r;
+
+        if (cluster_record_load(machine_directory(), &cluster, NULL) < 0)
+                return 0;
+        r = peer_own_address(&own);
+        if (r == 0 && own.n_items > 0)
+                strlist_done(authorities);
+        r = r ?: cluster_record_authorities(&cluster, authorities);
+        if (r == 0 && own.n_items > 0)
+                r = pki_address_add(&own, own.items[0], PKI_PORT);
+        if (r == 0 && own.n_items > 1)
+                strlist_remove(authorities, own.items[1]);
+        return r;
+}
+
 static int read_authorities(StrList *authorities, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
         char *rest;
@@ -94,7 +115,7 @@ static int read_authorities(StrList *authorities, Diag *diag) {
         for (char *word = r == 0 ? strtok_r(text, " \n", &rest) : NULL; word && r == 0;
              word = strtok_r(NULL, " \n", &rest))
                 r = strlist_add(authorities, word);
-        return r;
+        return r ?: follow_members(authorities);
 }
 
 /* A join may replace the key while a renewal is under way. */

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "fleetd/join/command.h"
+#include "fleetd/members/command.h"
 #include "fleetd/pki/command.h"
 #include "lib/base/macro.h"
 
@@ -13,9 +14,13 @@ static const struct {
         const char *name;
         int (*run)(int argc, char **argv, Diag *diag);
 } commands[] = {
-        { "init", command_init },     { "join", command_join },
-        { "locate", command_locate }, { "secure", command_secure },
-        { "renew", command_renew },   { "replace-authorities", command_replace },
+        { "init", command_init },
+        { "join", command_join },
+        { "locate", command_locate },
+        { "secure", command_secure },
+        { "members", command_members },
+        { "renew", command_renew },
+        { "replace-authorities", command_replace },
         { "serve", command_serve },
 };
 

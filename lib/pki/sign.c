@@ -168,6 +168,7 @@ int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
                 return -EINVAL;
         certificate = draft(subject->name, key, now_s, subject->lifetime_s);
         if (!certificate ||
+            (is_machine && !pki_serial_of_key(fingerprint, X509_get_serialNumber(certificate))) ||
             !extend(certificate, NULL, NID_basic_constraints, "critical,CA:FALSE") ||
             !extend(certificate, NULL, NID_key_usage, "critical,digitalSignature") ||
             !extend(certificate, NULL, NID_ext_key_usage,

@@ -71,6 +71,7 @@ ROUTES = [
     ("admin", "DELETE", "/tokens/0123", None, 404),
     ("admin", "PUT", "/users/nobody", {"role": "view"}, 404),
     ("admin", "POST", "/revocations", {"person": "nobody"}, 404),
+    ("admin", "DELETE", "/members/0123", None, 204),
     ("admin", "GET", "/removals/0123", None, 200),
     ("admin", "DELETE", "/removals/0123", None, 204),
     ("admin", "PUT", f"/files/{sha1('x')}", "x", 204),

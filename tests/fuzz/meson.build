@@ -24,6 +24,7 @@ fuzz_targets = {
   'holder': [tls_holder, unit, base],
   'json-plain': [model, base],
   'keys': api_libraries,
+  'members': [members_parts, pki_parts],
   'metadata': [model, unit, base],
   'page-token': api_libraries,
   'quadlet': [quadlet_parts, fleetd_parts, host, unit, base],

@@ -10,6 +10,7 @@ static const Field removal_fields[] = {
         { "data", MEMBER(Removal, data) },
         { "dataCount", MEMBER(Removal, n_data) },
         { "member", MEMBER(Removal, is_member) },
+        { "replicated", MEMBER(Removal, is_store_replicated) },
         { "server", MEMBER(Removal, is_server) },
         { "store", MEMBER(Removal, has_store) },
 };

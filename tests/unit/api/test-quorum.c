@@ -181,11 +181,53 @@ START_TEST(test_doctor_checks_members) {
 }
 END_TEST
 
+START_TEST(test_one_member_is_taken_out_at_a_time) {
+        Fixture *f = with_three();
+
+        expect(f, "DELETE", "/fleet/v1/members/m4", NULL, 204, "");
+        etcd.members[2].version = NULL;
+        expect_part(f, "DELETE", "/fleet/v1/members/m2", NULL, 409, "member three is down");
+        expect(f, "DELETE", "/fleet/v1/members/m3", NULL, 204, "");
+        expect(f, "DELETE", "/fleet/v1/members/m3", NULL, 204, "");
+        expect_part(f, "DELETE", "/fleet/v1/members/m2", NULL, 409, "three is being removed");
+        expect_part(f, "GET", "/fleet/v1/cluster", NULL, 200, "\"removed\":[\"m3\"]");
+        expect_part(f, "GET", "/fleet/v1/removals/m3", NULL, 200, "\"replicated\":true");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_a_member_that_only_etcd_knows_is_taken_out) {
+        Fixture *f = with_three();
+
+        etcd.members[etcd.n_members++].url = "https://10.0.0.4:4379";
+        expect(f, "DELETE", "/fleet/v1/members/m4", NULL, 204, "");
+        expect_part(f, "GET", "/fleet/v1/cluster", NULL, 200, "0.4:4379\"}],\"removed\":[\"m4\"]");
+        fixture_free(f);
+}
+END_TEST
+
+START_TEST(test_the_cluster_record_is_compared) {
+        Fixture *f = fixture_new(100);
+
+        expect(f, "GET", "/fleet/v1/cluster", NULL, 200, "{\"epoch\":0}");
+        expect(f, "PUT", "/fleet/v1/cluster/0", "{\"epoch\":1,\"later\":[]}", 204, "");
+        expect_part(f, "PUT", "/fleet/v1/cluster/0", "{}", 409, "has changed");
+        expect_part(f, "PUT", "/fleet/v1/cluster/-1", "{}", 400, "not a revision");
+        expect_part(f, "GET", "/fleet/v1/cluster", NULL, 200, "\"later\":[]");
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
-                test_members_are_shown,       test_one_member_reboots_at_a_time,
-                test_a_member_goes_meanwhile, test_no_reboot_without_a_majority,
+                test_members_are_shown,
+                test_one_member_reboots_at_a_time,
+                test_a_member_goes_meanwhile,
+                test_no_reboot_without_a_majority,
                 test_doctor_checks_members,
+                test_one_member_is_taken_out_at_a_time,
+                test_a_member_that_only_etcd_knows_is_taken_out,
+                test_the_cluster_record_is_compared,
         };
 
         return tests_run("api quorum", tests, ELEMENTSOF(tests));

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* fleet-members.service, which runs beside each member of the replicated store (docs/replicated.md).
+ *
+ * It keeps no plan. Whenever fleetd has saved the record `cluster` or the revoked keys, and from time to
+ * time, it looks at what is left to do:
+ *
+ *   has this member been removed?   stop etcd and fleet, and drop the authorities' keys (retire.c)
+ *   were keys revoked?              write the CRL (revoked.h)
+ *   is another member to go?        take it out of etcd, then out of the record        \
+ *   is etcd older than the CRL?     restart it                                          | tasks.c
+ *   is its file mostly free pages?  defragment it                                      /
+ *
+ * The last three happen under the lock ClusterRecord.busy, and only if the quorum allows it.
+ *
+ * Functions block. They return 0 if nothing is left to do, or a negative errno with a message. */
+
+#include "lib/model/record/cluster.h"
+
+/* What outlasts a round. Times are env_now_us(). */
+typedef struct Keeper {
+        const char *machine;   /* ID of this one; borrowed */
+        ClusterRecord cluster; /* owned; as read in this round */
+        uint64_t
+                lock_revision; /* of the record, when another member was last seen to have the lock... */
+        uint64_t lock_since_us; /* ...and since when it has had that revision */
+        uint64_t ask_after_us; /* when the authorities may next be asked about this machine's key */
+        bool owes_disarm;      /* it has defragmented a full store, whose alarm may still be set */
+} Keeper;
+
+/* Do all that is due of those three. */
+int tasks_run(Keeper *keeper, Diag *diag);
+
+/* If this member has been taken out, retire it. `has_store` says whether keeper->cluster is from the
+ * store, or from the disk. */
+int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetd/join/etcd.h"
+#include "fleetd/members/private.h"
+#include "fleetd/members/rules.h"
+#include "fleetd/pki/machine.h"
+#include "lib/base/env.h"
+#include "lib/base/text.h"
+
+enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };
+
+/* A machine that joins again is in etcd's list before the record says so, at first without its name. */
+static bool is_unlisted(const Keeper *keeper) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+        char peer_url[ETCD_URL_BYTES];
+
+        if (peer_own_address(&own) < 0 || own.n_items == 0)
+                return false;
+        etcd_format_url(own.items[0], ETCD_PEER_PORT, peer_url);
+        for (size_t i = 0; i < keeper->cluster.n_members; i++) {
+                AdminMembers members;
+
+                if (admin_list(keeper->cluster.members[i].url, &members, &(Diag){ 0 }) == 0)
+                        return !admin_find(&members, keeper->machine, peer_url);
+        }
+        return false;
+}
+
+/* For a member that was off when it was removed: the store refuses it without a reason. */
+static bool is_refused(void) {
+        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
+        Diag why = { 0 };
+
+        return machine_ask("", ASK_US, &grant, &why) == -EKEYREJECTED &&
+               strstr(why.message, "key has been revoked");
+}
+
+static bool is_removed(const Keeper *keeper) {
+        return (rules_is_taken_out(&keeper->cluster, keeper->machine) && is_unlisted(keeper)) ||
+               is_refused();
+}
+
+/* Not in every short outage of the store, and not while an admin keeps fleet stopped. */
+static bool is_time_to_ask(Keeper *keeper, bool has_store) {
+        const uint64_t now_us = env_now_us(env_system());
+
+        if (has_store || keeper->ask_after_us == 0)
+                keeper->ask_after_us = has_store ? 0 : now_us + FIRST_ASK_US;
+        if (has_store || now_us < keeper->ask_after_us)
+                return false;
+        keeper->ask_after_us = now_us + ASK_INTERVAL_US;
+        return service_is_active("fleet.service");
+}
+
+static int remove_folder(const char *name, Diag *diag) {
+        _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), name);
+        DIR *folder = path ? opendir(path) : NULL;
+
+        if (!path)
+                return -ENOMEM;
+        if (!folder && errno == ENOENT)
+                return 0;
+        for (const struct dirent *entry; folder && (entry = readdir(folder));)
+                (void)unlinkat(dirfd(folder), entry->d_name, 0);
+        if (folder)
+                (void)closedir(folder);
+        if (rmdir(path) < 0)
+                return diag_set(diag, -EIO, "cannot remove %s: %s", path, strerror(errno));
+        return 0;
+}
+
+/* Until etcd_retire() has ended, an interrupted run is repeated. The backups have the authorities' keys,
+ * under a key that this machine knows. Stopping fleet closes its connections to the store, which spares
+ * two remaining members a restart. */
+static int retire(Setup *setup, Diag *diag) {
+        int r = service_do("disable", "fleet-authority.socket", diag);
+
+        r = r ?: service_do("stop", "fleet-authority.socket", diag);
+        r = r ?: service_do("stop", "fleet-authority.service", diag);
+        r = r ?: remove_folder("authority", diag);
+        r = r ?: remove_folder("backups", diag);
+        r = r ?: service_do("disable", "fleet.service", diag);
+        r = r ?: etcd_retire(setup, diag);
+        return r ?: service_do("stop", "fleet.service", diag);
+}
+
+int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
+        _cleanup_(setup_close) Setup setup = { .lock_fd = -1 };
+        const bool is_taken_out = rules_is_taken_out(&keeper->cluster, keeper->machine);
+        int r;
+
+        if (!is_taken_out && !is_time_to_ask(keeper, has_store))
+                return 0;
+        if (!is_removed(keeper))
+                return is_taken_out ? diag_set(diag, -EAGAIN,
+                                               "This machine is not a member of the store yet")
+                                    : 0;
+
+        /* `fleetd join` may be making it a member again. */
+        r = setup_open(&setup, diag);
+        if (r < 0 || !is_removed(keeper))
+                return r;
+        (void)fputs(
+                "This machine was removed from the cluster: stopping etcd and fleet, and deleting "
+                "the keys of the authorities\n",
+                stderr);
+        return retire(&setup, diag);
+}

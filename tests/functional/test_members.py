@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`fleetctl remove` on a replicated store. tests/soak/upkeep has the cases that need three members."""
+
+import json
+import unittest
+
+from harness import ClusterTest, keep_journals_if_failed, wait_for
+from joined import PKI, JoinedCluster, store_arguments
+
+LONG_TTL_S = 90
+
+
+class Members(unittest.TestCase):
+    def test_the_first_machine_is_removed_while_it_runs(self):
+        self.cluster = cluster = JoinedCluster(ClusterTest.install_root, 2, ttl_s=LONG_TTL_S, init_options=["--replicated"])
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        self.addCleanup(lambda: self.assertEqual(cluster.new_sanitizer_reports(), []))
+        m1, m2 = cluster.machines
+        self.assertIn("last member of the store", m2.fleetctl("remove", "--force", "m1").err)
+        self.assertIn("use 'fleetctl remove'", m2.api("POST", "/fleet/v1/revocations", {"machine": m1.id}).message())
+        m2.exec("fleetd", "join", "--store", *store_arguments(m1.fleetctl("create-token", "--store").ok()), timeout_s=240).ok()
+
+        def knock():
+            files = "--cacert", f"{PKI}/machines-ca.pem", "--cert", f"{PKI}/machine.pem", "--key", f"{PKI}/machine.key"
+            return m1.exec("curl", "-sSf", "--http1.1", *files, f"https://{m2.address}:4379/version")
+
+        knock().ok()
+        self.assertIn("no longer a member of the store", m2.fleetctl("remove", "m1", timeout_s=240).ok())
+        wait_for(lambda: not m1.is_active("fleet-members.service"), 60, "m1 has retired")
+        self.assertEqual([unit for unit in ("fleet-etcd.service", "fleet-authority.socket", "fleet.service") if m1.is_active(unit)], [])
+        self.assertFalse((m1.root / "var/lib/fleet/authority").exists())
+
+        wait_for(lambda: knock().rc != 0 and "Restarting fleet-etcd" in m2.journal("fleet-members.service"), 60, "the CRL is in force")
+        wait_for(lambda: m2.fleetctl("list-machines").rc == 0, 60, "the store is back")
+        self.assertNotEqual(knock().rc, 0)
+        self.assertEqual([member["machine"] for member in json.loads((m2.root / "var/lib/fleet/cluster").read_text())["members"]], [m2.id])
+        self.assertIn(f"fleetd join {m2.address} ", wait_for(lambda: m2.fleetctl("create-token").out, 60, "a token"))
