@@ -61,7 +61,8 @@ typedef struct ApiOptions {
         bool has_user_manager;      /* units run in the user's systemd */
         const Access *access;       /* borrowed, and may change; NULL = as without access.conf */
         const KeyTable *keys;       /* borrowed, and may change; NULL = an empty one */
-        ApiAuthorityFn authority;   /* or NULL */
+        void (*on_backup)(void *report_userdata); /* its last page is being sent; or NULL */
+        ApiAuthorityFn authority;                 /* or NULL */
         const char *state_directory; /* has the secrets key; borrowed; NULL = /var/lib/fleet */
         const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
 } ApiOptions;

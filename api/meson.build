@@ -14,6 +14,7 @@ api = static_library('api', [
     'routes.c',
     'doctor/access.c',
     'doctor/address.c',
+    'doctor/backups.c',
     'doctor/checks.c',
   'doctor/doctor.c',
     'doctor/findings.c',
@@ -33,6 +34,7 @@ api = static_library('api', [
     'logs/logs.c',
     'logs/redact.c',
     'logs/wire.c',
+    'maintenance/backup.c',
     'maintenance/cluster.c',
     'maintenance/evictions.c',
     'maintenance/members.c',
@@ -76,5 +78,5 @@ api = static_library('api', [
     'wait/wait.c',
     'wait/watch.c',
   ],
-  link_with: [base, loop, unit, model, store, registry, http],
+  link_with: [backup_entry, base, loop, unit, model, store, registry, http],
   include_directories: root)

@@ -56,6 +56,7 @@ typedef struct ApiRoute {
         }
 
 static const ApiRoute routes[] = {
+        { "/backup", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { api_backup, ROLE_ADMIN }) },
         { "/cluster", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { api_cluster_get, ROLE_VIEW }) },
         { "/cluster/", API_CLASS_OPERATIONS, METHODS([HTTP_PUT] = { api_cluster_put }),
           .is_for_root = true },

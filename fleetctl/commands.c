@@ -36,6 +36,7 @@ const Command *const commands[] = {
         &cmd_top,
         &cmd_ui,
         &cmd_doctor,
+        &cmd_backup,
         &cmd_drain,
         &cmd_undrain,
         &cmd_rebalance,

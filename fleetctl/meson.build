@@ -15,6 +15,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'print/label.c', 'print/progress.c', 'print/table.c', 'print/text.c',
   'client/api.c', 'client/attached.c', 'client/endpoint.c', 'client/http-curl.c', 'client/http-explain.c', 'client/http-sender.c', 'client/http-tls.c',
   'client/events.c', 'client/lines.c', 'client/lists.c', 'client/local.c', 'client/machines.c', 'client/sort.c', 'client/operations.c', 'client/deadline.c', 'client/logs.c', 'client/wait.c',
+  'client/backup.c', 'commands/backup.c',
   'client/announced.c', 'client/crl.c', 'client/secrets.c', 'client/sets.c',
   'client/access.c', 'client/login.c', 'client/login-refresh.c', 'print/date.c',
   'commands/access.c', 'commands/clusters.c', 'commands/login.c', 'commands/people.c', 'commands/remove.c', 'commands/tokens.c',
@@ -42,7 +43,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/list-endpoints.c', 'commands/diff.c', 'commands/events.c', 'commands/history.c', 'commands/top.c', 'commands/ui.c',
   'commands/load.c', 'commands/plan.c', 'commands/restart.c', 'commands/rollback.c', 'commands/ssh.c', 'commands/ssh-all.c', 'commands/start.c', 'commands/status.c', 'commands/status-json.c',
   'commands/scale.c', 'commands/secret.c', 'commands/secrets-key.c', 'commands/stop.c', 'commands/submit.c', 'commands/unload.c', 'commands/verify.c', 'commands/verify-folder.c', 'commands/version.c',
-  include_directories: root, link_with: [http, placement, generation, pki], dependencies: libcurl)
+  include_directories: root, link_with: [http, placement, generation, backup, pki], dependencies: libcurl)
 
 fleetctl = executable('fleetctl', 'main.c', include_directories: root,
   link_with: [fleetctl_parts, model, unit, base], dependencies: [libcurl, jansson], install: true)

@@ -134,6 +134,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 ret_report->disk_percent = 100 * (disk.size_bytes - disk.free_bytes) /
                                            disk.size_bytes;
         daemon_report_access(daemon, ret_report);
+        daemon_report_backups(daemon, ret_report);
 }
 
 static int64_t on_doctor(ReportRecord *ret_report, void *userdata) {

@@ -245,6 +245,7 @@ static void note_change(KeyWatch *watch) {
         Daemon *daemon = watch->daemon;
 
         watch->is_unsaved = true;
+        daemon_note_backup_keys(daemon);
         if (daemon->serve)
                 serve_check_clients(daemon->serve);
         if (!timer_is_set(&watch->expel))
@@ -298,6 +299,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         if (record->key.kind == RECORD_KEY) {
                 on_key(watch, record);
         } else if (daemon_note_cluster(watch->daemon, record)) {
+                daemon_check_backups(watch->daemon);
                 watch->is_unsaved = true;
                 if (watch->list == LIST_COMPLETE)
                         work_in(watch, 0);

@@ -165,6 +165,7 @@ static void on_end_known(HostEnd end, void *userdata) {
 
         if (daemon->is_closing)
                 return;
+        daemon->is_shutdown = end == HOST_END_SHUTDOWN;
         if (end == HOST_END_SHUTDOWN)
                 agent_expect_shutdown(daemon->agent);
         else if (end != HOST_END_STOP) {

@@ -170,6 +170,7 @@ int daemon_update_member(Daemon *daemon) {
 static void note_trouble(Daemon *daemon, const char *why) {
         (void)snprintf(daemon->trouble, sizeof(daemon->trouble), "%s", why);
         daemon->is_trouble_new = true;
+        daemon_note_backup_trouble(daemon, why);
         daemon_check_refusal(daemon, why);
 }
 

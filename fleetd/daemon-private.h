@@ -28,6 +28,7 @@
 #include "lib/loop/child.h"
 #include "lib/serve/serve.h"
 
+typedef struct Backups Backups;
 typedef struct Daemon Daemon;
 typedef struct KeyWatch KeyWatch;
 
@@ -104,6 +105,7 @@ struct Daemon {
         Answers *answers; /* NULL unless this machine has a resolver */
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
         struct StoreSearch *search; /* NULL unless another machine's built-in store is away */
+        Backups *backups; /* NULL unless this machine makes automatic backups, or has some */
         StoreListener connection;
         void *signals[5];
         Notify notify;
@@ -150,6 +152,7 @@ struct Daemon {
         unsigned n_tls_uses;    /* stream_tls_uses(), at the last turn */
         unsigned n_closing;     /* parts that have not finished closing */
         int exit_code;
+        bool is_shutdown;   /* the whole machine is going down */
         bool was_connected; /* ever */
         bool was_busy;      /* in the previous window */
         bool is_closing;
@@ -222,6 +225,23 @@ void daemon_stop_search(Daemon *daemon);
 
 /* Is `path` the certificate that this daemon renews? */
 bool daemon_renews(const Daemon *daemon, const char *path);
+
+/* Have the automatic backups looked after soon, if this machine has a part in them (backup/daemon.c); and
+ * stop that. */
+void daemon_check_backups(Daemon *daemon);
+void daemon_stop_backups(Daemon *daemon);
+
+/* Tell them that a key of the cluster has changed; why the store cannot be used; and that a client has
+ * fetched a backup, which may be a new generation (ApiOptions.on_backup). */
+void daemon_note_backup_keys(Daemon *daemon);
+void daemon_note_backup_trouble(Daemon *daemon, const char *why);
+void daemon_on_backup(void *userdata);
+
+/* Add them to the daemon's report. */
+void daemon_report_backups(const Daemon *daemon, ReportRecord *report);
+
+/* Delete the copies on a machine that has left. It blocks: only after the loop has ended. */
+void daemon_delete_backups(const Daemon *daemon);
 
 /* Serve metrics_listen, if it is set and not served yet; logs a failure. Stop serving it. */
 void daemon_start_monitor(Daemon *daemon);

@@ -92,6 +92,7 @@ static int reload(Daemon *daemon, Diag *diag) {
         log_reload(&notices, &changed, &to_restart);
         daemon_start_monitor(daemon);
         daemon_start_renewal(daemon);
+        daemon_check_backups(daemon);
         r = daemon_update_member(daemon);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot publish this machine's new configuration: %s",

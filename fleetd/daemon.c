@@ -125,6 +125,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_address(daemon);
         daemon_stop_monitor(daemon);
         daemon_stop_keys(daemon);
+        daemon_stop_backups(daemon);
         daemon_stop_search(daemon);
         daemon->answers = answers_free(daemon->answers);
         timer_set_in(daemon->loop, &daemon->deadline,
@@ -322,6 +323,7 @@ static int make_api(Daemon *daemon) {
                 .state_directory = getenv("STATE_DIRECTORY"),
                 .keys = &daemon->keys,
                 .authority = daemon_read_authority,
+                .on_backup = daemon_on_backup,
         };
 
         return api_new(&daemon->api, daemon->registry, &options);
@@ -424,8 +426,12 @@ int daemon_run(Config *config, const char *config_path, Identity *identity,
                 return DAEMON_EXIT_AGAIN;
         }
 
+        daemon_check_backups(&daemon);
         code = daemon_serve(&daemon);
+        daemon_stop_backups(&daemon);
         daemon_save_keys(&daemon);
+        if (daemon.leave == LEAVE_DONE && !daemon.is_shutdown)
+                daemon_delete_backups(&daemon);
         if (daemon.is_closed)
                 daemon_done(&daemon);
         else

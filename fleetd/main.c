@@ -33,6 +33,7 @@ static void print_usage(FILE *file, const char *program) {
                       "       %s store SUBCOMMAND\n"
                       "       fleetd init [OPTION..]\n"
                       "       fleetd join [OPTION..] ADDRESS TOKEN\n"
+                      "       fleetd backup\n"
                       "       fleetd replace-authorities [--finish [--force]]\n"
                       "       fleetd secrets-key SUBCOMMAND\n"
                       "\n"
@@ -168,8 +169,8 @@ int main(int argc, char **argv) {
         Arguments arguments = { 0 };
         Diag diag = { 0 };
 
-        if (argc > 1 && (streq(argv[1], "init") || streq(argv[1], "join") ||
-                         streq(argv[1], "replace-authorities")))
+        if (argc > 1 && (streq(argv[1], "init") || streq(argv[1], "backup") ||
+                         streq(argv[1], "join") || streq(argv[1], "replace-authorities")))
                 return run_setup(argv);
         if (argc > 1 && streq(argv[1], "secrets-key"))
                 return secrets_key_main(argc - 1, argv + 1);

@@ -7,7 +7,7 @@ unit_test = declare_dependency(
               '-Wl,--wrap=strndup', '-Wl,--wrap=free'])
 
 # One folder per kind of test; a folder's tests are named in its own meson.build.
-foreach directory : ['fakes', 'sim', 'unit/base', 'unit/loop', 'unit/pki', 'unit/unit', 'unit/model', 'unit/store', 'unit/grpc', 'unit/etcd',
+foreach directory : ['fakes', 'sim', 'unit/base', 'unit/loop', 'unit/pki', 'unit/backup', 'unit/unit', 'unit/model', 'unit/store', 'unit/grpc', 'unit/etcd',
                      'unit/builtin', 'unit/fakes', 'unit/serve', 'unit/registry', 'unit/host', 'unit/http', 'unit/agent', 'unit/engine',
                      'unit/api', 'unit/fleetd', 'unit/fleetctl', 'unit/docs', 'unit/runner', 'contract', 'fuzz', 'lint']
   if fs.is_file(directory / 'meson.build')

@@ -394,6 +394,7 @@ int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
         check_clocks(&findings, view, answers);
         check_versions(&findings, view, machines, answers);
         check_access(&findings, view, answers);
+        check_backups(&findings, view, answers);
         check_units(&findings, view, units, machines);
         check_records(&findings, view);
         if (findings.error < 0)

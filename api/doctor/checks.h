@@ -40,6 +40,9 @@ const char *check_remedy_unmoved(const DoctorView *view);
 /* access.c: access.conf, certificates, and an open store. No check is added if there is none. */
 void check_access(Findings *findings, const DoctorView *view, HashNode *const *answers);
 
+/* backups.c: the automatic backups. No check is added unless they fail, or are copied. */
+void check_backups(Findings *findings, const DoctorView *view, HashNode *const *answers);
+
 /* store.c: the store. */
 void check_store(Findings *findings, const DoctorView *view);
 

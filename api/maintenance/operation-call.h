@@ -52,7 +52,8 @@ const char *operation_call_user(const OperationCall *call);
 /* Is it the key of a drain operation? */
 bool operation_key_is_drain(const RecordKey *key);
 
-/* Handlers, in cluster.c, operations.c, operation-list.c, reboots.c and removals.c */
+/* Handlers, in backup.c, cluster.c, operations.c, operation-list.c, reboots.c and removals.c */
+void api_backup(Api *api, HttpExchange *exchange, const char *name);
 void api_cluster_get(Api *api, HttpExchange *exchange, const char *name);
 void api_cluster_put(Api *api, HttpExchange *exchange, const char *name);
 void api_drain(Api *api, HttpExchange *exchange, const char *name);

@@ -6,12 +6,15 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "fleetd/pki/machine.h"
 
 #define NAME_FORMAT "%Y%m%dT%H%M%SZ.backup"
+
+enum { RESERVE_BYTES = 8 * 1024 * 1024 };
 
 const char *backup_folder_path(const char *name, char room[static PATH_MAX]) {
         (void)snprintf(room, PATH_MAX, "%s/backups%s%s", machine_directory(), *name ? "/" : "",
@@ -117,6 +120,27 @@ int backup_folder_lock(int *ret_fd, Diag *diag) {
         else if (fd >= 0)
                 (void)close(fd);
         return r;
+}
+
+int backup_folder_check_room(size_t n_bytes, Diag *diag) {
+        char path[PATH_MAX];
+        struct statvfs disk;
+
+        if (statvfs(backup_folder_path("", path), &disk) < 0 || disk.f_blocks == 0 ||
+            (uint64_t)disk.f_bavail * disk.f_frsize >= (uint64_t)n_bytes + RESERVE_BYTES)
+                return 0;
+        return diag_set(diag, -ENOSPC, "the disk of %s is full, or nearly so: make room there",
+                        path);
+}
+
+int backup_folder_set_aside(Diag *diag) {
+        char path[PATH_MAX], aside[PATH_MAX + 24];
+
+        (void)snprintf(aside, sizeof(aside), "%s.%llu", backup_folder_path("", path),
+                       (unsigned long long)machine_now_s());
+        return rename(path, aside) == 0 || errno == ENOENT
+                       ? 0
+                       : diag_set(diag, -errno, "cannot rename %s: %s", path, strerror(errno));
 }
 
 int backup_folder_prune(size_t n_kept, Diag *diag) {

@@ -1,3 +1,3 @@
-# Automatic backups, which run in fleet-pki.
-backup_parts = static_library('backup-parts', 'authority.c', 'folder.c', '../../lib/tls/cipher.c',
-  dependencies: openssl, link_with: [backup, pki, model, base], include_directories: root)
+# Automatic backups, which run in fleet-pki. daemon.c is part of fleetd.
+backup_parts = static_library('backup-parts', 'authority.c', 'command.c', 'copies.c', 'folder.c', 'plan.c', 'self.c', '../../lib/tls/cipher.c',
+  dependencies: openssl, link_with: [fleetd_parts, backup, pki, model, unit, base], include_directories: root)

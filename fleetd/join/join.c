@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetd/backup/folder.h"
 #include "fleetd/join/command.h"
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
@@ -377,6 +378,10 @@ static bool keeps_member(const Setup *setup, const Join *join) {
 static int install(Setup *setup, Join *join, Diag *diag) {
         int r = join->settings.error;
 
+        /* They are of another cluster. A machine's own may still be needed; copies are not. */
+        if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
+                r = join->uses_builtin || authority_is_here() ? backup_folder_set_aside(diag)
+                                                              : backup_folder_prune(0, diag);
         if (r == 0 && !keeps_member(setup, join))
                 r = etcd_retire(setup, diag);
         if (r == 0 && !keeps_member(setup, join) && authority_is_here())

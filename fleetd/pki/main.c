@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "fleetd/backup/command.h"
 #include "fleetd/join/command.h"
 #include "fleetd/members/command.h"
 #include "fleetd/pki/command.h"
@@ -14,6 +15,8 @@ static const struct {
         const char *name;
         int (*run)(int argc, char **argv, Diag *diag);
 } commands[] = {
+        { "backup", command_backup },
+        { "backups", command_backups },
         { "init", command_init },
         { "join", command_join },
         { "locate", command_locate },

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "fleetd/backup/copies.h"
 #include "fleetd/pki/applicant.h"
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
@@ -229,6 +230,10 @@ static int decide(Signer *signer, const PkiMessage *request, const char *peer, c
                 r = applicant_read(&applicant, request, peer, &issuer, diag);
         if (r == 0)
                 r = ask_cluster(signer, &applicant, &source, &entry, diag);
+        if (r == 0 && applicant.kind == PKI_MACHINE && !applicant.has_token &&
+            pki_message_get(request, "backup"))
+                return backup_copies_serve(own.certificate.name, applicant.name, request, reply,
+                                           diag);
         if (r == 0)
                 r = grant(authority, &applicant, &entry, peer, reply, diag);
         if (r == 0)

@@ -177,6 +177,14 @@ const ConfigKey config_keys[] = {
           .initial = "60s",
           .help = "How long systemctl stop fleet waits for other machines to start the units of\n"
                   "this one. Then it stops them here in any case. 0: do not wait." },
+        { .name = "backup_generations",
+          .parse = config_value_generations,
+          .offset = offsetof(Config, backup_generations),
+          .kind = KIND_UINT16,
+          .initial = "5",
+          .help = "How many daily backups are kept in /var/lib/fleet/backups, up to 100, on a "
+                  "machine\n"
+                  "with the built-in or the replicated store. With 0, none are made." },
         { .name = "keep_schedule",
           .parse = config_value_bool,
           .offset = offsetof(Config, keep_schedule),

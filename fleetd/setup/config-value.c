@@ -114,6 +114,16 @@ int config_value_page_size(const char *text, void *target, Diag *diag) {
         return 0;
 }
 
+int config_value_generations(const char *text, void *target, Diag *diag) {
+        long number;
+        int r = read_integer(text, 0, 100, &number, diag);
+
+        if (r < 0)
+                return r;
+        *(uint16_t *)target = (uint16_t)number;
+        return 0;
+}
+
 int config_value_evictions(const char *text, void *target, Diag *diag) {
         size_t n_bytes = strlen(text);
         bool is_percent = n_bytes > 0 && text[n_bytes - 1] == '%';

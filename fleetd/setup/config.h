@@ -54,6 +54,7 @@ typedef struct Config {
         uint64_t etcd_compact_after_us;   /* the leader compacts older history; 0 = never */
         uint64_t leave_timeout_us;        /* how long a leaving machine waits for successors */
         uint64_t schedule_max_age_us;     /* an older copy of the schedule is ignored; 0 = never */
+        uint16_t backup_generations;      /* automatic backups that are kept; 0 = none are made */
         bool keep_schedule;               /* keep that copy on disk, and boot from it */
         char *units_directory;            /* absolute path */
         bool host_names;                  /* the whole machine resolves fleet.internal */

@@ -11,6 +11,7 @@
 
 #include "lib/base/buf.h"
 
+/* The limits of an entry. */
 enum {
         BACKUP_NAME_MAX_BYTES = 1024,
         BACKUP_VALUE_MAX_BYTES = 16 * 1024 * 1024, /* ten times what etcd takes by default */

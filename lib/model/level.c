@@ -26,6 +26,7 @@ static const struct {
         [FEATURE_SET_RECORDS] = { LEVEL_2_1, "rollbacks of sets" },
         [FEATURE_SERVICES] = { LEVEL_2_1, "Port=, HealthCheck=, WaitFor=, Names= or ReloadOn=" },
         [FEATURE_SECRETS] = { LEVEL_2_1, "secrets" },
+        [FEATURE_BACKUPS] = { LEVEL_2_1, "backups" },
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
 };
 

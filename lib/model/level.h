@@ -58,6 +58,7 @@ typedef enum Feature {
         FEATURE_SERVICES,
         FEATURE_SECRETS,
         FEATURE_ACCESS,
+        FEATURE_BACKUPS,
 } Feature;
 
 /* The lowest level that has the feature. */

@@ -125,7 +125,9 @@ static int exchange(const Client *client, const struct addrinfo *to, PkiMessage 
                         return -ETIMEDOUT;
         if (r < 0)
                 return r;
-        while ((r = pki_channel_receive(channel, reply, PKI_MESSAGE_MAX_BYTES)) > 0)
+        while ((r = pki_channel_receive(channel, reply,
+                                        client->request->backup ? PKI_BACKUP_REPLY_MAX_BYTES
+                                                                : PKI_MESSAGE_MAX_BYTES)) > 0)
                 if (await(fd, r, began_us + limit_us) < 0)
                         return -ETIMEDOUT;
         return r;
@@ -196,6 +198,8 @@ static int read_reply(const Client *client, const Server *server, PkiGrant *gran
                 return pass_on(server, -EKEYREJECTED, refused, diag);
         if (busy)
                 return pass_on(server, -EAGAIN, busy, diag);
+        if (client->request->backup)
+                return pki_address_add(&grant->authorities, server->host, server->port);
 
         grant->certificate = pki_message_get(&grant->reply, "certificate");
         grant->machines_ca = pki_message_get(&grant->reply, "machines-ca");
@@ -311,6 +315,13 @@ static int client_prepare(Client *client) {
         if (request->token) {
                 pki_token_format(request->token, token);
                 pki_message_add(&client->message, "token", token);
+        }
+        if (request->backup) {
+                char offset[24];
+
+                (void)snprintf(offset, sizeof(offset), "%llu", (unsigned long long)request->offset);
+                pki_message_add(&client->message, "backup", request->backup);
+                pki_message_add(&client->message, "offset", offset);
         }
         if (client->message.is_short)
                 return -ENOMEM;

@@ -22,6 +22,10 @@ typedef struct PkiRequest {
         uint64_t attempt_us;        /* the limit for each address of an authority; 0 = 20 s */
         uint64_t retry_for_us;      /* how long to try again after -EAGAIN; 0 = one round */
         const char *etcd_version;   /* with a token, to become a member of the store; else NULL */
+        /* Instead of a renewal: the backup to read, from `offset` on. The grant then has only `reply` and
+         * `authorities`. */
+        const char *backup;
+        uint64_t offset;
 } PkiRequest;
 
 /* What the authority gives. The strings belong to the grant; those that may not be NULL are checked. */

@@ -10,7 +10,8 @@ void pki_message_done(PkiMessage *message) {
 }
 
 void pki_message_add(PkiMessage *message, const char *name, const char *value) {
-        message->bytes.max_bytes = PKI_MESSAGE_MAX_BYTES - 1;
+        if (message->bytes.max_bytes != PKI_BACKUP_REPLY_MAX_BYTES - 1)
+                message->bytes.max_bytes = PKI_MESSAGE_MAX_BYTES - 1;
         if (value && (buf_printf(&message->bytes, "%s=%s", name, value) < 0 ||
                       buf_append(&message->bytes, "", 1) < 0))
                 message->is_short = true;

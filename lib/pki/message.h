@@ -11,6 +11,9 @@
 
 enum { PKI_MESSAGE_MAX_BYTES = 64 * 1024 }; /* in all */
 
+/* A reply with a part of a backup is longer; its sender sets the limit of the bytes to this, less one. */
+enum { PKI_BACKUP_REPLY_MAX_BYTES = 320 * 1024 };
+
 /* A message; zeroed is empty. */
 typedef struct PkiMessage {
         Buf bytes;     /* the fields so far */

@@ -49,6 +49,17 @@ int record_key_encode(const Registry *registry, const RecordKey *key, Buf *out) 
                           format->is_name ? "/" : "", name);
 }
 
+int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_name,
+                      size_t n_bytes) {
+        const size_t n_prefix = strlen(registry->prefix);
+        _cleanup_(buf_done) Buf text = buf_make(n_prefix + n_bytes - 1);
+        int r = record_key_encode(registry, key, &text);
+
+        if (r == 0)
+                (void)snprintf(ret_name, n_bytes, "%s", text.data + n_prefix);
+        return r;
+}
+
 int record_key_end(const Buf *prefix, Buf *out) {
         int r;
 

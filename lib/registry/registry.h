@@ -101,6 +101,11 @@ Store *registry_store(const Registry *registry);
  * Borrowed. */
 const char *registry_prefix(const Registry *registry);
 
+/* Write a complete key as text, without the prefix. Returns 0, -ENOMEM, or -ENOBUFS if it needs more than
+ * `n_bytes` with its NUL. */
+int registry_key_name(const Registry *registry, const RecordKey *key, char *ret_name,
+                      size_t n_bytes);
+
 /* The registry's loop. Borrowed. */
 Loop *registry_loop(const Registry *registry);
 

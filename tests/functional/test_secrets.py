@@ -60,8 +60,9 @@ class Secrets(LockedTest):
         """`control` is in a unit file, so each search must find that."""
         store = self.machines[0]
         store.exec("fleetd", "store", "backup", "--force", "/root/backup.db").ok()
+        store.fleetctl("backup", "--force", "/root/records.backup").ok()
         self.assertEqual(secret_search.on_disks(self.cluster, value), [])
-        for name in ("/store.db", "/backup.db"):
+        for name in ("/store.db", "/backup.db", "/records.backup"):
             self.assertIn(name, " ".join(secret_search.on_disks(self.cluster, control)))
 
         paths = [V1 + path for _, method, path, *_ in ROUTES if method == "GET"]

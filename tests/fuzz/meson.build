@@ -11,6 +11,7 @@ fuzz_targets = {
   'access': api_libraries,
   'arguments': [fleetctl_parts, model, unit, base],
   'authority': [pki_parts, pki, base],
+  'backup': [backup, base],
   'check-reply': [health_parts, host, unit, base],
   'content-type': api_libraries,
   'config': [fleetd_parts, serve, etcd, store, model, unit, loop, base],

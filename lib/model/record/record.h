@@ -270,6 +270,10 @@ typedef struct ReportRecord {
         uint64_t expires_s;       /* ...and when, since 1970 */
         uint64_t disk_percent;    /* usage of the built-in store's disk; 0 without one */
         Usages memory;            /* of the machine and its units, if the doctor run wants it */
+        uint64_t backup_s;        /* when its newest automatic backup was made, since 1970; or 0 */
+        const char *backup_fault; /* why it cannot make or fetch one */
+        bool makes_backups;
+        bool shares_backups; /* other machines are to keep copies of those */
 } ReportRecord;
 DECLARE_RECORD(ReportRecord, report_record)
 

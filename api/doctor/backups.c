@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Checks the automatic backups, by what each daemon reports to have on its disk. */
+
+#include "api/doctor/checks.h"
+
+enum {
+        HOUR_S = 60 * 60,
+        OLD_S = 26 * HOUR_S,
+        SETTLED_S = 15 * 60, /* by then the copies have been fetched */
+        COPIES = 2,
+};
+
+static const DoctorAnswer *answer_of(const HashNode *node) {
+        return container_of(node, DoctorAnswer, node);
+}
+
+static void check_copies(Findings *findings, const DoctorView *view, HashNode *const *answers,
+                         const DoctorAnswer *maker, uint64_t age_s, size_t *ret_n_copies) {
+        size_t n_others = 0;
+
+        for (size_t i = 0; i < view->answers.n_nodes; i++) {
+                const DoctorAnswer *other = answer_of(answers[i]);
+
+                if (other->machine == maker->machine || !other->machine->record.api)
+                        continue;
+                n_others++;
+                *ret_n_copies += other->report.backup_s == maker->report.backup_s;
+        }
+        if (age_s >= SETTLED_S && *ret_n_copies < (n_others < COPIES ? n_others : COPIES))
+                findings_add(findings, maker->machine->id,
+                             "a machine that is lost is replaced within minutes; to do that now, "
+                             "run 'fleetd backup' on the store's machine. Only machines that have "
+                             "joined by token keep copies",
+                             "the last backup has %zu of %d copies on other machines",
+                             *ret_n_copies, COPIES);
+}
+
+void check_backups(Findings *findings, const DoctorView *view, HashNode *const *answers) {
+        const DoctorAnswer *maker = NULL;
+        uint64_t age_s = 0;
+        size_t n_copies = 0;
+        char label[256];
+
+        findings_begin(findings, "backups");
+        for (size_t i = 0; i < view->answers.n_nodes; i++) {
+                const DoctorAnswer *answer = answer_of(answers[i]);
+                const ReportRecord *report = &answer->report;
+
+                if (report->backup_fault)
+                        findings_add(findings, answer->machine->id,
+                                     "fix that; it is tried again by itself, and at once after "
+                                     "'systemctl reload fleet' there",
+                                     "the automatic backup fails on %s: %s",
+                                     findings_label(report->hostname, report->address, label),
+                                     report->backup_fault);
+                if (report->makes_backups &&
+                    report->backup_s > (maker ? maker->report.backup_s : 0))
+                        maker = answer;
+        }
+        if (!maker) {
+                if (findings->n_reported > 0)
+                        findings_end(findings, "%s", "none");
+                return;
+        }
+
+        (void)findings_label(maker->report.hostname, maker->report.address, label);
+        if (maker->report.wall_ms / 1000 > maker->report.backup_s)
+                age_s = maker->report.wall_ms / 1000 - maker->report.backup_s;
+        if (age_s >= OLD_S && view->units.n_nodes > 0)
+                findings_add(findings, maker->machine->id,
+                             "run 'fleetd backup' there, which makes one or says why it cannot",
+                             "the last backup on %s is %zu hours old", label,
+                             (size_t)(age_s / HOUR_S));
+        if (maker->report.shares_backups)
+                check_copies(findings, view, answers, maker, age_s, &n_copies);
+        if (maker->report.shares_backups || findings->n_reported > 0)
+                findings_end(findings, "the last is %zu hour%s old, on %s and %zu other machine%s",
+                             PLURAL(age_s / HOUR_S), label, PLURAL(n_copies));
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET backup: the entries of a backup (lib/backup/entry.h), a page at a time. The token of the next page
+ * is the revision and, in hexadecimal, the key after which it begins. So all pages are of one moment, and
+ * nothing is kept between them. Values are passed on as they are stored, also damaged ones. */
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "api/gate.h"
+#include "api/maintenance/operation-call.h"
+#include "lib/backup/entry.h"
+#include "lib/base/keyring.h"
+
+enum {
+        PAGE_BYTES = 256 * 1024, /* a page ends with the read that reaches this */
+        READ_RECORDS = 250,
+        READ_LARGE_RECORDS = 4,
+        PAGE_MAX_BYTES = 60 * 1024 * 1024,
+};
+
+typedef struct BackupCall {
+        ApiCall call;
+        int64_t revision;
+        RecordKind kind;                       /* that is being read */
+        char after[BACKUP_NAME_MAX_BYTES + 1]; /* its word, then the rest of the last key, if any */
+        Buf page;
+} BackupCall;
+
+static BackupCall *backup_of(ApiCall *call) {
+        return container_of(call, BackupCall, call);
+}
+
+static void backup_done(ApiCall *call) {
+        buf_done(&backup_of(call)->page);
+}
+
+static int add_fact(BackupCall *backup, const char *name, const char *value) {
+        const BackupEntry entry = backup_entry(BACKUP_HEAD, name, value);
+
+        return backup_entry_encode(&entry, &backup->page);
+}
+
+static int add_token(BackupCall *backup) {
+        char token[24 + 2 * sizeof(backup->after)];
+        int n = snprintf(token, sizeof(token), "%" PRId64 "-", backup->revision);
+
+        keyring_hex_encode((const uint8_t *)backup->after, strlen(backup->after), token + n);
+        return add_fact(backup, "nextPageToken", token);
+}
+
+static bool read_token(BackupCall *backup, const char *token) {
+        const size_t n_digits = strspn(token, "0123456789");
+        const char *key = token + n_digits + 1;
+
+        if (n_digits == 0 || n_digits > 18 || token[n_digits] != '-' || strlen(key) % 2 != 0 ||
+            strlen(key) / 2 >= sizeof(backup->after) ||
+            !keyring_hex_decode(key, strlen(key) / 2, (uint8_t *)backup->after))
+                return false;
+        backup->revision = strtoll(token, NULL, 10);
+        while (backup->kind < _RECORD_KIND_MAX &&
+               !begins_with(backup->after, record_format(backup->kind)->word))
+                backup->kind++;
+        return backup->revision > 0 && backup->kind < _RECORD_KIND_MAX;
+}
+
+static void begin_kind(BackupCall *backup, RecordKind kind) {
+        while (kind < _RECORD_KIND_MAX && (record_format(kind)->flags & RECORD_IS_LOCAL ||
+                                           kind == RECORD_STATE || kind == RECORD_ENDPOINT))
+                kind++;
+        backup->kind = kind;
+        if (kind < _RECORD_KIND_MAX)
+                (void)snprintf(backup->after, sizeof(backup->after), "%s",
+                               record_format(kind)->word);
+}
+
+static int add_record(BackupCall *backup, const Record *record) {
+        const bool is_member = record->key.kind == RECORD_MACHINE;
+        int r = registry_key_name(backup->call.api->registry, &record->key, backup->after,
+                                  sizeof(backup->after));
+
+        if (r < 0 || (record->lease != 0 && !is_member))
+                return r;
+        return backup_entry_encode(&(BackupEntry){ is_member ? BACKUP_MEMBER : BACKUP_RECORD,
+                                                   backup->after, strlen(backup->after),
+                                                   record->text, record->n_text_bytes },
+                                   &backup->page);
+}
+
+static void read_next(BackupCall *backup);
+
+static void on_records(ApiCall *call, const RegistryPage *page) {
+        BackupCall *backup = backup_of(call);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < page->n_records; i++)
+                r = add_record(backup, &page->records[i]);
+        if (!page->more)
+                begin_kind(backup, backup->kind + 1);
+        if (r == 0 && backup->kind < _RECORD_KIND_MAX) {
+                if (backup->page.n_bytes < PAGE_BYTES) {
+                        read_next(backup);
+                        return;
+                }
+                r = add_token(backup);
+        }
+        if (r < 0) {
+                api_call_fail(call, r);
+                return;
+        }
+        if (backup->kind == _RECORD_KIND_MAX && call->api->options.on_backup)
+                call->api->options.on_backup(call->api->options.report_userdata);
+        api_reply_bytes(call->api, TAKE(call->exchange), 200, "application/octet-stream",
+                        &backup->page);
+        api_call_end(call);
+}
+
+static void read_next(BackupCall *backup) {
+        const RecordFormat *format = record_format(backup->kind);
+        const char *rest = backup->after + strlen(format->word);
+        const bool is_large = format->flags & RECORD_IS_FILE || backup->kind == RECORD_SECRET ||
+                              backup->kind == RECORD_SET;
+
+        api_call_read(&backup->call,
+                      &(RegistryRange){ .key.kind = backup->kind,
+                                        .after = *rest ? rest : NULL,
+                                        .revision = backup->revision,
+                                        .limit = is_large ? READ_LARGE_RECORDS : READ_RECORDS },
+                      on_records);
+}
+
+static void on_origin(ApiCall *call, const RegistryPage *page) {
+        const uint64_t origin = page->n_records > 0 && !page->records->is_bad
+                                        ? page->records->origin.revision
+                                        : (uint64_t)registry_base(call->api->registry);
+        BackupCall *backup = backup_of(call);
+        char revision[24], at[24];
+        int r;
+
+        backup->revision = page->revision;
+        (void)snprintf(revision, sizeof(revision), "%" PRIu64, origin + (uint64_t)page->revision);
+        (void)snprintf(at, sizeof(at), "%" PRIu64, api_call_wall_us(call) / US_PER_S);
+        r = add_fact(backup, "at", at);
+        r = r ?: add_fact(backup, "revision", revision);
+        r = r ?: add_fact(backup, "prefix", registry_prefix(call->api->registry));
+        if (r < 0) {
+                api_call_fail(call, r);
+                return;
+        }
+
+        /* It changes nothing, but hands out all that the cluster has. */
+        call->change = API_CHANGE_MADE;
+        api_call_log(call, (LogSubject){ .action = "backup" }, "of all records");
+        call->change = API_CHANGE_NONE;
+        begin_kind(backup, 0);
+        read_next(backup);
+}
+
+void api_backup(Api *api, HttpExchange *exchange, const char *name) {
+        static const ApiCallVtable vtable = { .done = backup_done };
+        _cleanup_(freep) char *token = http_exchange_parameter(exchange, "nextPageToken", 0);
+        BackupCall *backup = api_call_new(sizeof(*backup), api, exchange, &vtable);
+
+        (void)name;
+        if (!backup)
+                return;
+        backup->page = buf_make(PAGE_MAX_BYTES);
+        if (!token && !http_exchange_query(exchange))
+                api_call_read(&backup->call, &(RegistryRange){ .key.kind = RECORD_ORIGIN },
+                              on_origin);
+        else if (token && read_token(backup, token))
+                read_next(backup);
+        else
+                api_call_error(&backup->call, 400,
+                               "the only parameter is nextPageToken, as the last page has it");
+}

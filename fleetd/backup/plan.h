@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Decides who makes the automatic backups, when, and who keeps copies. Pure. */
+
+#include "lib/model/record/cluster.h"
+
+/* How many copies there are, and how often a backup is made. */
+enum {
+        BACKUP_COPIES = 2,
+        BACKUP_INTERVAL_S = 24 * 60 * 60,
+        BACKUP_SKEW_S = 60 * 60, /* a backup from further in the future has no known age */
+};
+
+/* The machines that have joined by token, by ID. */
+typedef struct BackupMachines {
+        StrList admitted; /* have a key that is not revoked */
+        StrList present;  /* of these, those that are in the cluster and not leaving it; sorted */
+} BackupMachines;
+
+/* Free the lists. */
+void backup_machines_done(BackupMachines *machines);
+
+/* Which member of a replicated store makes the backups: the same as before while it is present, else
+ * preferably one with copies. NULL if none is present. Borrowed. */
+const char *backup_choose_maker(const ClusterRecord *cluster, const BackupMachines *machines);
+
+/* Fill an empty list with the machines that are to keep copies of the backups of `maker`. Those that have
+ * them stay; then come members, which have the authorities' keys anyway. A missing machine stays only if
+ * no other can replace it. Returns 0 or -ENOMEM. */
+int backup_choose_copies(const ClusterRecord *cluster, const char *maker,
+                         const BackupMachines *machines, StrList *copies);
+
+/* May this machine, whose newest backup is of `at_s`, delete its backups? Only if enough others are chosen,
+ * by a record that is not older than they are, as that of a restored store is. */
+bool backup_is_relieved(const ClusterBackup *backup, const char *machine, uint64_t at_s);
+
+/* Seconds until the next backup is due, if the newest is of `at_s`, or 0 for none. */
+uint64_t backup_due_in_s(uint64_t at_s, uint64_t now_s);

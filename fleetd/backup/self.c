@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetd/backup/self.h"
+
+#include "fleetd/backup/authority.h"
+#include "fleetd/backup/folder.h"
+#include "fleetd/pki/authority.h"
+#include "fleetd/pki/local.h"
+#include "fleetd/pki/machine.h"
+#include "lib/backup/pages.h"
+#include "lib/base/env.h"
+#include "lib/model/entity/access.h"
+#include "lib/model/entity/entity.h"
+
+enum {
+        CALL_US = 20 * US_PER_S,
+        PAGE_US = 60 * US_PER_S,
+        BODY_MAX_BYTES = 16 * 1024 * 1024,
+};
+
+static int judge(int status) {
+        if (status < 0)
+                return status;
+        if (status == 503)
+                return -EAGAIN;
+        if (status == 410)
+                return -ESTALE;
+        return status < 300 ? 0 : -EREMOTEIO;
+}
+
+int backup_ask(const char *path, const Schema *schema, void *ret_value, Diag *diag) {
+        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+        int r = judge(local_call("GET", path, NULL, CALL_US, &body, diag));
+
+        return r ?: schema_decode(schema, body.data ?: "", body.n_bytes, ret_value, diag);
+}
+
+static int ask_admitted(StrList *admitted, Diag *diag) {
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        int r = backup_ask("keys", &key_list_schema, &keys, diag);
+
+        for (size_t i = 0; r == 0 && i < keys.n_items; i++) {
+                const KeyRecord *key = &keys.items[i].key;
+
+                if (key->kind == HOLDER_MACHINE && key->name && key->revoked_s == 0)
+                        r = strlist_add(admitted, key->name);
+        }
+        return r;
+}
+
+int backup_ask_machines(BackupMachines *machines, Diag *diag) {
+        char path[1024] = "machines";
+        int r = ask_admitted(&machines->admitted, diag);
+
+        for (bool more = true; r == 0 && more;) {
+                _cleanup_(page_done) Page page = { 0 };
+
+                r = backup_ask(path, &page_schema, &page, diag);
+                for (size_t i = 0; r == 0 && i < page.n_machines; i++) {
+                        const Machine *machine = &page.machines[i];
+
+                        if (machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
+                            strlist_has(&machines->admitted, machine->id))
+                                r = strlist_add(&machines->present, machine->id);
+                }
+                more = page.next_page_token;
+                (void)snprintf(path, sizeof(path), "machines?nextPageToken=%s",
+                               page.next_page_token ?: "");
+        }
+        strlist_sort(&machines->present);
+        return r;
+}
+
+static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
+        char path[2 * PATH_MAX];
+        int r;
+
+        (void)userdata;
+        (void)snprintf(path, sizeof(path), "backup%s", query);
+        r = judge(local_call("GET", path, NULL, PAGE_US, page, diag));
+        return r ?: backup_folder_check_room(page->n_bytes, diag);
+}
+
+/* The records alone are better than nothing; the head shows that the keys are missing. */
+static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
+        int r = authority_is_here() ? backup_authority_write(writer, diag) : 0;
+
+        (void)userdata;
+        return r == -ENOKEY ? 0 : r;
+}
+
+int backup_make(char *ret_path, BackupHead *ret_head, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        char name[BACKUP_FILE_NAME_BYTES];
+        int r = backup_folder_list(&names, diag);
+
+        if (r < 0)
+                return r;
+        backup_name_next(&names, machine_now_s(), name);
+        return backup_from_pages(&(BackupSource){ get_page, add_authority },
+                                 backup_folder_path(name, ret_path), false, ret_head, diag);
+}

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What the backups need from the fleetd of this machine. Functions block, and return 0 or a negative errno
+ * with a message: -EAGAIN while fleetd has no store. */
+
+#include "fleetd/backup/plan.h"
+#include "lib/backup/file.h"
+
+/* GET the path, and decode the answer. */
+int backup_ask(const char *path, const Schema *schema, void *ret_value, Diag *diag);
+
+/* Fill zeroed lists. */
+int backup_ask_machines(BackupMachines *machines, Diag *diag);
+
+/* Make a new generation, with the authorities' files if this machine has them and a secrets key. The
+ * caller has the folder's lock. */
+int backup_make(char *ret_path, BackupHead *ret_head, Diag *diag);

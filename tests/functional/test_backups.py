@@ -1,0 +1,62 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Automatic backups and their copies, in a cluster that init and join have set up."""
+
+import json
+import secrets
+
+from harness import keep_journals_if_failed, service, wait_for
+from joined import JoinedTest
+
+FOLDER = "/var/lib/fleet/backups"
+
+
+def generations(machine):
+    """Return the checksum of each, by its name."""
+    lines = machine.exec("sh", "-c", f"cd {FOLDER} && sha256sum *.backup").out.splitlines()
+    return {line.split()[1]: line.split()[0] for line in lines}
+
+
+class Backups(JoinedTest):
+    n_machines = 4
+    ttl_s = 15
+    options = {"m1": ["backup_generations=2"]}
+
+    def setUp(self):
+        self.addCleanup(keep_journals_if_failed, self, self.cluster)  # the only test leaves no cluster to clear
+
+    def back_up(self):
+        """Make a generation, and return the machines that are chosen, once they have it."""
+        store = self.machines[0]
+        self.assertIn("and the keys of the authorities", store.exec("fleetd", "backup").ok())
+        copies = json.loads(self.cluster.etcdctl("get", "--print-value-only", "/fleet/cluster"))["backup"]["copies"]
+        chosen = [machine for machine in self.machines if machine.id in copies]
+        for machine in chosen:
+            wait_for(lambda: generations(store).items() <= generations(machine).items(), 90, f"{machine.name} has the copies")
+        return chosen
+
+    def test_copies_of_backups_follow_the_machines(self):
+        store, value = self.machines[0], secrets.token_hex(16)
+        store.exec("fleetctl", "secret", "set", "pw", "-", stdin=value).ok()
+        store.put_unit("large.env", secrets.token_hex(100_000))  # more than one reply of the authority
+        store.put_unit("web.service", service(fleet_lines=["Secret=pw", "File=large.env"]))
+        store.fleetctl("submit", "web").ok()
+
+        chosen = self.back_up()
+        [spare] = [machine for machine in self.machines[1:] if machine not in chosen]
+        self.assertEqual((len(chosen), generations(spare)), (2, {}))
+        self.assertIn("lacks the keys of the authorities", spare.exec("fleetd", "backup").err)
+        self.assertIn("1 unit,", spare.fleetctl("backup", "/root/records").ok())
+        self.assertIn("--force", spare.fleetctl("backup", "/root/records").err)
+        for text in chosen[0].exec("sh", "-c", f"cat {FOLDER}/*").ok(), spare.exec("cat", "/root/records").ok():
+            self.assertEqual([part in text for part in ("secret/pw/", value, "PRIVATE KEY")], [True, False, False])
+        wait_for(lambda: "and 2 other machines" in store.fleetctl("doctor").out, 90, "doctor counts the copies")
+
+        chosen[0].exec("systemctl", "stop", "fleet.service").ok()
+        self.assertEqual(generations(chosen[0]), {})
+        wait_for(lambda: chosen[0].id not in store.fleetctl("list-machines", "--full").ok(), 90, "it has left")
+        self.assertEqual(set(self.back_up()), {chosen[1], spare})
+
+        store.fleetctl("remove", spare.id).ok()
+        wait_for(lambda: not generations(spare), 90, "the removed machine has deleted its copies")
+        self.assertEqual(self.back_up(), [chosen[1]])
+        self.assertEqual(len(generations(store)), 2)
