@@ -27,6 +27,7 @@ typedef void (*ApiReportFn)(ReportRecord *ret_report, void *userdata);
 typedef struct ApiObstacle {
         const char *why;    /* NULL = it is joining, which takes a moment */
         const char *remedy; /* NULL = there is no obstacle, or the store is unreachable or closed */
+        bool is_replicated; /* the store is unreachable, and is one that fleet replicates */
 } ApiObstacle;
 
 /* Returns the current obstacle. Strings are borrowed until the next turn of the loop. */

@@ -38,7 +38,8 @@ ApiObstacle daemon_obstacle(void *userdata) {
         Daemon *daemon = userdata;
 
         if (!store_is_connected(daemon->store))
-                return (ApiObstacle){ .remedy = certificate_remedy(daemon) };
+                return (ApiObstacle){ .remedy = certificate_remedy(daemon),
+                                      .is_replicated = daemon->member_servers.n_items > 0 };
         if (daemon->membership && membership_lease(daemon->membership) != 0)
                 return (ApiObstacle){ 0 };
 

@@ -406,7 +406,8 @@ int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
 }
 
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       const char *remedy, DoctorOutcome *ret_outcome) {
+                       ApiObstacle obstacle, DoctorOutcome *ret_outcome) {
+        const char *remedy = obstacle.remedy;
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
         Findings findings = { .outcome = &outcome };
 
@@ -414,11 +415,16 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
         findings_begin(&findings, "store");
         findings_add(
                 &findings, machine,
-                remedy ? remedy
-                : is_closed
-                        ? "have this machine use the store that has the records now, and run "
-                          "'systemctl restart fleet' here; or, to stay with the old one, run "
-                          "'fleetd store open' for it before any machine uses the new one"
+                remedy      ? remedy
+                : is_closed ? "have this machine use the store that has the records now, and run "
+                              "'systemctl restart fleet' here; or, to stay with the old one, run "
+                              "'fleetd store open' for it before any machine uses the new one"
+                : obstacle.is_replicated
+                        ? "check the way to the store's members, and systemctl status fleet-etcd "
+                          "on "
+                          "each: more than half of them must run. If too many are lost for good, "
+                          "see "
+                          "\"A lost quorum\" in fleet's replicated.md"
                         : "look at etcd, or at the machine that serves the store, and at the way "
                           "to it from here; this machine joins by itself once it gets there. Ask "
                           "another machine's API how the rest of the cluster is",

@@ -253,7 +253,7 @@ static void reply_alone(Api *api, HttpExchange *exchange, const ReportRecord *re
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
         int r = doctor_check_alone(api->options.machine, report, !!api->why_closed,
-                                   api_obstacle(api).remedy, &outcome);
+                                   api_obstacle(api), &outcome);
 
         if (r == 0)
                 r = doctor_outcome_encode(&outcome, &body);

@@ -6,6 +6,7 @@
  * addresses.
  */
 
+#include "api/api.h"
 #include "lib/base/hash-map.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/quorum.h"
@@ -185,7 +186,7 @@ bool doctor_addresses_next(DoctorAddresses *addresses, DoctorShared *ret_shared)
 /* Run all checks on what was read. Returns 0 or -ENOMEM. */
 int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome);
 
-/* Check what a daemon knows by itself, while it is not in the cluster. `remedy` is that of its
- * ApiObstacle; without one, the store is closed or unreachable. Returns 0 or -ENOMEM. */
+/* Check what a daemon knows by itself, while it is not in the cluster. If the obstacle has no
+ * remedy, the store is closed or unreachable. Returns 0 or -ENOMEM. */
 int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_closed,
-                       const char *remedy, DoctorOutcome *ret_outcome);
+                       ApiObstacle obstacle, DoctorOutcome *ret_outcome);
