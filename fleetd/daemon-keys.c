@@ -397,7 +397,7 @@ bool daemon_has_authority(const Daemon *daemon) {
 int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *pin = NULL, *text = NULL;
-        char directory[PATH_MAX];
+        char path[PATH_MAX];
         char *rest = NULL;
         int r = state_read("pki/pin", FINGERPRINT_BYTES + 1, &pin, NULL);
 
@@ -411,8 +411,12 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
         for (const char *word = strtok_r(text, " \t\n", &rest); r == 0 && word;
              word = strtok_r(NULL, " \t\n", &rest))
                 r = strlist_add(addresses, word);
-        if (r == 0 && state_path("", directory) == 0 &&
-            cluster_record_load(directory, &cluster, NULL) == 0)
-                r = cluster_record_authorities(&cluster, addresses);
-        return r;
+        if (r < 0 || state_path("", path) < 0 || cluster_record_load(path, &cluster, NULL) < 0 ||
+            cluster.n_members == 0)
+                return r;
+
+        /* The file begins with the authority that has signed last, which may have been removed since. */
+        if (state_path("authority", path) == 0 && access(path, F_OK) < 0)
+                strlist_done(addresses);
+        return cluster_record_authorities(&cluster, addresses);
 }

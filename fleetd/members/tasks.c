@@ -262,10 +262,9 @@ static int make_room(Keeper *keeper, const AdminStatus *status, Diag *diag) {
 
 static int defragment_if_due(Keeper *keeper, Diag *diag) {
         AdminStatus status;
-        int r = admin_status(own_url(keeper), &status, diag);
 
-        if (r < 0)
-                return r;
+        if (admin_status(own_url(keeper), &status, diag) < 0)
+                return 0;
         if (status.is_full)
                 return make_room(keeper, &status, diag);
         keeper->owes_disarm = false;
@@ -283,7 +282,7 @@ int tasks_run(Keeper *keeper, Diag *diag) {
                 { "release the lock", lock_tidy },
                 { "take a member out", take_out_next },
                 { "restart etcd", restart_if_due },
-                { "check for free pages", defragment_if_due },
+                { "defragment etcd", defragment_if_due },
         };
         int first = 0;
 
