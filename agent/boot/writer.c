@@ -8,7 +8,6 @@
 #include "agent/boot/merge.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
-#include "lib/host/health.h"
 #include "lib/unit/secret.h"
 
 enum {
@@ -372,13 +371,13 @@ static bool note_contact(Writer *writer) {
 /* Only the host knows which units without an assignment still run. */
 static bool must_write(const Writer *writer) {
         return writer->need == WRITER_DELETE ||
-               (writer->need == WRITER_WRITE && writer->contact_s > 0 &&
-                host_was_ready(writer->agent->host));
+               (writer->need == WRITER_WRITE && writer->contact_s > 0 && writer->knows_host);
 }
 
 void writer_turn(Writer *writer) {
         uint64_t delay_us = writer->delay_us > DELAY_MIN_US ? writer->delay_us : DELAY_MIN_US;
 
+        writer->knows_host |= host_is_ready(writer->agent->host);
         if (note_contact(writer) && writer->need == WRITER_COMPLETE)
                 writer_outdate(writer);
         if (writer->phase != WRITER_IDLE || !must_write(writer))

@@ -53,6 +53,7 @@ typedef struct Writer {
         unsigned n_merges; /* of this round */
         bool is_last;      /* the next merge makes do with what is there */
         bool keeps_extra;
+        bool knows_host; /* it has been ready */
         bool is_deleted; /* nothing is written any more */
         uint64_t begun_us, delay_us;
         uint64_t contact_s, noted_s; /* the last contact with the store; what the file says of it */
