@@ -35,7 +35,8 @@ typedef ApiObstacle (*ApiObstacleFn)(void *userdata);
 
 /* Called for a new token: write the pin of the cluster's authority and append its addresses, if this
  * machine knows them. Returns 0 or -ENOMEM. */
-typedef int (*ApiAuthorityFn)(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses);
+typedef int (*ApiAuthorityFn)(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
+                              void *userdata);
 
 /* What this machine knows without the store. Strings are borrowed until the next turn of the loop. */
 typedef struct ApiLocal {
@@ -57,7 +58,7 @@ typedef struct ApiOptions {
         int (*local)(ApiLocal *ret_local, void *userdata);
         int (*measure)(Usages *ret_usages,
                        void *userdata); /* this machine's memory; with `local` */
-        void *report_userdata;          /* for these four */
+        void *report_userdata;          /* for all callbacks but `metrics` */
         unsigned max_logs_requests; /* programs that run at a time for GET journal and GET status */
         bool has_user_manager;      /* units run in the user's systemd */
         const Access *access;       /* borrowed, and may change; NULL = as without access.conf */

@@ -179,7 +179,7 @@ static bool admits_nobody(const Daemon *daemon) {
         for (size_t i = 0; i < daemon->keys.n_items; i++)
                 if (daemon->keys.items[i].role != ROLE_NONE)
                         return false;
-        return daemon_read_authority(pin, &addresses) == 0 && !*pin;
+        return daemon_read_authority(pin, &addresses, NULL) == 0 && !*pin;
 }
 
 void daemon_report_access(Daemon *daemon, ReportRecord *report) {

@@ -394,7 +394,19 @@ bool daemon_has_authority(const Daemon *daemon) {
                access(path, F_OK) == 0;
 }
 
-int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses) {
+/* Any other member may be down. */
+static int add_connected_member(const Daemon *daemon, const ClusterRecord *cluster,
+                                StrList *addresses) {
+        for (size_t i = 0; daemon && i < cluster->n_members; i++)
+                if (streq(cluster->members[i].url, daemon->endpoint))
+                        return cluster_record_authorities(
+                                &(ClusterRecord){ .members = &cluster->members[i], .n_members = 1 },
+                                addresses);
+        return 0;
+}
+
+int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
+                          void *userdata) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *pin = NULL, *text = NULL;
         char path[PATH_MAX];
@@ -416,7 +428,9 @@ int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addre
                 return r;
 
         /* The file begins with the authority that has signed last, which may have been removed since. */
-        if (state_path("authority", path) == 0 && access(path, F_OK) < 0)
+        if (state_path("authority", path) == 0 && access(path, F_OK) < 0) {
                 strlist_done(addresses);
-        return cluster_record_authorities(&cluster, addresses);
+                r = add_connected_member(userdata, &cluster, addresses);
+        }
+        return r ?: cluster_record_authorities(&cluster, addresses);
 }

@@ -196,8 +196,10 @@ const char *daemon_keys_fault(const Daemon *daemon);
 /* ServeOptions.refusal, with the Daemon as its userdata. */
 const char *daemon_key_refusal(const char *fingerprint, void *userdata);
 
-/* Read what `fleetd init` or `fleetd join` has left about the authority (ApiAuthorityFn). */
-int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses);
+/* Read what `fleetd init` or `fleetd join` has left about the authority (ApiAuthorityFn). `userdata` is the
+ * daemon, or NULL if the order of the addresses does not matter. */
+int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
+                          void *userdata);
 
 /* Renew this machine's certificate from now on, if the configuration names the one from the authority; after a
  * failure, try again now. */

@@ -13,11 +13,12 @@ static void check_member(Findings *findings, const QuorumMember *member) {
                              "waits for",
                              "this member of the store has yet to be taken out");
         else if (member->is_learner)
-                findings_add(findings, name,
-                             "unless fleetd join --store is still running there, repeat it; or "
-                             "take the machine out with fleetctl remove",
-                             "this member of the store is a learner that was never promoted: it "
-                             "has no vote, and no other member can join meanwhile");
+                findings_add(
+                        findings, name,
+                        "unless fleetd join --store is still running there, repeat it. If that "
+                        "machine is gone, the next fleetd join --store removes the learner",
+                        "this member of the store is a learner that was never promoted, so it has "
+                        "no vote");
         else if (member->health == QUORUM_DOWN)
                 findings_add(findings, name,
                              "start the machine, or see systemctl status fleet-etcd there. If it "

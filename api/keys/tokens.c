@@ -110,7 +110,8 @@ static void put_reply(ApiCall *call, const TokenRecord *token) {
         const ApiOptions *options = &call->api->options;
         _cleanup_(strlist_done) StrList authorities = { 0 };
         char pin[FINGERPRINT_BYTES] = "";
-        int r = options->authority ? options->authority(pin, &authorities) : 0;
+        int r = options->authority ? options->authority(pin, &authorities, options->report_userdata)
+                                   : 0;
 
         if (r < 0)
                 api_call_fail(call, r);

@@ -80,6 +80,8 @@ static int not_understood(Diag *diag) {
 }
 
 static int read_authorities(const ClusterRecord *cluster, StrList *authorities, Diag *diag) {
+        const ClusterMember *maker = cluster_record_member(cluster, cluster->backup.machine ?: "");
+        _cleanup_(cluster_record_done) ClusterRecord only = { 0 };
         _cleanup_(freep) char *text = NULL;
         char *rest = NULL;
         int r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &text, diag);
@@ -87,7 +89,13 @@ static int read_authorities(const ClusterRecord *cluster, StrList *authorities, 
         for (char *word = r == 0 ? strtok_r(text, " \n", &rest) : NULL; word && r == 0;
              word = strtok_r(NULL, " \n", &rest))
                 r = strlist_add(authorities, word);
-        return r ?: cluster_record_authorities(cluster, authorities);
+        if (r < 0 || !maker)
+                return r ?: cluster_record_authorities(cluster, authorities);
+
+        /* Of the members of a replicated store, no other has them to give. */
+        strlist_done(authorities);
+        return cluster_record_add_member(&only, maker)
+                       ?: cluster_record_authorities(&only, authorities);
 }
 
 static int ask(const StrList *authorities, const char *name, uint64_t offset, PkiGrant *ret_grant,

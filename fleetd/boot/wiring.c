@@ -27,7 +27,7 @@ int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         daemon_keep_answers(options);
         options->disk = daemon->disk = schedule_disk_new(daemon->loop, state.directory);
         options->boot = (AgentBootRules){ .cluster = "", .wait_us = daemon->config->agent_ttl_us };
-        return daemon->disk ? daemon_read_authority(daemon->pin, &addresses) : -ENOMEM;
+        return daemon->disk ? daemon_read_authority(daemon->pin, &addresses, daemon) : -ENOMEM;
 }
 
 /* The authority stays the same when the store moves or is restored. A cluster that was set up by hand
