@@ -43,6 +43,7 @@ START_TEST(test_bounds) {
                 { "etcd_request_timeout=86400", "etcd_request_timeout=86400.1" },
                 { "agent_ttl=24h", "agent_ttl=24h1us" },
                 { "leave_timeout=24h", "leave_timeout=24h1us" },
+                { "schedule_max_age=3650d", "schedule_max_age=3651d" },
                 { "public_ip=fd00::1", "public_ip=[fd00::1]" },
                 { "etcd_key_prefix=!~", "etcd_key_prefix=\x7f" },
                 { "units_directory=/", "units_directory=" },
