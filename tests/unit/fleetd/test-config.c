@@ -596,6 +596,7 @@ START_TEST(test_sample_is_the_defaults) {
         _cleanup_(config_done) Config config = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         size_t n_keys = 0;
+        ConfigKeyInfo info;
         Diag diag = { 0 };
 
         ck_assert_int_eq(load(&config, sample, &notices, NULL), 0);
@@ -615,7 +616,9 @@ START_TEST(test_sample_is_the_defaults) {
                                 "--help lacks%s", key);
                 }
         }
-        ck_assert_uint_eq(n_keys, 34);
+        for (size_t i = 0; config_key_at(i, &info); i++)
+                n_keys -= info.help != NULL;
+        ck_assert_uint_eq(n_keys, 0);
         ck_assert_msg(load(&config, sample, &notices, &diag) == 0, "%s", diag.message);
         ck_assert_uint_eq(notices.n_items, 0);
         ck_assert_uint_eq(config.agent_ttl_us, 15000000);
