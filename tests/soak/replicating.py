@@ -129,11 +129,13 @@ class Writers:
         (folder / name).write_text(text)
         (folder / "changing.service").write_text(service(f"/bin/sleep 1000000 {number}", fleet_lines=here))
         done = self.cluster.admin("apply", "--healthy-for=0", "/root/site")
-        if done.rc != 0:
+        if done.rc == 0:
+            self.acknowledged[name] = text
+            self.n_applies += 1
+        elif "Error 503" in done.err:  # during an election
+            self.n_unanswered += 1
+        else:
             self.problems.append(str(done))
-            return
-        self.acknowledged[name] = text
-        self.n_applies += 1
 
     def _request(self, number):
         machines = self.cluster.running()
@@ -162,7 +164,7 @@ class Writers:
             raise Failure(f"lost: {lost[:10]}; failed: " + "\n".join(self.problems[:3]))
 
     def __str__(self):
-        return f"{len(self.acknowledged)} acknowledged writes, {self.n_applies} of them by apply, are all there; {self.n_unanswered} requests got 503"
+        return f"{len(self.acknowledged)} acknowledged writes, {self.n_applies} of them by apply, are all there; {self.n_unanswered} got 503"
 
 
 def expect_untouched(watch, since, but=()):
