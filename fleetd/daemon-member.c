@@ -193,7 +193,7 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
 
         log_connection(daemon, is_connected, detail);
         if (is_connected && daemon->membership) {
-                membership_on_connected(daemon->membership);
+                membership_renew_early(daemon->membership);
                 daemon_renew_address(daemon);
         } else if (is_connected) {
                 r = join(daemon);

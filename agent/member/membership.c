@@ -484,7 +484,7 @@ const char *membership_why_closed(const Membership *membership) {
         return membership->why_closed;
 }
 
-void membership_on_connected(Membership *membership) {
+void membership_renew_early(Membership *membership) {
         lease_renew_early(&membership->lease);
 }
 

@@ -89,9 +89,9 @@ const char *membership_why_closed(const Membership *membership);
  * the lease expires by itself. No other callback runs from now on, as after membership_stop(). */
 void membership_leave(Membership *membership, void (*left)(void *userdata), void *userdata);
 
-/* The store can be reached again: renew the lease at once. A lost connection is often followed by an
- * outage, as when etcd's members restart in turn, and Exclusive units then have all of their time. */
-void membership_on_connected(Membership *membership);
+/* Renew the lease at once, because the store may be about to pause, as when etcd's members restart in
+ * turn. Exclusive units then have all of their time. */
+void membership_renew_early(Membership *membership);
 
 /* Stop renewing the lease; no callback runs afterwards. The lease expires by itself unless the next
  * run of the daemon takes it over. */

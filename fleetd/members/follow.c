@@ -66,6 +66,10 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record) {
                 cluster_record_done(&daemon->cluster);
                 daemon->cluster = copy;
         }
+        /* Each restart and removal of a member begins with such a change. etcd can stall for 5 s when it
+         * lets go of a member that has lost its power. */
+        if (has_changed && daemon->membership)
+                membership_renew_early(daemon->membership);
         daemon->is_cluster_current = true;
         r = r ?: follow_members(daemon, &diag);
         if (r < 0)
