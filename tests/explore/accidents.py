@@ -3,6 +3,7 @@
 
 import base64
 import json
+import re
 import signal
 import time
 
@@ -211,6 +212,38 @@ def hang_etcd(story):
     story.world.lapsed.update(MACHINES)
     _set_store(story, Store.AWAY, story.cluster.members[0].resume)
     story.cluster.members[0].pause()
+
+
+def boot_without_store(story):
+    """All machines lose power, and the store stays away while they boot. Needs keep-schedule."""
+    world = story.world
+    if not story.keeps_schedule:
+        raise ValueError("boot-without-store needs keep-schedule in the line `lab`")
+    copies = [copy for copy in story.witness.copies() if (app := world.app_of(copy.unit)).kind in SERVICES and not app.is_exclusive]
+    alone = {name: {copy.unit for copy in copies if copy.machine == name} for name in MACHINES if not story.serves(name)}
+    for name, units in alone.items():
+        harness.wait_for(lambda: all(_is_on_disk(story, name, unit) for unit in units), 30, f"the schedule on the disk of {name} has {units}")
+
+    if world.is_served:
+        power_cut(story, STORE_MACHINE)
+    else:
+        stop_etcd(story)
+    for name in alone:
+        _strike(story, name, Condition.WELL, Permit.STOP, lambda: None)
+        story.machines[name].power_off()
+    story.history.judge()
+    world.alone.update(alone)
+    story.repairs.append(world.alone.clear)
+    for name in alone:
+        _power_on(story, name)
+    _wait_ttls(story, 2)
+
+
+def _is_on_disk(story, name, unit):
+    """Does the machine's copy of its schedule have the unit as launched?"""
+    path = story.machines[name].root / "var/lib/fleet/schedule"
+    entry = rf'schedule/{re.escape(unit.removesuffix(".service"))}\.(service|container)\0[^}}]*"launched"'
+    return path.is_file() and re.search(entry.encode(), path.read_bytes()) is not None
 
 
 def fill_etcd(story):

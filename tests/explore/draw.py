@@ -11,11 +11,13 @@ ABSENCES = ("power-cut", "poweroff", "cut", "freeze", "hang-fleetd", "stop-fleet
 MOMENTS = ("restart-fleetd", "kill-fleetd", "reload-systemd", "remove-unit-files")  # these end by themselves, and must stop nothing
 PLACES = ("MachineID=m2", "MachineID=m3", "MachineMetadata=zone=a", "MachineMetadata=disk!=hdd", "Data=local")
 END = ["repair", "check"]
+KEEP_FROM = 1000  # from here on, two of three seeds keep the schedule on disk; those below tell the stories that scripts/test relies on
 
 
 class Draw:
     def __init__(self, seed, has_podman):
         self.has_podman = has_podman
+        self.keeps_schedule = seed >= KEEP_FROM and seed % 3 > 0
         self.rng = random.Random(seed)
         self.store = self.rng.choice(("etcd", "served"))
         self.apps = []
@@ -157,14 +159,27 @@ class Draw:
         app = self.app("delay")
         return app and [f"update {self.app(*SERVICES)}", "check", f"restart-timer {app}", "check"]
 
+    def boot_without_store(self):
+        """The copies on disk are from before, during or after a run, or from after a command."""
+        app = self.app(*RUNS)
+        before, after = self.rng.choice([
+            ([f"run {app}", "check"], [f"finish {app}", "check"]),
+            ([f"run {app}", "check", f"finish {app}", "check"], []),
+            ([self.command()[1], "check"], ["resume", "check"]),
+        ])
+        again = self.maybe(0.4, [f"{self.rng.choice(MOMENTS[:2])} {self.rng.choice(MACHINES[1:])}", "check"])
+        return [*before, "boot-without-store", "check", *sum(again, []), *END, *after]
+
     def paragraph(self):
         weights = {self.accident: 2, self.two_accidents: 3, self.command_then_accident: 3, self.command_during_accident: 3,
                    self.accident_during_command: 2, self.accident_during_run: 4, self.accident_after_run: 2, self.sick_machine: 2,
                    self.missing_program: 1, self.failure: 1, self.maintenance: 1, self.restore: 1, self.trouble_in_store: 1, self.timer_restart: 2}
+        if self.keeps_schedule:
+            weights[self.boot_without_store] = 8
         return self.rng.choices(list(weights), list(weights.values()))[0]() or self.paragraph()
 
 
 def draw(seed, n_paragraphs, has_podman):
     drawn = Draw(seed, has_podman)
     apps = [" ".join(["app", app.name, app.kind, *(f"{key}={value}" for key, value in app.options.items())]) for app in drawn.apps]
-    return [[f"lab {drawn.store}" + " podman" * has_podman, *apps], *(drawn.paragraph() for _ in range(n_paragraphs))]
+    return [[f"lab {drawn.store}" + " podman" * has_podman + " keep-schedule" * drawn.keeps_schedule, *apps], *(drawn.paragraph() for _ in range(n_paragraphs))]

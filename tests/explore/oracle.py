@@ -75,6 +75,8 @@ class History:
     def _judge_beginning(self, app, event):
         if not self.world.suits(app, event.machine):
             raise Broken("a unit runs only where its options allow", event.unit, f"began on {event.machine}")
+        if event.machine in self.world.alone and (app.is_exclusive or app.kind in ("job", "global-job", "timer")):
+            raise Broken("no job, persistent timer or Exclusive unit starts without the store", event.unit, f"began on {event.machine}")
         if app.kind in ("job", "timer") and not is_owed(self.world, app, self.judged) and app not in self.world.repeatable:
             raise Broken("a run is not repeated", event.unit, f"began on {event.machine} without a request")
 
@@ -150,6 +152,10 @@ class Scene:
     def _judge_without_store(self):
         world = self.world
         self.wrong.append("the store is away")
+        for machine, units in world.alone.items():
+            for unit in units:
+                if machine not in self.where(unit):
+                    raise Broken("a machine that boots without the store starts what it had", unit, f"does not run on {machine}")
         if world.store == Store.WELL and len(world.members) == len(world.conditions) - 1 and world.machines(Condition.LEFT):
             for app in world.apps.values():
                 for unit in app.units if app.state == "launched" and world.moves_freely(app) else ():

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The text of a story, and playing it.
 
-    lab etcd|served [podman]            the store, and the release of the machines
-    app NAME KIND [OPTION=VALUE..]      see apps.py
+    lab etcd|served [podman] [keep-schedule]   the store, the release of the machines, and whether they keep their schedules on disk
+    app NAME KIND [OPTION=VALUE..]             see apps.py
 
-    STEP [APP] [MACHINE] [&]            a function of commands.py or accidents.py, with - for _; or check, repair or resume of story.py
+    STEP [APP] [MACHINE] [&]                   a function of commands.py or accidents.py, with - for _; or check, repair or resume of story.py
 
 Each paragraph after the first begins and ends with a healthy cluster, so any can be left out. A command with & is interrupted by the next step.
 """

@@ -18,11 +18,13 @@ QUOTA_BYTES = 8 << 20
 
 
 class Story:
-    def __init__(self, root, store, release=""):
+    def __init__(self, root, store, *words):
         if store not in ("etcd", "served"):
             raise ValueError("the store is etcd or served")
-        os.environ.update(LAB_RELEASE=release, LAB_ETCD_QUOTA=str(QUOTA_BYTES))
-        options = {name: [f"metadata={metadata},memory=1000", "leave_timeout=8s"] for name, metadata in METADATA.items()}
+        self.keeps_schedule = "keep-schedule" in words
+        os.environ.update(LAB_RELEASE=next((word for word in words if word != "keep-schedule"), ""), LAB_ETCD_QUOTA=str(QUOTA_BYTES))
+        options = {name: [f"metadata={metadata},memory=1000", "leave_timeout=8s", *["keep_schedule=true"] * self.keeps_schedule]
+                   for name, metadata in METADATA.items()}
         self.cluster = harness.Cluster(root, len(MACHINES), options=options, configured=False, ttl_s=TTL_S, store=store)
         self.machines = {machine.name: machine for machine in self.cluster.machines}
         self.world = World(store == "served")

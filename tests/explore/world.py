@@ -53,6 +53,7 @@ class World:
         self.repeatable = set()  # apps whose last run may be repeated, since its end could not be recorded
         self.permits = {}  # name of an app or a machine -> Permit; until everything is well again
         self.lapsed = set()  # machines whose lease may have lapsed; likewise
+        self.alone = {}  # machine that has booted without the store -> the units that it must start; until the store is back
         self.has_moves = False  # a drain has been ordered; likewise
         self.quiet_until = 0.0  # a check lasts at least until then
 

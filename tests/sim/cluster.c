@@ -5,6 +5,7 @@
 #include "tests/sim/cluster.h"
 
 #include <check.h>
+#include <dirent.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -129,6 +130,9 @@ void sim_start(Sim *sim, size_t i) {
                                        .job_path = machine->job_path,
                                        .requests_path = machine->requests_path,
                                        .on_refused = on_refused,
+                                       .disk = machine->cluster ? &machine->disk.agent : NULL,
+                                       .boot = { machine->cluster, machine->ttl_s * US_PER_S,
+                                                 (uint64_t)SIM_MAX_AGE_S * US_PER_S },
                                        .userdata = machine };
         const EngineOptions engine_options = {
                 .machine = machine->id,
@@ -250,7 +254,32 @@ void sim_stop(Sim *sim, size_t i) {
 
 void sim_crash(Sim *sim, size_t i) {
         sim_cut(sim, i, true);
+        sim->machines[i].disk.is_off = true;
         sim_stop(sim, i);
+        sim->machines[i].disk.is_off = false;
+}
+
+void sim_keep_schedule(Sim *sim, size_t i) {
+        SimMachine *machine = &sim->machines[i];
+
+        sim_disk_init(&machine->disk, machine->loop);
+        machine->cluster = "one";
+        (void)snprintf(machine->requests_folder, sizeof(machine->requests_folder), "%s/requests%zu",
+                       sim->directory, i);
+        machine->requests_path = machine->requests_folder;
+}
+
+static void empty_run(const SimMachine *machine) {
+        DIR *folder = machine->requests_folder[0] ? opendir(machine->requests_folder) : NULL;
+
+        (void)unlink(machine->lease_path);
+        (void)unlink(machine->job_path);
+        if (!folder)
+                return;
+        for (const struct dirent *entry; (entry = readdir(folder));)
+                (void)unlinkat(dirfd(folder), entry->d_name, 0);
+        (void)closedir(folder);
+        ck_assert_int_eq(rmdir(machine->requests_folder), 0);
 }
 
 void sim_power_off(Sim *sim, size_t i) {
@@ -259,8 +288,7 @@ void sim_power_off(Sim *sim, size_t i) {
         fake_machine_reboot(sim->machines[i].fake);
         (void)snprintf(sim->machines[i].boot_id, sizeof(sim->machines[i].boot_id), "%lu",
                        strtoul(sim->machines[i].boot_id, NULL, 10) + 1);
-        (void)unlink(sim->machines[i].lease_path);
-        (void)unlink(sim->machines[i].job_path);
+        empty_run(&sim->machines[i]);
 }
 
 void sim_cut(Sim *sim, size_t i, bool is_cut) {
@@ -312,8 +340,8 @@ void sim_done(Sim *sim) {
                 (void)fake_machine_free(sim->machines[i].fake);
                 virtual_env_remove_loop(&sim->rig.env, sim->machines[i].loop);
                 (void)loop_free(sim->machines[i].loop);
-                (void)unlink(sim->machines[i].lease_path);
-                (void)unlink(sim->machines[i].job_path);
+                sim_disk_done(&sim->machines[i].disk);
+                empty_run(&sim->machines[i]);
         }
         rig_done(&sim->rig);
         ck_assert_int_eq(rmdir(sim->directory), 0);

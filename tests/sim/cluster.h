@@ -10,6 +10,7 @@
 #include "agent/member/membership.h"
 #include "engine/engine.h"
 #include "tests/fakes/host-fake.h"
+#include "tests/sim/disk.h"
 #include "tests/sim/exchange.h"
 #include "tests/sim/rig.h"
 
@@ -17,6 +18,7 @@ enum {
         SIM_MACHINES_MAX = 8,
         SIM_TTL_S = 15,
         SIM_EVICTION_PERCENT = 33, /* eviction_limit */
+        SIM_MAX_AGE_S = 7 * 86400, /* schedule_max_age */
 };
 
 typedef struct Sim Sim;
@@ -31,7 +33,11 @@ typedef struct SimMachine {
         char lease_path[128]; /* in the machine's /run, as is the next one */
         char job_path[128];
         const char *requests_path; /* borrowed; NULL = its daemons forget them */
-        Loop *loop;                /* owned; of its daemon */
+        char requests_folder[128]; /* that path, after sim_keep_schedule() */
+        SimDisk disk;
+        const char *
+                cluster; /* static; what identifies its cluster; NULL = it keeps no schedule on disk */
+        Loop *loop;      /* owned; of its daemon */
         /* the configuration: read when the daemon starts, and by sim_reload() */
         const char *metadata; /* borrowed, or NULL */
         uint64_t ttl_s;       /* agent_ttl */
@@ -68,6 +74,9 @@ void sim_init(Sim *sim, uint64_t seed, size_t n_machines, bool is_engine_disable
 
 /* Add a machine that is off; sim_start() boots it. Returns its number. */
 size_t sim_add_machine(Sim *sim);
+
+/* From the next start of its daemon on, the machine keeps its schedule on disk, and its requests in /run. */
+void sim_keep_schedule(Sim *sim, size_t i);
 
 /* Stop and free everything. */
 void sim_done(Sim *sim);

@@ -10,7 +10,7 @@ rig = static_library('rig', 'rig.c',
   include_directories: root)
 
 # Whole machines in one process. exchange.c replaces lib/http.
-sim_cluster = static_library('sim_cluster', 'cluster.c', 'exchange.c',
+sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
   dependencies: check,
   link_with: [rig, fakes, agent, engine, api],
   include_directories: root)
@@ -22,7 +22,7 @@ foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late
 endforeach
 
 # Plays stories; see `simulate --help`.
-story = static_library('story', 'mirror.c', 'story.c', 'story-calm.c', 'story-check.c', 'story-endpoints.c', 'story-hand.c', 'story-history.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c', 'story-wait-for.c',
+story = static_library('story', 'mirror.c', 'story.c', 'story-boot.c', 'story-calm.c', 'story-check.c', 'story-endpoints.c', 'story-hand.c', 'story-history.c', 'story-jobs.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c', 'story-wait-for.c',
   dependencies: check, link_with: [sim_cluster, fleetd_parts], include_directories: root)
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
 # A story takes four times as long with sanitizers.
@@ -44,6 +44,8 @@ test('sim spread stories', simulate, args: ['--seed', '2000000000000', '--seeds'
 test('sim timer stories', simulate, args: ['--seed', '9000000000000', '--seeds', '20', '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with WaitFor= and power cuts (story-wait-for.h).
 test('sim stories with WaitFor', simulate, args: ['--seed', '8000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+# Stories with the schedule on disk, and boots without the store (story-boot.h).
+test('sim stories with boots', simulate, args: ['--seed', '10000000000000', '--seeds', (20 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories with memory, drains and rebalancing (story-orders.h).
 test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds', (40 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 # Stories whose units have Port= (story-endpoints.h).

@@ -165,7 +165,8 @@ static const char *daemon_keeps(const Story *story, size_t machine) {
         const StoreStats store = store_stats(story->sim.rig.stores[daemon->client]);
         const AgentStats agent = agent_stats(daemon->agent);
         uint64_t n_rows = story_timers_count_rows(story, machine) +
-                          story_wait_for_count_rows(story, machine),
+                          story_wait_for_count_rows(story, machine) +
+                          story_jobs_count_rows(story, machine),
                  n_kept = 0;
 
         for (size_t u = 0; u < story->options.n_units; u++) {

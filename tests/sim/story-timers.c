@@ -25,7 +25,7 @@ static const char *const timers[STORY_TIMERS] = { "seldom.timer", "often.timer" 
 static const char *const services[STORY_TIMERS] = { "seldom.service", "often.service" };
 
 bool story_has_timers(const Story *story) {
-        return story->options.seed >= STORY_TIMERS_FROM;
+        return story->options.seed >= STORY_TIMERS_FROM && !story_has_boots(story);
 }
 
 static uint64_t wall_us(const Story *story) {

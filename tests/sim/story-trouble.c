@@ -35,6 +35,7 @@ void story_apply_faults(Story *story, size_t i) {
         StoreFaults faults = story->machines[i].faults;
 
         faults.is_cut |= story->no_quorum_until_us > 0;
+        story->boot.is_alone[i] &= faults.is_cut;
         story_strain_connection(story, i, &faults);
         store_memory_set_faults(story->sim.rig.stores[story->sim.machines[i].client], &faults);
 }
@@ -246,7 +247,7 @@ void story_set_full(Story *story, uint64_t for_us) {
         story->quorum_us = story->sim.rig.env.now_us;
 }
 
-static void set_quorum(Story *story, uint64_t for_us) {
+void story_set_quorum(Story *story, uint64_t for_us) {
         story_tell(story, "the store %s", for_us ? "has no leader" : "has a leader again");
         memory_store_set_quorum(story->sim.rig.memory, for_us == 0);
         story->quorum_us = story->sim.rig.env.now_us;
@@ -337,7 +338,7 @@ void story_trouble_comes(Story *story) {
         if (story_draw(story, 2) == 0)
                 for_us /= 20;
         if (what == 0 && !story->no_quorum_until_us)
-                set_quorum(story, for_us);
+                story_set_quorum(story, for_us);
         else if (what == 7 && !story->is_full_until_us)
                 story_set_full(story, for_us);
         else if (what == 8)
@@ -358,11 +359,12 @@ void story_end_trouble(Story *story, bool is_all) {
                 story->mass_until_us = 0;
         }
         if (story->no_quorum_until_us && (is_all || story->no_quorum_until_us <= now_us))
-                set_quorum(story, 0);
+                story_set_quorum(story, 0);
         if (story->is_full_until_us && (is_all || story->is_full_until_us <= now_us))
                 story_set_full(story, 0);
         for (size_t i = 0; i < story->options.n_machines; i++) {
                 const StoryMachine *machine = &story->machines[i];
+                const bool boots = machine->fault == STORY_OFF && machine->until_us <= now_us;
 
                 if (machine->fault == STORY_OUSTED)
                         continue;
@@ -370,5 +372,7 @@ void story_end_trouble(Story *story, bool is_all) {
                         story_end_fault(story, i);
                 else if (machine->fault == STORY_LEAVES)
                         go_on_leaving(story, i);
+                if (boots && !is_all && story_has_boots(story))
+                        story_boot_follows(story, i);
         }
 }

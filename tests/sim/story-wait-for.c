@@ -22,7 +22,8 @@ static const char *const names[PARTS] = { "db.service", "migrate.service", "web@
                                           "web@2.service", "balancer.service" };
 
 bool story_has_wait_for(const Story *story) {
-        return story->options.seed >= STORY_WAIT_FOR_FROM && !story_has_timers(story);
+        return story->options.seed >= STORY_WAIT_FOR_FROM &&
+               story->options.seed < STORY_TIMERS_FROM;
 }
 
 static void check_start(Story *story, Part part, unsigned version) {

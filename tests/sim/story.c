@@ -146,6 +146,8 @@ static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *
                 story_check_former(story, &key, kv);
         if (story_has_timers(story) && !is_deletion)
                 story_timers_check_commit(story, kv);
+        if (story_has_boots(story) && !is_deletion)
+                story_jobs_note_commit(story, kv);
         if (story_has_endpoints(story))
                 story_note_endpoint(story, kv, is_deletion);
         if (story->operations.is_on)
@@ -180,7 +182,9 @@ void story_observe(Story *story, size_t i) {
 /* The course */
 
 static void begin_class(Story *story) {
-        if (story_has_timers(story))
+        if (story_has_boots(story))
+                story_boot_begin(story);
+        else if (story_has_timers(story))
                 story_timers_begin(story);
         else if (story_has_wait_for(story))
                 story_wait_for_begin(story);
@@ -262,6 +266,8 @@ static void play_trouble(Story *story, uint64_t n_steps) {
                         story_orders_come(story);
                 if (story_has_wait_for(story))
                         story_wait_for_comes(story);
+                if (story_has_boots(story))
+                        story_boot_comes(story);
                 story_look(story);
         }
 }
@@ -450,7 +456,9 @@ bool story_play(Story *story, const StoryOptions *options) {
                 play_calm(story);
         if (!story->is_violated && has_changes(options->seed))
                 play_changes(story);
-        if (story_has_timers(story))
+        if (story_has_boots(story))
+                story_boot_in_calm(story);
+        else if (story_has_timers(story))
                 story_timers_in_calm(story);
         else if (story_has_wait_for(story))
                 story_wait_for_in_calm(story);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "tests/sim/mirror.h"
+#include "tests/sim/story-boot.h"
 #include "tests/sim/story-changes.h"
 #include "tests/sim/story-endpoints.h"
 #include "tests/sim/story-life.h"
@@ -119,6 +120,7 @@ struct Story {
         StoryMachine machines[SIM_MACHINES_MAX];
         StoryTimer timers[STORY_TIMERS];
         StoryApp app;
+        StoryBoot boot;
         StoryRequest requests[STORY_REQUESTS_MAX];
         StoryWait waits[STORY_WAITS_MAX];
         unsigned char owner[MIRROR_CLIENTS_MAX]; /* number of the client's machine, plus one */
@@ -179,6 +181,9 @@ void story_disturb_leader(Story *story);
 void story_end_trouble(Story *story, bool is_all);
 void story_begin_fault(Story *story, size_t i, StoryFault fault, uint64_t for_us);
 void story_end_fault(Story *story, size_t i);
+
+/* Take the store's leader away for this long, or with 0 give it back. */
+void story_set_quorum(Story *story, uint64_t for_us);
 
 /* Watch the units of machine `i`, and attribute the writes of its store client to it. */
 void story_observe(Story *story, size_t i);
