@@ -50,6 +50,12 @@ ApiObstacle daemon_obstacle(void *userdata) {
                                       "fleet' on every machine, "
                                       "which stops the units that etcd does not know. If this is "
                                       "the wrong etcd, bring the right one back" };
+        case PHASE_REPLACED:
+                return (ApiObstacle){
+                        "its store has a lower epoch than this machine knows: a restore has "
+                        "replaced it",
+                        "run 'fleetd follow ADDRESS' here, with the address of the restored store"
+                };
         case PHASE_ID_CONFLICT:
                 (void)snprintf(daemon->why_out, sizeof(daemon->why_out),
                                "another machine with its ID is in the cluster: %s",

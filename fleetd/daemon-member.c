@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "agent/health/unstarted.h"
+#include "agent/restore/found.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
 #include "lib/host/health.h"
@@ -80,6 +81,7 @@ static void on_renewed(uint64_t until_us, uint64_t ttl_us, void *userdata) {
                 return;
         agent_set_valid_until(daemon->agent, until_us, ttl_us);
         check_health(daemon);
+        daemon_check_succession(daemon);
 }
 
 static void on_closed(bool is_closed, void *userdata) {
@@ -115,6 +117,7 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .metadata = daemon->config->metadata,
                 .facts = daemon->identity->facts,
                 .refused = *agent_refused(daemon->agent),
+                .found = *agent_found(daemon->agent),
                 .unhealthy = host_health_to_string(host_health(daemon->host)),
                 .is_leaving = daemon->leave >= LEAVE_HANDS_OVER,
                 .has_store = daemon->sqlite,
@@ -128,6 +131,7 @@ static int join(Daemon *daemon) {
                                               .on_down = on_down,
                                               .on_kept = on_renewed,
                                               .on_closed = on_closed,
+                                              .on_restored = daemon_on_restored,
                                               .userdata = daemon };
         MembershipOptions options = {
                 .machine = daemon->identity->machine,

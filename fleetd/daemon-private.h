@@ -31,6 +31,7 @@
 typedef struct Backups Backups;
 typedef struct Daemon Daemon;
 typedef struct KeyWatch KeyWatch;
+typedef struct Succession Succession;
 
 enum {
         HTTPS_CONNECTIONS_MAX = 128,  /* at api_listen */
@@ -56,6 +57,7 @@ typedef enum DaemonPhase {
         PHASE_LEADER,
         PHASE_CUT_OFF,
         PHASE_SET_BACK,
+        PHASE_REPLACED,
         PHASE_ID_CONFLICT,
         PHASE_CLOSED,
         PHASE_FULL,
@@ -106,6 +108,8 @@ struct Daemon {
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
         struct StoreSearch *search; /* NULL unless another machine's built-in store is away */
         Backups *backups; /* NULL unless this machine makes automatic backups, or has some */
+        Succession
+                *succession; /* NULL unless this machine runs the store, and has the authorities */
         StoreListener connection;
         void *signals[5];
         Notify notify;
@@ -244,6 +248,21 @@ void daemon_report_backups(const Daemon *daemon, ReportRecord *report);
 
 /* Delete the copies on a machine that has left. It blocks: only after the loop has ended. */
 void daemon_delete_backups(const Daemon *daemon);
+
+/* Put the file that `fleetd restore` has left in place of the built-in store's, if there is one. Returns 0
+ * or a negative errno; logs errors. */
+int daemon_take_restored_store(const State *state);
+
+/* On a machine that has joined by token, believe only stores of its epoch or a higher one. Returns 0 or
+ * -ENOMEM. */
+int daemon_start_epoch(Daemon *daemon);
+
+/* Ask whether this machine's store was restored elsewhere, if that is due. Cheap. Stop asking. */
+void daemon_check_succession(Daemon *daemon);
+void daemon_stop_succession(Daemon *daemon);
+
+/* MembershipListener.on_restored: end, so that the next run follows. */
+void daemon_on_restored(void *userdata);
 
 /* Serve metrics_listen, if it is set and not served yet; logs a failure. Stop serving it. */
 void daemon_start_monitor(Daemon *daemon);

@@ -56,6 +56,9 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                                      "To continue with etcd as it is, restart fleet on every "
                                      "machine",
                                      NULL },
+                [PHASE_REPLACED] = { "Not in the cluster: a restore has replaced this store; units "
+                                     "run, the API answers 503. Run 'fleetd follow' here",
+                                     NULL },
                 [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's "
                                         "ID. See "
                                         "fleetctl doctor",
@@ -85,7 +88,9 @@ DaemonPhase daemon_phase(const Daemon *daemon) {
         if (!store_is_connected(daemon->store))
                 return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
         if (daemon->membership && membership_is_set_back(daemon->membership))
-                return PHASE_SET_BACK;
+                return registry_store_epoch(daemon->registry) < registry_epoch(daemon->registry)
+                               ? PHASE_REPLACED
+                               : PHASE_SET_BACK;
         if (daemon->membership && membership_why_closed(daemon->membership))
                 return PHASE_CLOSED;
         if (daemon->membership && membership_id_conflict(daemon->membership))

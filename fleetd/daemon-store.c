@@ -195,7 +195,8 @@ static int make_builtin(Daemon *daemon, const State *state, const StoreChoice *c
         daemon->store_name = "the built-in store";
         log_line(LOG_NOTICE, "Store: built-in, %s (%s)", state->store_path, choice->why);
         cpu_slice_shorten();
-        r = builtin_new(&daemon->sqlite, daemon->loop, &options);
+        r = daemon_take_restored_store(state);
+        r = r ?: builtin_new(&daemon->sqlite, daemon->loop, &options);
         if (r == 0)
                 r = builtin_client_new(&daemon->store, daemon->sqlite);
         if (r == 0 && daemon->config->store_listen.n_items > 0)

@@ -125,6 +125,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_address(daemon);
         daemon_stop_monitor(daemon);
         daemon_stop_keys(daemon);
+        daemon_stop_succession(daemon);
         daemon_stop_backups(daemon);
         daemon_stop_search(daemon);
         daemon->answers = answers_free(daemon->answers);
@@ -340,7 +341,7 @@ static int daemon_start(Daemon *daemon) {
         r = engine_new(&daemon->engine, daemon->registry, &engine_options);
         if (r < 0)
                 return r;
-        r = daemon_start_keys(daemon);
+        r = daemon_start_epoch(daemon) ?: daemon_start_keys(daemon);
         if (r < 0)
                 return r;
         r = make_api(daemon);

@@ -34,6 +34,8 @@ static void print_usage(FILE *file, const char *program) {
                       "       fleetd init [OPTION..]\n"
                       "       fleetd join [OPTION..] ADDRESS TOKEN\n"
                       "       fleetd backup\n"
+                      "       fleetd restore [OPTION..] [FILE]\n"
+                      "       fleetd follow [OPTION..] ADDRESS\n"
                       "       fleetd replace-authorities [--finish [--force]]\n"
                       "       fleetd secrets-key SUBCOMMAND\n"
                       "\n"
@@ -170,7 +172,8 @@ int main(int argc, char **argv) {
         Diag diag = { 0 };
 
         if (argc > 1 && (streq(argv[1], "init") || streq(argv[1], "backup") ||
-                         streq(argv[1], "join") || streq(argv[1], "replace-authorities")))
+                         streq(argv[1], "join") || streq(argv[1], "restore") ||
+                         streq(argv[1], "follow") || streq(argv[1], "replace-authorities")))
                 return run_setup(argv);
         if (argc > 1 && streq(argv[1], "secrets-key"))
                 return secrets_key_main(argc - 1, argv + 1);

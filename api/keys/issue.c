@@ -73,6 +73,10 @@ static void on_all_keys(ApiCall *call, const RegistryPage *page) {
                 write_key(call, 0);
 }
 
+static bool is_unnamed(const Record *stored) {
+        return streq(stored->public_key.name, KEY_NAME_UNKNOWN);
+}
+
 /* Why the key gets no certificate, or NULL. `stored` may be NULL. */
 static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         const KnownKey *known = key_table_find(issue->call.api->options.keys,
@@ -87,7 +91,7 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         if (stored && stored->is_bad)
                 return "the cluster's record of this key is damaged: see 'fleetctl doctor'";
         if (stored && (stored->public_key.kind != issue->key.kind ||
-                       !streq(stored->public_key.name, issue->key.name)))
+                       !(streq(stored->public_key.name, issue->key.name) || is_unnamed(stored))))
                 return "this key belongs to another person or machine: make a new one";
         if (!stored && is_person && (!issue->request.token || issue->is_repeated))
                 return "the cluster has no record of this key: ask an admin for a new invitation";
@@ -106,7 +110,10 @@ static void on_key(ApiCall *call, const RegistryPage *page) {
                 api_call_read(call, &all_keys, on_all_keys);
         else if (issue->key.kind == HOLDER_PERSON && issue->request.token && !issue->is_repeated)
                 write_key(call, stored->mod_revision); /* a new invitation gives its role */
-        else
+        else if (is_unnamed(stored)) {
+                issue_of(call)->key.role = stored->public_key.role;
+                write_key(call, stored->mod_revision);
+        } else
                 reply_key(call, &stored->public_key);
 }
 

@@ -9,5 +9,8 @@
 int command_init(int argc, char **argv, Diag *diag);
 int command_join(int argc, char **argv, Diag *diag);
 
+/* `fleetd follow`, likewise. */
+int command_follow(int argc, char **argv, Diag *diag);
+
 /* secure: fleet-secure.service. Waits until all members have joined, and closes the open store. */
 int command_secure(int argc, char **argv, Diag *diag);

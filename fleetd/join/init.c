@@ -358,7 +358,7 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
                 setup_report(setup, "created the key for secrets, %s", keyring);
         if (setup_credentials(setup, init->pin, &init->certificate) == CREDENTIALS_VALID &&
             init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW && !has_new_settings &&
-            certificate_names(init->address))
+            !setup->must_certify && certificate_names(init->address))
                 return 0;
         r = authority_certify_self(setup->identity.machine, init->address, &init->certificate,
                                    diag);
@@ -540,20 +540,34 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         return r ?: write_settings(setup, init, diag);
 }
 
-static int run(Setup *setup, Diag *diag) {
-        Init init = { 0 };
-        int r = prepare(setup, &init, diag);
+static int set_up(Setup *setup, Init *init, Diag *diag) {
+        int r = prepare(setup, init, diag);
 
         if (r == 0)
-                r = is_replicated(&init) ? start_replicated(setup, &init, diag)
-                                         : start(setup, &init, diag);
+                r = is_replicated(init) ? start_replicated(setup, init, diag)
+                                        : start(setup, init, diag);
         if (r == 0)
-                r = record_key(setup, &init, diag);
+                r = record_key(setup, init, diag);
         if (r == 0)
                 r = service_enable(setup, "fleet-authority.socket", diag);
         if (r == 0)
                 r = secure_continue(setup, diag);
-        return r < 0 ? r : conclude(setup, &init, diag);
+        return r;
+}
+
+static int run(Setup *setup, Diag *diag) {
+        Init init = { 0 };
+
+        return set_up(setup, &init, diag) ?: conclude(setup, &init, diag);
+}
+
+int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
+                  Diag *diag) {
+        Init init = { 0 };
+        int r = set_up(setup, &init, diag);
+
+        memcpy(ret_address, init.address, ADDRESS_BYTES);
+        return r < 0 || !ret_token ? r : create_token(setup, &init, false, ret_token, diag);
 }
 
 int command_init(int argc, char **argv, Diag *diag) {

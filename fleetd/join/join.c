@@ -3,6 +3,7 @@
 /* fleetd join: exchanges a token for a certificate, and makes this machine a member. A machine whose certificate is
  * valid does not use the token, so the command can be repeated after that has expired. */
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -187,7 +188,7 @@ static const char *own_address(const Setup *setup) {
         return *setup->options.address ? setup->options.address : setup->config.public_ip;
 }
 
-/* Completes the request. A token waits for an authority that is not up yet. */
+/* Completes the request. A token, and `fleetd follow`, wait for an authority that is not up yet. */
 static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
         int r = strlist_add(&authorities, setup->options.authority);
@@ -203,7 +204,7 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         request.attempt_us = setup->options.timeout_us < 20 * US_PER_S ? setup->options.timeout_us
                                                                        : 0;
         r = pki_request(&request, &join->grant, diag);
-        if (r != -EAGAIN || !request.token)
+        if (r != -EAGAIN || (!request.token && (setup->options.token || setup->options.token_file)))
                 return r;
 
         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
@@ -348,7 +349,7 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
 }
 
 /* They may still be needed for the members that stay behind. */
-static int retire_authorities(Setup *setup, Diag *diag) {
+int join_retire_authorities(Setup *setup, Diag *diag) {
         _cleanup_(freep) char *from = text_format("%s/authority", machine_directory()),
                               *to = text_format("%s/authority.%llu", machine_directory(),
                                                 (unsigned long long)machine_now_s());
@@ -385,7 +386,7 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         if (r == 0 && !keeps_member(setup, join))
                 r = etcd_retire(setup, diag);
         if (r == 0 && !keeps_member(setup, join) && authority_is_here())
-                r = retire_authorities(setup, diag);
+                r = join_retire_authorities(setup, diag);
         if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
                 r = setup_remove_file(CLUSTER_FILE, diag);
         if (r == 0)
@@ -536,6 +537,16 @@ static int prepare_store(Join *join, Diag *diag) {
         return r;
 }
 
+/* Otherwise its store may have been restored at that address. */
+static bool is_own_authority(const Join *join) {
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        _cleanup_(freep) char *text = NULL;
+
+        return authority_is_here() &&
+               pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, NULL) == 0 &&
+               pki_certificate_hosts(text, &hosts) == 0 && strlist_has(&hosts, join->host);
+}
+
 static int run(Setup *setup, Diag *diag) {
         _cleanup_(join_done) Join join = { 0 };
         uint16_t port;
@@ -550,7 +561,8 @@ static int run(Setup *setup, Diag *diag) {
         r = setup->options.wants_store ? prepare_store(&join, diag) : 0;
         if (r < 0)
                 return r;
-        if (authority_is_here() && join.credentials >= CREDENTIALS_UNUSABLE && !join.has_member) {
+        if (authority_is_here() && join.credentials >= CREDENTIALS_UNUSABLE && !join.has_member &&
+            (!setup->options.is_forced || is_own_authority(&join))) {
                 if (join.credentials != CREDENTIALS_VALID || *setup->options.address ||
                     setup->options.metadata)
                         return diag_set(
@@ -577,4 +589,107 @@ static int run(Setup *setup, Diag *diag) {
 int command_join(int argc, char **argv, Diag *diag) {
         (void)diag;
         return setup_main(argc, argv, run);
+}
+
+/* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
+
+static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
+        const char *epoch;
+        int r = pki_file_read(machine_directory(), MACHINE_KEY, &join->key, diag);
+
+        r = r ?: pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, diag);
+        r = r ?: pki_file_read(machine_directory(), MACHINES_CA, &machines_ca, diag);
+        r = r
+                    ?: ask(setup, join,
+                           (PkiRequest){ .certificate = certificate, .machines_ca = machines_ca },
+                           diag);
+        if (r == -EKEYREJECTED || r == -ENOKEY)
+                return diag_wrap(diag, r,
+                                 "this machine needs 'fleetd join --force', with a token from "
+                                 "'fleetctl create-token' there");
+        r = r ?: check_members(setup, join, diag);
+        if (r < 0)
+                return r;
+
+        epoch = pki_message_get(&join->grant.reply, "epoch");
+        join->cluster.epoch = epoch ? strtoull(epoch, NULL, 10) : 0;
+        if (join->cluster.epoch == 0 || !join->grant.settings)
+                return diag_set(diag, -EALREADY,
+                                "the store at %s has never been restored: give the address that "
+                                "'fleetd restore' has printed",
+                                join->host);
+        join->settings.text = strdup(join->grant.settings);
+        if (!join->settings.text)
+                return -ENOMEM;
+        edit_set(&join->settings, "host", join->grant.host);
+        edit_set(&join->settings, "pin", join->token.pin);
+        join->has_new_settings = true;
+        return 0;
+}
+
+/* The epoch on disk is raised last: until then, a further run does it all again. */
+static int follow_switch(Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(freep) char *json = NULL;
+        int r = cluster_record_encode(&join->cluster, &json);
+
+        r = r ?: edit_config(setup, join, diag);
+        r = r ?: install(setup, join, diag);
+        r = r ?: configure_write(setup, diag);
+        r = r
+                    ?: pki_file_write(machine_directory(), JOIN_SETTINGS, join->settings.text, 0600,
+                                      diag);
+        r = r ?: pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
+        return r ?: setup_remove_file(JOIN_NEW_SETTINGS, diag);
+}
+
+static int follow_store(Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        int r = follow_ask(setup, join, diag);
+
+        if (r < 0)
+                return r;
+        (void)cluster_record_load(machine_directory(), &known, NULL);
+        if (join->cluster.epoch < known.epoch)
+                return diag_set(diag, -EALREADY,
+                                "the store at %s has the epoch %" PRIu64 ", and this machine has "
+                                "followed a later restore, with the epoch %" PRIu64
+                                ": run 'fleetd follow' there instead",
+                                join->host, join->cluster.epoch, known.epoch);
+        /* A former member's fleetd may have found the restored store by itself. */
+        return join->cluster.epoch > known.epoch || setup_has_file(JOIN_NEW_SETTINGS) ||
+                               (authority_is_here() &&
+                                !cluster_record_member(&join->cluster, setup->identity.machine))
+                       ? follow_switch(setup, join, diag)
+                       : 0;
+}
+
+static int run_follow(Setup *setup, Diag *diag) {
+        _cleanup_(join_done) Join join = { 0 };
+        _cleanup_(freep) char *pin = NULL;
+        uint16_t port;
+        int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
+
+        if (r < 0)
+                return r;
+        if (pki_file_read(machine_directory(), MACHINE_PIN, &pin, NULL) == 0)
+                (void)snprintf(join.token.pin, sizeof(join.token.pin), "%s", pin);
+        join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
+        if (join.credentials != CREDENTIALS_VALID)
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine has no valid certificate: run 'fleetctl create-token' "
+                        "there, and here the 'fleetd join' command that it prints, with "
+                        "--force");
+        r = is_own_authority(&join) ? 0 : follow_store(setup, &join, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        if (r == 0)
+                (void)printf("%s machine is a member of the cluster.\n",
+                             setup->has_changed ? "This" : "Unchanged: this");
+        return r;
+}
+
+int command_follow(int argc, char **argv, Diag *diag) {
+        (void)diag;
+        return setup_main(argc, argv, run_follow);
 }

@@ -25,6 +25,7 @@ typedef enum Flag {
         FLAG_NO_TOKEN,
         FLAG_WAIT,
         FLAG_CLOSE,
+        FLAG_SECRETS_KEY,
         FLAG_TIMEOUT,
         FLAG_FORCE,
         FLAG_HELP,
@@ -32,7 +33,7 @@ typedef enum Flag {
 
 static const struct {
         Flag flag;
-        const char *command; /* NULL = both */
+        const char *command; /* one or more; NULL = all */
         const char *name, *value, *help;
 } flags[] = {
         { FLAG_ADDRESS, NULL, "--address", "IP", "the address by which others reach this machine" },
@@ -41,7 +42,11 @@ static const struct {
         { FLAG_STORE, "init", "--replicated", NULL,
           "run etcd as the store, and move the records there" },
         { FLAG_STORE, "join", "--store", NULL, "also become a member of the replicated store" },
-        { FLAG_NAME, "init", "--name", "HOST",
+        { FLAG_STORE, "restore", "--replicated", NULL,
+          "run etcd as the store, in place of the built-in one" },
+        { FLAG_SECRETS_KEY, "restore", "--secrets-key", "FILE",
+          "a copy of the cluster's secrets.key, on a fresh machine" },
+        { FLAG_NAME, "init restore", "--name", "HOST",
           "a further name for its certificate; may be repeated" },
         { FLAG_LIFETIME, "init", "--certificate-lifetime", "TIME",
           "of new certificates, 2m to 87600h; at first a year" },
@@ -56,24 +61,39 @@ static const struct {
         { FLAG_CLOSE, "init", "--close", NULL,
           "secure it now, without the members that are missing" },
         { FLAG_TIMEOUT, NULL, "--timeout", "TIME", "the limit of each wait (2m)" },
-        { FLAG_FORCE, NULL, "--force", NULL, "do what is otherwise refused with exit status 3" },
+        { FLAG_FORCE, "init join restore", "--force", NULL,
+          "do what is otherwise refused with exit status 3" },
         { FLAG_HELP, NULL, "--help", NULL, "print this" },
 };
 
 static bool belongs_to(size_t i, const char *command) {
-        return !flags[i].command || streq(flags[i].command, command);
+        return !flags[i].command || strstr(flags[i].command, command);
 }
 
 void setup_options_help(const char *command) {
-        (void)puts(streq(command, "init")
-                           ? "Usage: fleetd init [OPTION..]\n\n"
-                             "Make this machine the first of a cluster, or secure the cluster "
-                             "whose store it has,\n"
-                             "and print the command that adds a machine.\n"
-                           : "Usage: fleetd join [OPTION..] ADDRESS TOKEN\n"
-                             "       fleetd join [OPTION..] ADDRESS --token-file FILE\n\n"
-                             "Make this machine a member of the cluster that 'fleetd init' has set "
-                             "up at ADDRESS.\n");
+        if (streq(command, "restore"))
+                (void)puts("Usage: fleetd restore [OPTION..] [FILE]\n\n"
+                           "Make this machine run the cluster's store, with the records of a "
+                           "backup, and print\n"
+                           "the command with which the other machines follow. Without FILE, take "
+                           "the newest\n"
+                           "automatic backup on this machine.\n");
+        else if (streq(command, "follow"))
+                (void)puts("Usage: fleetd follow [OPTION..] ADDRESS\n\n"
+                           "Make this machine use the store that 'fleetd restore' has set up at "
+                           "ADDRESS.\n");
+        else
+                (void)puts(
+                        streq(command, "init")
+                                ? "Usage: fleetd init [OPTION..]\n\n"
+                                  "Make this machine the first of a cluster, or secure the cluster "
+                                  "whose store it has,\n"
+                                  "and print the command that adds a machine.\n"
+                                : "Usage: fleetd join [OPTION..] ADDRESS TOKEN\n"
+                                  "       fleetd join [OPTION..] ADDRESS --token-file FILE\n\n"
+                                  "Make this machine a member of the cluster that 'fleetd init' "
+                                  "has set "
+                                  "up at ADDRESS.\n");
         for (size_t i = 0; i < ELEMENTSOF(flags); i++)
                 if (belongs_to(i, command))
                         (void)printf("  %s %-*s %s\n", flags[i].name,
@@ -142,6 +162,9 @@ static int apply(SetupOptions *options, Flag flag, const char *value, Diag *diag
         case FLAG_TOKEN_FILE:
                 options->token_file = value;
                 return *value ? 0 : diag_set(diag, -EINVAL, "name a file");
+        case FLAG_SECRETS_KEY:
+                options->secrets_key = value;
+                break;
         case FLAG_NO_TOKEN:
                 options->wants_no_token = true;
                 break;
@@ -187,9 +210,16 @@ static int parse_flag(SetupOptions *options, const char *command, const char *wo
         return diag_set(diag, -EINVAL, "there is no option %.*s", (int)(n < 24 ? n : 24), word);
 }
 
-static int check(const SetupOptions *options, bool is_init, Diag *diag) {
-        if (options->wants_help)
+static int check(const SetupOptions *options, const char *command, Diag *diag) {
+        const bool is_init = streq(command, "init");
+
+        if (options->wants_help || streq(command, "restore"))
                 return 0;
+        if (streq(command, "follow"))
+                return options->authority
+                               ? 0
+                               : diag_set(diag, -EINVAL,
+                                          "give the address that 'fleetd restore' has printed");
         if (is_init && options->token_file && options->wants_no_token)
                 return diag_set(diag, -EINVAL, "give either --token-file or --no-token");
         if (is_init && options->token_file && streq(options->token_file, "-"))
@@ -204,7 +234,7 @@ static int check(const SetupOptions *options, bool is_init, Diag *diag) {
 }
 
 int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag) {
-        const bool is_init = streq(argv[0], "init");
+        const bool is_restore = streq(argv[0], "restore");
 
         *ret_options = (SetupOptions){ .timeout_us = (uint64_t)TIMEOUT_DEFAULT_S * US_PER_S,
                                        .token_ttl_s = TOKEN_TTL_DEFAULT_S };
@@ -215,8 +245,11 @@ int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *
                         r = parse_flag(ret_options, argv[0],
                                        streq(argv[i], "-h") ? "--help" : argv[i],
                                        i + 1 < argc ? argv[i + 1] : NULL, diag);
-                else if (is_init || ret_options->token)
+                else if (streq(argv[0], "init") || ret_options->token || ret_options->backup ||
+                         (streq(argv[0], "follow") && ret_options->authority))
                         r = diag_set(diag, -EINVAL, "there are too many arguments");
+                else if (is_restore)
+                        ret_options->backup = argv[i];
                 else if (ret_options->authority)
                         ret_options->token = argv[i];
                 else
@@ -225,7 +258,7 @@ int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *
                         return r;
                 i += r;
         }
-        return check(ret_options, is_init, diag);
+        return check(ret_options, argv[0], diag);
 }
 
 void setup_options_done(SetupOptions *options) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The command lines of `fleetd init` and `fleetd join`. */
+/* The command lines of `fleetd init`, `join`, `restore` and `follow`. */
 
 #include <stdint.h>
 
@@ -27,17 +27,21 @@ typedef struct SetupOptions {
         bool wants_wait;
         bool wants_close;
 
-        /* join */
+        /* restore; also `names` */
+        const char *backup;
+        const char *secrets_key;
+
+        /* join, follow */
         const char *authority;
         const char *token;
 } SetupOptions;
 
-/* Parse them; argv[0] is "init" or "join". Call setup_options_done() in any case. Returns 0, -ENOMEM, or -EINVAL
+/* Parse them; argv[0] is one of these words. Call setup_options_done() in any case. Returns 0, -ENOMEM, or -EINVAL
  * with a message that quotes no token. */
 int setup_options_parse(int argc, char **argv, SetupOptions *ret_options, Diag *diag);
 
 /* Free the members. */
 void setup_options_done(SetupOptions *options);
 
-/* Print the help for "init" or "join". */
+/* Print the help for one of them. */
 void setup_options_help(const char *command);

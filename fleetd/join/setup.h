@@ -28,6 +28,7 @@ typedef struct Setup {
         Edit edit;     /* its text, with the changes that are yet to be written */
         int lock_fd;
         bool has_changed;
+        bool must_certify; /* its certificate may be that of a member, which lacks the names of a store */
 } Setup;
 
 /* Parse the command line, call `run` with the lock held, and report its error. Returns the exit status. */
@@ -59,6 +60,14 @@ typedef enum Credentials {
 
 /* Judge it for the authority with this pin. `ret_certificate` is set if it is expired or valid. */
 Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificate *ret_certificate);
+
+/* For `fleetd restore`: do what `fleetd init` does, and print nothing but the changes. `ret_token` has
+ * PKI_TOKEN_BYTES, or is NULL for no token. */
+int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
+                  Diag *diag);
+
+/* Stop this machine's authority, and rename its folder. */
+int join_retire_authorities(Setup *setup, Diag *diag);
 
 /* ---- the configuration (configure.c) */
 

@@ -9,21 +9,19 @@
 #include "fleetd/join/command.h"
 #include "fleetd/members/command.h"
 #include "fleetd/pki/command.h"
+#include "fleetd/restore/command.h"
 #include "lib/base/macro.h"
 
 static const struct {
         const char *name;
         int (*run)(int argc, char **argv, Diag *diag);
 } commands[] = {
-        { "backup", command_backup },
-        { "backups", command_backups },
-        { "init", command_init },
-        { "join", command_join },
-        { "locate", command_locate },
-        { "secure", command_secure },
-        { "members", command_members },
-        { "renew", command_renew },
-        { "replace-authorities", command_replace },
+        { "backup", command_backup }, { "backups", command_backups },
+        { "init", command_init },     { "join", command_join },
+        { "locate", command_locate }, { "restore", command_restore },
+        { "follow", command_follow }, { "succession", command_succession },
+        { "secure", command_secure }, { "members", command_members },
+        { "renew", command_renew },   { "replace-authorities", command_replace },
         { "serve", command_serve },
 };
 

@@ -15,6 +15,6 @@ pki_parts = static_library('pki-parts',
   link_with: [pki, model, base], include_directories: root)
 fleet_pki = executable('fleet-pki', 'main.c',
   include_directories: root,
-  link_with: [join_parts, members_parts, backup_parts, pki_parts, fleetd_parts, pki, model, unit, base],
+  link_with: [restore_parts, join_parts, members_parts, backup_parts, pki_parts, fleetd_parts, pki, model, unit, base],
   install: true,
   install_dir: guard_dir)

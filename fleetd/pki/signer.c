@@ -154,6 +154,15 @@ static int add_file(PkiMessage *reply, const char *field, const char *name, Diag
         return r == -ENOENT ? 0 : r;
 }
 
+static void add_epoch(PkiMessage *reply) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        char text[24];
+
+        (void)cluster_record_load(machine_directory(), &cluster, NULL);
+        (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)cluster.epoch);
+        pki_message_add(reply, "epoch", text);
+}
+
 static int grant(const Authority *authority, const Applicant *applicant, const KeyEntry *entry,
                  const char *peer, PkiMessage *reply, Diag *diag) {
         const PkiSubject subject = {
@@ -178,9 +187,8 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
         }
 
         pki_message_add(reply, "people-ca", authority->certificates[PKI_PERSON]);
-        if (!applicant->has_token)
-                return 0;
-        r = add_file(reply, "keyring", MACHINE_KEYRING, diag);
+        add_epoch(reply);
+        r = applicant->has_token ? add_file(reply, "keyring", MACHINE_KEYRING, diag) : 0;
         return r < 0 ? r : add_file(reply, "settings", AUTHORITY_JOIN_CONF, diag);
 }
 
@@ -259,8 +267,14 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         char address[ADDRESS_BYTES];
         unsigned n_dropped;
         Diag diag = { 0 };
-        int r = decide(signer, request, peer, from, reply, &diag);
+        int r;
 
+        /* For anybody: the machine of a former store may have been removed. */
+        if (streq_optional(pki_message_get(request, "kind"), "epoch")) {
+                add_epoch(reply);
+                return;
+        }
+        r = decide(signer, request, peer, from, reply, &diag);
         if (r == 0)
                 return;
         if (r == -ENOMEM)

@@ -5,8 +5,12 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <unistd.h>
 
+#include "fleetd/restore/session.h"
+#include "fleetd/setup/state.h"
 #include "fleetd/store-tool/file.h"
+#include "lib/base/text.h"
 #include "lib/builtin/maintenance.h"
 
 /* ---- a copy */
@@ -77,6 +81,40 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                      "them.\n");
 }
 
+static int put_cluster(const char *path, const ClusterRecord *cluster, Diag *diag) {
+        _cleanup_(session_done) Session session = { 0 };
+        _cleanup_(strlist_done) StrList notices = { 0 };
+        _cleanup_(config_done) Config config = { 0 };
+        int r = config_load(&config, NULL, environ, &notices, diag);
+
+        r = r ?: session_open(&session, &config, path, config.etcd_key_prefix, diag);
+        return r
+                       ?: session_write(&session,
+                                        &(Record){ { RECORD_CLUSTER }, .cluster = *cluster }, diag);
+}
+
+/* The machines would refuse a copy from before `fleetd restore`, so it gets their epoch. */
+static int restore_file(const char *path, const char *from, bool waits,
+                        SqliteRestored *ret_restored, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(state_done) State state = { 0 };
+        _cleanup_(freep) char *copy = text_format("%s.preparing", path);
+        SqliteSummary summary;
+        int r = copy ? state_init(&state, getenv("STATE_DIRECTORY")) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        if (!streq(path, state.store_path) ||
+            cluster_record_load(state.directory, &cluster, NULL) < 0 || cluster.epoch == 0)
+                return builtin_file_restore(NULL, path, from, waits, ret_restored, diag);
+
+        r = builtin_file_backup(NULL, from, copy, true, &summary, diag);
+        r = r ?: put_cluster(copy, &cluster, diag);
+        r = r ?: builtin_file_restore(NULL, path, copy, waits, ret_restored, diag);
+        (void)unlink(copy);
+        return r;
+}
+
 static int run_restore(int argc, char **argv) {
         _cleanup_(sqlite_restored_done) SqliteRestored restored = { 0 };
         _cleanup_(freep) char *path = NULL;
@@ -88,7 +126,7 @@ static int run_restore(int argc, char **argv) {
         r = store_file_parse(&store_subcommand_restore, argc, argv, &arguments, &from, 1, &path,
                              &diag);
         if (r == 0)
-                r = builtin_file_restore(NULL, path, from, arguments.waits, &restored, &diag);
+                r = restore_file(path, from, arguments.waits, &restored, &diag);
         if (r < 0) {
                 (void)store_command_fail(&store_subcommand_restore, &diag);
                 if (r == -EBUSY)

@@ -269,7 +269,8 @@ void registry_check_epoch(Registry *registry, uint64_t known) {
 
         history->epoch = history->store_epoch = known;
         history->epoch_state = EPOCH_GIVEN;
-        restore_detect_on_connection(registry, store_is_connected(registry->store));
+        /* Now, since a client connects for its first request, and all others wait for this one. */
+        restore_detect_on_connection(registry, true);
 }
 
 uint64_t registry_epoch(const Registry *registry) {

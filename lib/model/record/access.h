@@ -67,6 +67,9 @@ typedef struct TokenRecord {
 } TokenRecord;
 DECLARE_RECORD(TokenRecord, token_record)
 
+/* The name of a person who logged in after the backup that was restored, until the next renewal. */
+#define KEY_NAME_UNKNOWN "(unknown)"
+
 /* key/<fingerprint>: a public key that the cluster has issued a certificate for, or has revoked.
  * Written by the API. Strings may be NULL, and times are seconds since the epoch. */
 typedef struct KeyRecord {

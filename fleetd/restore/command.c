@@ -1,0 +1,417 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd restore: makes a built-in store of a backup, and then does what `fleetd init` does.
+ *
+ *   look, and refuse --> write the store --> install the authorities --> note the plan --> carry it out
+ *
+ * Up to the plan, nothing that fleetd uses has changed, and an interrupted run begins again. From then on
+ * it needs no backup, and a further run only finishes the work. */
+
+#include "fleetd/restore/command.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "fleetd/backup/folder.h"
+#include "fleetd/join/etcd.h"
+#include "fleetd/pki/authority.h"
+#include "fleetd/pki/cluster.h"
+#include "fleetd/pki/machine.h"
+#include "fleetd/restore/former.h"
+#include "fleetd/restore/restore.h"
+#include "fleetd/setup/config-value.h"
+#include "lib/base/file.h"
+#include "lib/base/keyring.h"
+#include "lib/pki/files.h"
+#include "lib/pki/sign.h"
+
+/* In the state directory. The plan has the syntax of fleet.conf. */
+#define PLAN_FILE     "restore"
+#define BUILDING_FILE "store.db.restoring"
+
+/* The settings that a restore takes from the backup, unless fleet.conf has them. */
+static const char shared_keys[][20] = { "agent_ttl", "eviction_limit", "etcd_compact_after" };
+
+typedef struct Restore {
+        char path[PATH_MAX];        /* of the backup */
+        char pin[PKI_DIGEST_BYTES]; /* of the authority that the cluster is to have; "" = a new one */
+        char own_pin[PKI_DIGEST_BYTES]; /* of the one that this machine trusts, or "" */
+        PkiCertificate own;
+        Contents contents;
+        Former former;
+        Edit plan;
+} Restore;
+
+static void restore_done(Restore *restore) {
+        contents_done(&restore->contents);
+        former_done(&restore->former);
+        edit_done(&restore->plan);
+}
+
+static const char *state_path(const char *name, char room[static PATH_MAX]) {
+        (void)snprintf(room, PATH_MAX, "%s/%s", machine_directory(), name);
+        return room;
+}
+
+static uint64_t plan_number(const Edit *plan, const char *key) {
+        _cleanup_(freep) char *text = edit_get(plan->text, key);
+
+        return text ? strtoull(text, NULL, 10) : 0;
+}
+
+static void plan_set_number(Edit *plan, const char *key, uint64_t number) {
+        char text[24];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64, number);
+        edit_set(plan, key, text);
+}
+
+static int plan_write(const Edit *plan, Diag *diag) {
+        return plan->error
+                       ?: pki_file_write(machine_directory(), PLAN_FILE, plan->text, 0600, diag);
+}
+
+/* ---- looking */
+
+/* Is the plan on disk that of this command, and not overtaken? A finished one counts while its store
+ * answers. */
+static bool resumes(const Setup *setup, Restore *restore) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
+        const Edit *plan = &restore->plan;
+        Diag diag = { 0 };
+        BackupHead head;
+
+        if (pki_file_read(machine_directory(), PLAN_FILE, &restore->plan.text, &diag) < 0)
+                return false;
+        (void)cluster_record_load(machine_directory(), &known, &diag);
+        if (known.epoch > plan_number(plan, "epoch"))
+                return false;
+        if (setup->options.backup &&
+            (backup_read(setup->options.backup, &head, NULL, NULL, &diag) < 0 ||
+             head.at_s != plan_number(plan, "at") ||
+             head.revision != plan_number(plan, "revision")))
+                return false;
+        return plan_number(plan, "done") == 0 ||
+               (!setup->options.is_forced && service_is_active("fleet.service") &&
+                cluster_get(&stored, &diag) == 0 && stored.epoch == plan_number(plan, "epoch"));
+}
+
+static int install_secrets_key(const char *from, Diag *diag) {
+        _cleanup_(pki_secret_freep) char *text = NULL;
+        char path[PATH_MAX];
+        size_t n_bytes = 0;
+        int r = file_read(from, KEYRING_TEXT_BYTES, &text, &n_bytes);
+
+        if (r < 0)
+                return diag_set(diag, -EINVAL, "--secrets-key: cannot read %s: %s", from,
+                                strerror(-r));
+        r = keyring_install(state_path(MACHINE_KEYRING, path), text, n_bytes, diag);
+        return r < 0 ? diag_wrap(diag, r == -EBADMSG ? -EINVAL : r, "--secrets-key") : 0;
+}
+
+static void read_own(Restore *restore) {
+        _cleanup_(freep) char *ca = NULL, *certificate = NULL, *keys = NULL;
+        char path[PATH_MAX];
+        PkiCertificate authority;
+        size_t n_bytes = 0;
+        struct stat st;
+
+        if (pki_file_read(machine_directory(), MACHINES_CA, &ca, NULL) == 0 &&
+            pki_certificate_read(ca, &authority) == 0)
+                memcpy(restore->own_pin, authority.fingerprint, PKI_DIGEST_BYTES);
+        if (pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, NULL) == 0 &&
+            pki_certificate_read(certificate, &restore->own) == 0)
+                restore->contents.own_key = restore->own.fingerprint;
+        if (stat(state_path("keys", path), &st) < 0 ||
+            file_read(path, KEY_TABLE_TEXT_MAX_BYTES, &keys, &n_bytes) < 0)
+                return;
+        key_table_parse(&restore->contents.known, keys, n_bytes);
+        restore->contents.known_s = restore->contents.known.is_incomplete ? 0
+                                                                          : (uint64_t)st.st_mtime;
+}
+
+static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
+        Contents *contents = &restore->contents;
+        char newest[PATH_MAX];
+        int r = 0;
+
+        if (setup->options.backup)
+                (void)snprintf(restore->path, PATH_MAX, "%s", setup->options.backup);
+        else
+                r = backup_folder_newest(restore->path, &contents->head, diag);
+        if (r == -ENOENT)
+                return diag_set(diag, r,
+                                "this machine has no backup in %s: name a file, or run this on a "
+                                "machine that has one",
+                                backup_folder_path("", newest));
+        r = r ?: contents_read(contents, restore->path, true, diag);
+        if (r == -ENOEXEC)
+                return diag_wrap(diag, r,
+                                 "for a file of 'fleetd store backup', use 'fleetd store restore'");
+        if (r == -ENOKEY || r == -EKEYREJECTED)
+                return diag_wrap(
+                        diag, -EPERM,
+                        "give --secrets-key, with a copy of %s from a machine of the cluster",
+                        state_path(MACHINE_KEYRING, newest));
+
+        /* One of `fleetctl backup` has no keys. */
+        if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
+            backup_folder_newest(newest, &(BackupHead){ 0 }, &(Diag){ 0 }) == 0)
+                r = contents_read_files(contents, newest, diag);
+        return r;
+}
+
+static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
+        char *const *files = restore->contents.files;
+        _cleanup_(freep) char *certificate = NULL;
+        PkiCertificate authority;
+
+        if (!files[FILE_MACHINES] && authority_is_here())
+                memcpy(restore->pin, restore->own_pin, PKI_DIGEST_BYTES);
+        else if (files[FILE_MACHINES]) {
+                if (!files[FILE_PEOPLE] ||
+                    pki_authority_certificate(files[FILE_MACHINES], &certificate) < 0 ||
+                    pki_certificate_read(certificate, &authority) < 0)
+                        return diag_set(diag, -EBADMSG,
+                                        "the authorities in the backup are damaged");
+                memcpy(restore->pin, authority.fingerprint, PKI_DIGEST_BYTES);
+        }
+        if (!*restore->own_pin || streq(restore->own_pin, restore->pin))
+                return 0;
+
+        /* Whoever has a role under the one authority has none under the other. */
+        restore->contents.known_s = 0;
+        if (setup->options.is_forced)
+                return 0;
+        return diag_set(
+                diag, -EALREADY, "%s",
+                *restore->pin ? "the backup is of another cluster than this machine, or from "
+                                "before the authorities were replaced. --force uses the "
+                                "authorities of the backup"
+                              : "the backup has no authorities, and this machine has no automatic "
+                                "one to take them from: run this on a machine that has. --force "
+                                "makes new ones, and all machines and people need new tokens");
+}
+
+static int check_machine(const Setup *setup, Diag *diag) {
+        char version[PEER_VERSION_BYTES], listen[32];
+        const Config *config = &setup->config;
+        int r = configure_check_certificate(setup, "store_certfile", config->store_certfile,
+                                            "the other machines must run 'fleetd join --force'",
+                                            diag);
+
+        r = r
+                    ?: configure_check_certificate(setup, "api_certfile", config->api_certfile,
+                                                   "people need an invitation", diag);
+        if (r < 0 || setup->options.wants_store)
+                return r ?: etcd_check_machine(version, diag);
+
+        (void)snprintf(listen, sizeof(listen), "0.0.0.0:%d", SETUP_STORE_PORT);
+        if (config->store_listen.n_items == 0 && configure_port_is_taken(listen))
+                return diag_set(
+                        diag, -EADDRINUSE,
+                        "another program listens at %s, such as the distribution's etcd: stop "
+                        "it, or give --replicated",
+                        listen);
+        return 0;
+}
+
+/* ---- making the plan */
+
+static void make_plan(const Setup *setup, Restore *restore) {
+        const Contents *contents = &restore->contents;
+        const uint64_t now_s = machine_now_s();
+        uint64_t epoch = contents->head.revision / REGISTRY_EPOCH_REVISIONS;
+        Edit *plan = &restore->plan;
+
+        /* The time sets it above a restore that nobody here knows of. */
+        epoch = (epoch > restore->former.epoch ? epoch : restore->former.epoch) + 1;
+        edit_done(plan);
+        *plan = (Edit){ 0 };
+        plan_set_number(plan, "epoch", epoch > now_s ? epoch : now_s);
+        plan_set_number(plan, "at", contents->head.at_s);
+        plan_set_number(plan, "revision", contents->head.revision);
+        plan_set_number(plan, "needs_tokens",
+                        !contents->files[FILE_MACHINES] &&
+                                !(*restore->pin && contents->has_own_key));
+        edit_set(plan, "etcd_key_prefix", contents->head.prefix);
+        for (size_t i = 0; i < ELEMENTSOF(shared_keys); i++) {
+                _cleanup_(freep) char *own = edit_get(setup->edit.text, shared_keys[i]);
+
+                if (!own)
+                        edit_copy(plan, contents->files[FILE_JOIN_CONF], shared_keys[i]);
+        }
+        for (size_t i = 0; i < contents->n_machines; i++)
+                if (contents->machines[i].has_store &&
+                    contents_awaits(&contents->machines[i], setup->identity.machine))
+                        edit_set(plan, "lost", contents->machines[i].id);
+}
+
+static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
+        _cleanup_(freep) char *limit = edit_get(restore->plan.text, "eviction_limit");
+        char path[PATH_MAX];
+        Staging staging = { .backup = restore->path,
+                            .store = state_path(BUILDING_FILE, path),
+                            .machine = setup->identity.machine,
+                            .epoch = plan_number(&restore->plan, "epoch"),
+                            .now_s = machine_now_s(),
+                            .eviction_limit = setup->config.eviction_limit };
+        int r = setup_remove_file(PLAN_FILE, diag);
+
+        if (limit)
+                (void)config_value_evictions(limit, &staging.eviction_limit, NULL);
+        r = r ?: setup_remove_file(BUILDING_FILE, diag);
+        r = r ?: setup_remove_file(BUILDING_FILE "-wal", diag);
+        r = r ?: setup_remove_file(BUILDING_FILE "-shm", diag);
+        return r ?: contents_stage(&restore->contents, &staging, diag);
+}
+
+static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
+        const bool is_same = *restore->pin && streq(restore->pin, restore->own_pin);
+        char *const *files = restore->contents.files;
+        _cleanup_(edit_done) Edit settings = { .text = strdup(files[FILE_SETTINGS] ?: "") };
+        int r = settings.text ? 0 : -ENOMEM;
+
+        if (r == 0 && (!is_same || restore->contents.is_own_key_revoked))
+                r = setup_remove_file(MACHINE_KEY, diag);
+        if (r < 0 || !files[FILE_MACHINES] || (is_same && authority_is_here()))
+                return r;
+
+        /* They are those of the machine that made the backup. */
+        edit_delete(&settings, "host");
+        r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
+        for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
+                if (files[file])
+                        r = pki_file_write(machine_directory(), authority_file_name(file),
+                                           file == FILE_SETTINGS ? settings.text : files[file],
+                                           0600, diag);
+        if (r == 0)
+                setup_report(setup, "installed the authorities in %s/authority",
+                             machine_directory());
+        return r;
+}
+
+static void report_backup(Setup *setup, const Restore *restore) {
+        const Contents *contents = &restore->contents;
+        const time_t at = (time_t)contents->head.at_s;
+        char when[32] = "";
+        struct tm tm;
+
+        if (gmtime_r(&at, &tm))
+                (void)strftime(when, sizeof(when), "%F %T UTC", &tm);
+        setup_report(setup, "restored %zu unit%s as of %s from %s", contents->head.n_units,
+                     contents->head.n_units == 1 ? "" : "s", when, restore->path);
+        if (contents->has_secrets && !setup_has_file(MACHINE_KEYRING))
+                (void)puts("This machine lacks the key of the secrets in the backup, so units that "
+                           "use "
+                           "them do not start here. Add it with 'fleetd secrets-key'.");
+}
+
+static int begin(Setup *setup, Restore *restore, Diag *diag) {
+        int r = check_machine(setup, diag);
+
+        if (r == 0 && setup->options.secrets_key)
+                r = install_secrets_key(setup->options.secrets_key, diag);
+        read_own(restore);
+        r = r ?: read_backup(setup, restore, diag);
+        r = r ?: choose_authority(setup, restore, diag);
+        r = r ?: former_find(&restore->former, setup, &restore->contents, restore->pin, diag);
+        if (r < 0)
+                return r;
+
+        make_plan(setup, restore);
+        r = build_store(setup, restore, diag);
+        r = r ?: former_close(&restore->former, setup, diag);
+        former_done(&restore->former);
+        r = r ?: install_authorities(setup, restore, diag);
+        r = r ?: plan_write(&restore->plan, diag);
+        if (r == 0)
+                report_backup(setup, restore);
+        return r;
+}
+
+/* ---- carrying it out */
+
+static void edit_config(Setup *setup, const Edit *plan) {
+        _cleanup_(freep) char *prefix = edit_get(plan->text, "etcd_key_prefix");
+
+        configure_no_etcd(setup);
+        if (!configure_names_file(setup->config.store_certfile, MACHINE_CERTIFICATE))
+                configure_no_serving(setup);
+        edit_delete(&setup->edit, "store_admit_plain");
+        edit_set(&setup->edit, "store", "builtin");
+        if (prefix && !streq(prefix, setup->config.etcd_key_prefix))
+                edit_set(&setup->edit, "etcd_key_prefix", prefix);
+        for (size_t i = 0; i < ELEMENTSOF(shared_keys); i++)
+                edit_copy(&setup->edit, plan->text, shared_keys[i]);
+}
+
+/* fleet.conf must not name the built-in store before that is the restored one. */
+static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
+        _cleanup_(freep) char *json = NULL;
+        char from[PATH_MAX], to[PATH_MAX];
+        int r = cluster_record_encode(&(ClusterRecord){ .epoch = plan_number(plan, "epoch") },
+                                      &json);
+
+        if (r == 0 && setup_has_file(BUILDING_FILE) &&
+            rename(state_path(BUILDING_FILE, from),
+                   state_path(setup_has_file("store.db") || setup_has_file("store.db-wal") ||
+                                              setup_has_file(RESTORE_STAGED_FILE)
+                                      ? RESTORE_STAGED_FILE
+                                      : "store.db",
+                              to)) < 0)
+                r = diag_set(diag, -EIO, "cannot rename %s: %s", from, strerror(errno));
+        r = r ?: pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
+        r = r ?: etcd_retire(setup, diag);
+        r = r ?: service_note_restart(diag);
+        edit_config(setup, plan);
+        r = r ?: configure_write(setup, diag);
+        plan_set_number(plan, "switched", 1);
+        return r ?: plan_write(plan, diag);
+}
+
+static void conclude(const Setup *setup, const Edit *plan, const char *address, const char *token) {
+        _cleanup_(freep) char *lost = edit_get(plan->text, "lost");
+
+        (void)printf("%s machine has the restored store. On every other machine, run:\n\n",
+                     setup->has_changed ? "This" : "Unchanged: this");
+        if (*token)
+                (void)printf("    fleetd join --force %s %s\n\n", address, token);
+        else
+                (void)printf("    fleetd follow %s\n\n", address);
+        (void)puts("Exclusive units wait until each has done so, or was removed with 'fleetctl "
+                   "remove'.");
+        if (lost)
+                (void)printf("That includes %.8s, which had the store.\n", lost);
+        (void)puts("'fleetctl doctor' names these machines, and the units that differ from the "
+                   "backup.");
+}
+
+static int run(Setup *setup, Diag *diag) {
+        _cleanup_(restore_done) Restore restore = { 0 };
+        char address[ADDRESS_BYTES], token[PKI_TOKEN_BYTES] = "";
+        Edit *plan = &restore.plan;
+        int r = resumes(setup, &restore) ? 0 : begin(setup, &restore, diag);
+
+        if (r == 0 && plan_number(plan, "switched") == 0)
+                r = switch_store(setup, plan, diag);
+        if (r < 0)
+                return r;
+
+        setup->options.is_forced = true;
+        setup->must_certify = plan_number(plan, "done") == 0;
+        r = init_restored(setup, address, plan_number(plan, "needs_tokens") ? token : NULL, diag);
+        plan_set_number(plan, "done", 1);
+        r = r ?: plan_write(plan, diag);
+        if (r == 0)
+                conclude(setup, plan, address, token);
+        return r;
+}
+
+int command_restore(int argc, char **argv, Diag *diag) {
+        (void)diag;
+        return setup_main(argc, argv, run);
+}

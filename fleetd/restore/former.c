@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetd/restore/former.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetd/address.h"
+#include "fleetd/join/etcd.h"
+#include "fleetd/pki/machine.h"
+#include "fleetd/restore/peers.h"
+#include "lib/pki/files.h"
+#include "lib/pki/sign.h"
+
+enum { URLS_MAX_BYTES = 64 * 1024 };
+
+void former_done(Former *former) {
+        static const char *const names[] = { MACHINES_CA, MACHINE_CERTIFICATE, MACHINE_KEY, "pki",
+                                             "" };
+        char path[128];
+
+        session_done(&former->session);
+        for (size_t i = 0; *former->directory && i < ELEMENTSOF(names); i++) {
+                (void)snprintf(path, sizeof(path), "%s/%s", former->directory, names[i]);
+                (void)remove(path);
+        }
+        *former->directory = '\0';
+}
+
+/* ---- where it may be */
+
+static void add_url(Peers *peers, const char *url) {
+        char host[CLUSTER_HOST_BYTES];
+        uint16_t port;
+
+        if (!cluster_url_parse(url, host, &port))
+                return;
+        peers_add(peers, host, port);
+        peers_add(peers, host, PKI_PORT);
+}
+
+static void list_peers(Peers *peers, const Setup *setup, const Contents *contents,
+                       const ClusterRecord *known) {
+        _cleanup_(freep) char *port = edit_get(contents->files[FILE_JOIN_CONF], "store_port");
+
+        for (size_t i = 0; i < setup->config.etcd_servers.n_items; i++)
+                add_url(peers, setup->config.etcd_servers.items[i]);
+        for (size_t i = 0; i < known->n_members; i++)
+                add_url(peers, known->members[i].url);
+        for (size_t i = 0; i < contents->cluster.n_members; i++)
+                add_url(peers, contents->cluster.members[i].url);
+        for (size_t i = 0; i < contents->n_machines; i++) {
+                const FormerMachine *machine = &contents->machines[i];
+
+                if (machine->has_store && !streq(machine->id, setup->identity.machine))
+                        peers_add(peers, machine->address,
+                                  port ? (uint16_t)strtoul(port, NULL, 10) : SETUP_STORE_PORT);
+        }
+        for (size_t i = 0; i < contents->n_machines; i++)
+                if (contents_awaits(&contents->machines[i], setup->identity.machine))
+                        peers_add(peers, contents->machines[i].address, PKI_PORT);
+}
+
+static int list_open(const Peers *peers, Buf *urls) {
+        char url[ETCD_URL_BYTES];
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < peers->n_items; i++) {
+                const Peer *peer = &peers->items[i];
+
+                if (peer->port == PKI_PORT || peer->answer != PEER_OPEN)
+                        continue;
+                etcd_format_url(peer->host, peer->port, url);
+                r = buf_printf(urls, "%s%s", urls->n_bytes > 0 ? "," : "", url);
+        }
+        return r;
+}
+
+/* ---- asking it */
+
+static int make_certificate(Former *former, const Setup *setup, const char *authority, Diag *diag) {
+        _cleanup_(freep) char *certificate = NULL, *ca = NULL;
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        int r;
+
+        (void)snprintf(former->directory, sizeof(former->directory), "/run/fleet-restore.XXXXXX");
+        if (!mkdtemp(former->directory))
+                return diag_set(diag, -EIO, "cannot make a folder in /run: %s", strerror(errno));
+        r = pki_file_key(former->directory, MACHINE_KEY, &key, diag);
+        r = r
+                    ?: pki_sign(authority,
+                                &(PkiSubject){ PKI_MACHINE, setup->identity.machine, key, NULL,
+                                               PKI_BACKDATE_S },
+                                machine_now_s(), &certificate);
+        r = r ?: pki_authority_certificate(authority, &ca);
+        r = r ?: pki_file_write(former->directory, MACHINE_CERTIFICATE, certificate, 0600, diag);
+        return r ?: pki_file_write(former->directory, MACHINES_CA, ca, 0600, diag);
+}
+
+static int note_epoch(const Record *record, void *userdata) {
+        *(uint64_t *)userdata = record->cluster.epoch;
+        return 0;
+}
+
+static int note_closed(const Record *record, void *userdata) {
+        (void)record;
+        *(bool *)userdata = true;
+        return 0;
+}
+
+static int note_member(const Record *record, void *userdata) {
+        return contents_add_member(userdata, record->key.machine, &record->machine);
+}
+
+/* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
+static int ask_store(Former *former, Contents *contents) {
+        Session *session = &former->session;
+        bool is_closed = false;
+        Diag diag = { 0 };
+        uint64_t epoch = 0;
+        int r = session_read(session, RECORD_CLUSTER, note_epoch, &epoch, &diag);
+
+        r = r ?: session_read(session, RECORD_CLOSED, note_closed, &is_closed, &diag);
+        r = r ?: session_read(session, RECORD_MACHINE, note_member, contents, &diag);
+        if (r < 0 || is_closed || epoch < former->epoch) {
+                session_done(session);
+                return r == -ENOMEM ? r : 0;
+        }
+        former->answers = true;
+        former->epoch = epoch;
+        return 0;
+}
+
+/* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
+static int open_configured(Former *former, const Config *config, const char *prefix) {
+        _cleanup_(buf_done) Buf urls = buf_make(URLS_MAX_BYTES);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < config->etcd_servers.n_items; i++)
+                r = buf_printf(&urls, "%s%s", i > 0 ? "," : "", config->etcd_servers.items[i]);
+        return r ?: session_open(&former->session, config, urls.data, prefix, &(Diag){ 0 });
+}
+
+static int find_store(Former *former, const Setup *setup, Contents *contents, const Peers *peers,
+                      Diag *diag) {
+        const char *authority = contents->files[FILE_MACHINES], *prefix = contents->head.prefix;
+        _cleanup_(buf_done) Buf urls = buf_make(URLS_MAX_BYTES);
+        const Config *config = &setup->config;
+        int r = list_open(peers, &urls);
+
+        if (r == 0 && urls.data && authority)
+                r = make_certificate(former, setup, authority, diag);
+        if (r < 0)
+                return r;
+        if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
+            !configure_names_file(config->etcd_certfile, MACHINE_CERTIFICATE))
+                r = open_configured(former, config, prefix);
+        else if (urls.data && (authority || contents->own_key))
+                r = session_open_own(&former->session,
+                                     authority ? former->directory : machine_directory(), urls.data,
+                                     prefix, &(Diag){ 0 });
+        if (r < 0)
+                session_done(&former->session);
+        return former->session.registry ? ask_store(former, contents) : 0;
+}
+
+/* A built-in store without units is that of a fresh machine, or was emptied. */
+static bool own_store_answers(const Setup *setup) {
+        _cleanup_(page_done) Page page = { 0 };
+
+        return service_get("units", &page_schema, &page, &(Diag){ 0 }) == 0 &&
+               (page.n_units > 0 || !configure_uses_builtin(setup));
+}
+
+int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
+                Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
+        const bool is_forced = setup->options.is_forced;
+        const Peer *latest;
+        int r;
+
+        if (!peers)
+                return -ENOMEM;
+        (void)cluster_record_load(machine_directory(), &known, NULL);
+        former->epoch = known.epoch > contents->cluster.epoch ? known.epoch
+                                                              : contents->cluster.epoch;
+        list_peers(peers, setup, contents, &known);
+        r = peers_ask(peers, *pin ? pin : NULL) ?: find_store(former, setup, contents, peers, diag);
+        if (r < 0)
+                return r;
+
+        latest = peers_latest(peers);
+        if (latest && latest->epoch > former->epoch && !is_forced)
+                return diag_set(diag, -EALREADY,
+                                "the store has been restored on %s already: run 'fleetd follow %s' "
+                                "here. --force restores it once more",
+                                latest->host, latest->host);
+        if (latest && latest->epoch > former->epoch)
+                former->epoch = latest->epoch;
+        if (is_forced || !(former->answers || own_store_answers(setup)))
+                return 0;
+        return diag_set(diag, -EALREADY,
+                        "the store still answers%s%s. --force replaces it by the backup, and "
+                        "discards all changes since",
+                        former->answers ? " at " : "",
+                        former->answers ? former->session.place.name : "");
+}
+
+int former_close(Former *former, Setup *setup, Diag *diag) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        const char *address = *setup->options.address ? setup->options.address
+                                                      : setup->config.public_ip;
+        char routed[ADDRESS_BYTES];
+        int r;
+
+        if (!former->answers)
+                return 0;
+        if (!*address && address_of_default_route(routed))
+                address = routed;
+        r = machine_addresses(address, 1, &addresses, diag);
+        r = r
+                    ?: session_close_store(&former->session,
+                                           addresses.n_items > 0 ? addresses.items[0] : "ADDRESS",
+                                           diag);
+        if (r < 0)
+                return diag_wrap(diag, r, "cannot close the former store");
+        setup_report(setup, "closed the former store at %s", former->session.place.name);
+        return 0;
+}

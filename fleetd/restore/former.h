@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Looks for a store of the cluster that still answers, before a restore. Errors as in setup.h. */
+
+#include "fleetd/join/setup.h"
+#include "fleetd/restore/contents.h"
+#include "fleetd/restore/session.h"
+
+/* What was found. Zeroed is nothing. */
+typedef struct Former {
+        Session session;    /* open if the store of another machine answers */
+        char directory[32]; /* with a certificate for that, if this machine has none; or "" */
+        bool answers;
+        uint64_t epoch; /* the highest that anybody knows of */
+} Former;
+
+/* Look, and refuse unless forced. The members of a store that answers are added to `contents`. `pin` is
+ * that of the cluster's authority, or "". */
+int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
+                Diag *diag);
+
+/* Close the store of another machine that has answered, in favour of this machine. */
+int former_close(Former *former, Setup *setup, Diag *diag);
+
+/* Free the members. */
+void former_done(Former *former);

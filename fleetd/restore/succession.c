@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-pki succession (fleetd/restore/daemon.c runs it): has a machine that this one knows restored the
+ * store? The members are forgotten within agent_ttl of a boot, so their addresses are kept in a file. */
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "fleetd/backup/folder.h"
+#include "fleetd/join/etcd.h"
+#include "fleetd/pki/cluster.h"
+#include "fleetd/pki/local.h"
+#include "fleetd/pki/machine.h"
+#include "fleetd/restore/command.h"
+#include "fleetd/restore/contents.h"
+#include "fleetd/restore/peers.h"
+#include "fleetd/restore/restore.h"
+#include "fleetd/restore/session.h"
+#include "lib/base/file.h"
+#include "lib/pki/files.h"
+#include "lib/serve/serve.h"
+
+/* In the state directory: an address on each line, the latest members first. */
+#define PEERS_FILE "peers"
+
+enum {
+        CALL_US = 10 * US_PER_S,
+        PAGE_MAX_BYTES = 16 * 1024 * 1024,
+        NETWORK_US = 5 * US_PER_S, /* after a boot, for any machine to answer */
+        PAUSE_MS = 500,
+};
+
+typedef struct Search {
+        StrList own; /* addresses of this machine */
+        Peers peers;
+        size_t n_members; /* the first of them */
+} Search;
+
+static void search_add(Search *search, const char *host) {
+        if (host && !strlist_has(&search->own, host))
+                peers_add(&search->peers, host, PKI_PORT);
+}
+
+static int add_members(Search *search, Diag *diag) {
+        _cleanup_(buf_done) Buf body = buf_make(PAGE_MAX_BYTES);
+        char path[1024] = "machines";
+
+        while (search->peers.n_items < PEERS_MAX) {
+                _cleanup_(page_done) Page page = { 0 };
+
+                if (local_call("GET", path, NULL, CALL_US, &body, diag) != 200 ||
+                    page_decode(body.data, body.n_bytes, &page, diag) < 0)
+                        return -EAGAIN;
+                for (size_t i = 0; i < page.n_machines; i++)
+                        search_add(search, page.machines[i].primary_ip);
+                if (!page.next_page_token)
+                        break;
+                (void)snprintf(path, sizeof(path), "machines?nextPageToken=%s",
+                               page.next_page_token);
+        }
+        search->n_members = search->peers.n_items;
+        return 0;
+}
+
+/* A machine that does not lead is not run for each new member; the backup has those. */
+static void add_former(Search *search) {
+        _cleanup_(buf_done) Buf out = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
+        _cleanup_(contents_done) Contents contents = { 0 };
+        _cleanup_(freep) char *text = NULL;
+        char path[PATH_MAX], *rest = NULL;
+        Diag diag = { 0 };
+        int r = 0;
+
+        if (backup_folder_newest(path, &contents.head, &diag) == 0)
+                (void)contents_read(&contents, path, false, &diag);
+        for (size_t i = 0; i < contents.n_machines; i++)
+                search_add(search, contents.machines[i].address);
+        if (pki_file_read(machine_directory(), PEERS_FILE, &text, &diag) == 0)
+                for (char *word = strtok_r(text, "\n", &rest); word;
+                     word = strtok_r(NULL, "\n", &rest))
+                        search_add(search, word);
+
+        for (size_t i = 0; r == 0 && i < search->peers.n_items; i++)
+                r = buf_printf(&out, "%s\n", search->peers.items[i].host);
+        if (r == 0 && out.data)
+                (void)pki_file_write(machine_directory(), PEERS_FILE, out.data, 0600, &diag);
+}
+
+static size_t count_silent(const Peers *peers, size_t from) {
+        size_t n = 0;
+
+        for (size_t i = from; i < peers->n_items; i++)
+                n += peers->items[i].answer == PEER_SILENT;
+        return n;
+}
+
+static int ask(Peers *peers, Diag *diag) {
+        const uint64_t until_us = env_now_us(env_system()) + NETWORK_US;
+        _cleanup_(freep) char *pin = NULL;
+        int r = pki_file_read(machine_directory(), MACHINE_PIN, &pin, diag);
+
+        while (r == 0) {
+                r = peers_ask(peers, text_trim(pin));
+                if (peers->n_items == 0 || count_silent(peers, 0) < peers->n_items ||
+                    env_now_us(env_system()) >= until_us)
+                        break;
+                service_pause(PAUSE_MS);
+        }
+        return r;
+}
+
+static int own_url(const Config *config, const ClusterRecord *cluster,
+                   char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
+        int r = cluster->n_members == 0 && config->store_listen.n_items > 0
+                        ? serve_address_parse(config->store_listen.items[0], &listener, diag)
+                        : 0;
+
+        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
+                        : streq(listener.host, "::")    ? "::1"
+                                                        : listener.host,
+                        listener.port, ret_url);
+        return r;
+}
+
+static int close_store(const ClusterRecord *cluster, const Peer *successor, Diag *diag) {
+        _cleanup_(session_done) Session session = { 0 };
+        _cleanup_(strlist_done) StrList notices = { 0 };
+        _cleanup_(config_done) Config config = { 0 };
+        char url[ETCD_URL_BYTES];
+        int r = config_load(&config, NULL, environ, &notices, diag);
+
+        r = r ?: own_url(&config, cluster, url, diag);
+        r = r ?: session_open_own(&session, machine_directory(), url, config.etcd_key_prefix, diag);
+        return r ?: session_close_store(&session, successor->host, diag);
+}
+
+static int conclude(const Search *search, const ClusterRecord *cluster, Diag *diag) {
+        const Peer *latest = peers_latest(&search->peers);
+
+        if (!latest || latest->epoch <= cluster->epoch)
+                return count_silent(&search->peers, search->n_members) > 0 ? SUCCESSION_EXIT_SILENT
+                                                                           : SUCCESSION_EXIT_NONE;
+        if (close_store(cluster, latest, diag) < 0) {
+                (void)printf(
+                        "The store was restored on %s, but the one here cannot be closed: %s\n",
+                        latest->host, diag->message);
+                return SUCCESSION_EXIT_UNSURE;
+        }
+        (void)printf("The store was restored on %s, so the one here is closed, and Exclusive units "
+                     "stop. Run 'fleetd follow %s' here\n",
+                     latest->host, latest->host);
+        return SUCCESSION_EXIT_CLOSED;
+}
+
+int command_succession(int argc, char **argv, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(freep) Search *search = calloc(1, sizeof(*search));
+        int r;
+
+        (void)argv;
+        if (argc > 1)
+                return diag_set(diag, -EINVAL, "Usage: fleet-pki succession");
+        if (!search)
+                return -ENOMEM;
+
+        /* The epoch on disk would not do: a new member of the restored store has none yet. */
+        r = machine_addresses(NULL, SIZE_MAX, &search->own, diag);
+        r = r ?: cluster_get(&cluster, diag);
+        r = r ?: add_members(search, diag);
+        if (r == 0) {
+                add_former(search);
+                r = ask(&search->peers, diag) ?: conclude(search, &cluster, diag);
+        }
+        strlist_done(&search->own);
+        return r == -EAGAIN ? SUCCESSION_EXIT_UNSURE : r;
+}
