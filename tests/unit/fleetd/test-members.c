@@ -3,6 +3,7 @@
 /* The decisions of fleet-members.service, and what machines derive from the record `cluster`. */
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "fleetd/members/rules.h"
 #include "lib/base/macro.h"
@@ -53,6 +54,22 @@ START_TEST(test_a_member_is_taken_out_and_returns) {
         ck_assert_ptr_null(rules_next_to_take_out(&cluster, "a"));
         ck_assert_int_eq(cluster_record_urls(&cluster, &urls), 0);
         expect_list(&urls, "https://10.0.0.1:4379 https://c.lan:4379 https://b:1");
+}
+END_TEST
+
+START_TEST(test_the_lists_of_members_have_limits) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        char id[16];
+        const ClusterMember member = { id, NULL, "https://a:1" };
+
+        for (int i = 0; i <= CLUSTER_REMOVED_MAX; i++) {
+                (void)snprintf(id, sizeof(id), "m%d", i);
+                ck_assert_int_eq(cluster_record_add_member(&cluster, &member),
+                                 i < CLUSTER_MEMBERS_MAX ? 0 : -ENOBUFS);
+                ck_assert_int_eq(cluster_record_mark_removed(&cluster, id), 0);
+        }
+        ck_assert_uint_eq(cluster.removed.n_items, CLUSTER_REMOVED_MAX);
+        ck_assert_str_eq(cluster.removed.items[0], "m1");
 }
 END_TEST
 
@@ -141,11 +158,9 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_a_member_is_taken_out_and_returns,
-                test_authorities_follow_the_members,
-                test_only_what_cannot_wait_pauses_the_store,
-                test_a_new_key_ends_the_removal,
-                test_what_is_worth_defragmenting,
+                test_a_member_is_taken_out_and_returns, test_the_lists_of_members_have_limits,
+                test_authorities_follow_the_members,    test_only_what_cannot_wait_pauses_the_store,
+                test_a_new_key_ends_the_removal,        test_what_is_worth_defragmenting,
         };
 
         return tests_run("fleetd members", tests, ELEMENTSOF(tests));
