@@ -448,4 +448,10 @@ MUTATIONS = [
     ("boot-believes-any-age", "agent/boot/boot.c",
      "age_s > writer->max_age_us / US_PER_S", "age_s > writer->max_age_us",
      "tests/sim/simulate", "a copy that is too old is ignored"),
+    ("followers-are-not-awaited", "agent/restore/followers.c",
+     "gate_of(agent)->is_over = followers->ids.n_items == 0;", "gate_of(agent)->is_over = true;",
+     "tests/sim/simulate", "after a restore, Exclusive units wait until every machine has followed"),
+    ("found-units-are-released", "agent/restore/found.c",
+     "if (found->state == FOUND_RELEASED || found->was_destroyed)", "if (found->state == FOUND_RELEASED || !found->was_destroyed)",
+     "tests/sim/simulate", "units keep their processes through a restore"),
 ]

@@ -299,4 +299,6 @@ void story_boot_in_calm(Story *story) {
         check_end(story);
         for (unsigned i = 0; !story->is_violated && i < ROUNDS; i++)
                 play_round(story);
+        if (!story->is_violated)
+                story_restore_after_boot(story);
 }

@@ -42,6 +42,9 @@ void story_boot_follows(Story *story, size_t i);
 /* Cut the power of some or all machines a few times, and boot them without the store. */
 void story_boot_in_calm(Story *story);
 
+/* story-past.c: boot all machines alone, and restore an older store with a higher epoch. */
+void story_restore_after_boot(Story *story);
+
 /* story-jobs.c, the units that must wait for the store: submit them; ask for another run of a job. */
 void story_jobs_begin(Story *story);
 void story_jobs_ask(Story *story);
