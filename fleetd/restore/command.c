@@ -21,6 +21,7 @@
 #include "fleetd/pki/cluster.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/restore/former.h"
+#include "fleetd/restore/peers.h"
 #include "fleetd/restore/restore.h"
 #include "fleetd/setup/config-value.h"
 #include "lib/base/file.h"
@@ -294,6 +295,18 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         return r;
 }
 
+/* One that does not follow may restore the store once more. */
+static int note_peers(const Contents *contents, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < contents->n_machines && i < PEERS_MAX; i++)
+                if (contents->machines[i].address &&
+                    address_is_reachable(contents->machines[i].address))
+                        r = buf_printf(&text, "%s\n", contents->machines[i].address);
+        return r ?: pki_file_write(machine_directory(), PEERS_FILE, text.data ?: "", 0600, diag);
+}
+
 static void report_backup(Setup *setup, const Restore *restore) {
         const Contents *contents = &restore->contents;
         const time_t at = (time_t)contents->head.at_s;
@@ -327,6 +340,7 @@ static int begin(Setup *setup, Restore *restore, Diag *diag) {
         r = r ?: former_close(&restore->former, setup, diag);
         former_done(&restore->former);
         r = r ?: install_authorities(setup, restore, diag);
+        r = r ?: note_peers(&restore->contents, diag);
         r = r ?: plan_write(&restore->plan, diag);
         if (r == 0)
                 report_backup(setup, restore);
@@ -385,7 +399,8 @@ static void conclude(const Setup *setup, const Edit *plan, const char *address, 
         (void)puts("Exclusive units wait until each has done so, or was removed with 'fleetctl "
                    "remove'.");
         if (lost)
-                (void)printf("That includes %.8s, which had the store.\n", lost);
+                (void)printf("If the one that had the store will not return: fleetctl remove %s\n",
+                             lost);
         (void)puts("'fleetctl doctor' names these machines, and the units that differ from the "
                    "backup.");
 }

@@ -20,9 +20,6 @@
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 
-/* In the state directory: an address on each line, the latest members first. */
-#define PEERS_FILE "peers"
-
 enum {
         CALL_US = 10 * US_PER_S,
         PAGE_MAX_BYTES = 16 * 1024 * 1024,
@@ -109,10 +106,9 @@ static int ask(Peers *peers, Diag *diag) {
         return r;
 }
 
-static int own_url(const Config *config, const ClusterRecord *cluster,
-                   char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+static int own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
         ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
-        int r = cluster->n_members == 0 && config->store_listen.n_items > 0
+        int r = config->store_listen.n_items > 0
                         ? serve_address_parse(config->store_listen.items[0], &listener, diag)
                         : 0;
 
@@ -123,34 +119,67 @@ static int own_url(const Config *config, const ClusterRecord *cluster,
         return r;
 }
 
-static int close_store(const ClusterRecord *cluster, const Peer *successor, Diag *diag) {
+static int note_epoch(const Record *record, void *userdata) {
+        *(uint64_t *)userdata = record->cluster.epoch;
+        return 0;
+}
+
+/* Returns 1 if the store on this machine has a lower epoch, and is closed now; or 0, or an error. */
+static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         _cleanup_(session_done) Session session = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         char url[ETCD_URL_BYTES];
+        uint64_t own = 0;
         int r = config_load(&config, NULL, environ, &notices, diag);
 
-        r = r ?: own_url(&config, cluster, url, diag);
+        r = r ?: own_url(&config, url, diag);
         r = r ?: session_open_own(&session, machine_directory(), url, config.etcd_key_prefix, diag);
-        return r ?: session_close_store(&session, successor->host, diag);
+        r = r ?: session_read(&session, RECORD_CLUSTER, note_epoch, &own, diag);
+        if (r < 0 || own >= epoch)
+                return r;
+        r = session_close_store(&session, host, diag);
+        if (r < 0)
+                return r;
+        (void)printf(
+                "The store was restored on %s, so the one here is closed. Run 'fleetd follow %s' "
+                "here\n",
+                host, host);
+        return 1;
+}
+
+/* If another member has restored the store, fleetd may have found that by itself. The former member here
+ * must still not serve others. Returns false if it cannot be asked. */
+static bool close_former_member(const Search *search, const ClusterRecord *cluster, Diag *diag) {
+        char host[CLUSTER_HOST_BYTES], first[CLUSTER_HOST_BYTES] = "";
+        uint16_t port;
+
+        for (size_t i = cluster->n_members; i-- > 0;) {
+                if (!cluster_url_parse(cluster->members[i].url, host, &port))
+                        continue;
+                if (strlist_has(&search->own, host))
+                        return true;
+                memcpy(first, host, sizeof(first));
+        }
+        return cluster->epoch == 0 || !*first || !peer_is_here() ||
+               close_store(first, cluster->epoch, diag) >= 0;
 }
 
 static int conclude(const Search *search, const ClusterRecord *cluster, Diag *diag) {
         const Peer *latest = peers_latest(&search->peers);
+        int r;
 
         if (!latest || latest->epoch <= cluster->epoch)
-                return count_silent(&search->peers, search->n_members) > 0 ? SUCCESSION_EXIT_SILENT
-                                                                           : SUCCESSION_EXIT_NONE;
-        if (close_store(cluster, latest, diag) < 0) {
+                return close_former_member(search, cluster, diag) &&
+                                       count_silent(&search->peers, search->n_members) == 0
+                               ? SUCCESSION_EXIT_NONE
+                               : SUCCESSION_EXIT_SILENT;
+        r = close_store(latest->host, latest->epoch, diag);
+        if (r < 0)
                 (void)printf(
                         "The store was restored on %s, but the one here cannot be closed: %s\n",
                         latest->host, diag->message);
-                return SUCCESSION_EXIT_UNSURE;
-        }
-        (void)printf("The store was restored on %s, so the one here is closed, and Exclusive units "
-                     "stop. Run 'fleetd follow %s' here\n",
-                     latest->host, latest->host);
-        return SUCCESSION_EXIT_CLOSED;
+        return r > 0 ? SUCCESSION_EXIT_CLOSED : SUCCESSION_EXIT_UNSURE;
 }
 
 int command_succession(int argc, char **argv, Diag *diag) {
