@@ -19,6 +19,7 @@
 #include <openssl/evp.h>
 #include <openssl/params.h>
 #include <openssl/provider.h>
+#include <openssl/rand.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
 #include <string.h>
@@ -27,14 +28,13 @@
 #include "lib/base/state-directory.h"
 
 /* The beginnings of names, each before a blank. The ciphers are those of OpenSSL's default cipher
- * suites and of its random generator. Of digests and keys, all but some obsolete or special ones stay:
+ * suites. Of digests and keys, all but some obsolete or special ones stay:
  * certificates vary, and later versions of OpenSSL have new groups. */
 static const char ciphers[] =
-        "AES-128-GCM: AES-256-GCM: ChaCha20-Poly1305 AES-128-CBC: AES-256-CBC: "
-        "AES-256-CTR AES-256-ECB: ";
+        "AES-128-GCM: AES-256-GCM: ChaCha20-Poly1305 AES-128-CBC: AES-256-CBC: ";
 static const char derivations[] = "TLS1 HKDF: ";
 static const char macs[] = "HMAC ";
-static const char generators[] = "CTR-DRBG SEED-SRC ";
+static const char generators[] = "HASH-DRBG SEED-SRC ";
 static const char unused[] = "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 "
                              "CMAC SCRYPT HKDF TLS1-PRF ";
 /* Keys that cannot sign, and so are in no certificate or key file of TLS. */
@@ -88,6 +88,11 @@ static bool is_offered(TlsKeys keys, int operation, const OSSL_ALGORITHM *algori
         const char *names = algorithm->algorithm_names;
 
         if (keys == TLS_KEYS_P256 && is_listed(beyond_p256, names))
+                return false;
+        /* SHA-3 is then left for ML-KEM, which came with OpenSSL 3.5; and HMAC as a kind of key, for CBC. */
+        if (keys == TLS_KEYS_P256 &&
+            ((is_listed("SHA3 SHAKE ", names) && OpenSSL_version_num() < 0x30500000) ||
+             (is_listed(macs, names) && operation != OSSL_OP_MAC)))
                 return false;
 
         switch (operation) {
@@ -180,7 +185,9 @@ static bool load_providers(Library *library) {
         library->reference = EVP_KEM_fetch(context, "RSA", NULL);
         return OSSL_PROVIDER_unload(library->source) == 1 && library->reference &&
                OSSL_PROVIDER_add_builtin(context, "fleet", on_load) == 1 &&
-               OSSL_PROVIDER_load(context, "fleet");
+               OSSL_PROVIDER_load(context, "fleet") &&
+               /* OpenSSL's three generators are a tenth of the size with a hash instead of AES. */
+               RAND_set_DRBG_type(context, "HASH-DRBG", NULL, NULL, "SHA2-256") == 1;
 }
 
 /* The strength of a signature is looked up in a table of names that all contexts share. Each context
