@@ -9,8 +9,9 @@
  *
  * A claim wins against the machine that has the unit in the backup, where it may just have been started.
  * So none is made for a copy that was itself started after the restore, as on a machine that boots late,
- * nor against a request that was made before this machine followed. The leader does not say that it
- * declines a claim: that ends after a while.
+ * nor for one that is older than the backup, as from an old schedule on disk, nor against a request that
+ * was made before this machine followed. The leader does not say that it declines a claim: that ends
+ * after a while.
  */
 
 #include "agent/restore/found.h"
@@ -36,6 +37,7 @@ typedef struct Found {
         LoopTimer timer; /* ends a claim */
         FoundState state;
         uint64_t generation; /* of the unit's record; 0 = it has none */
+        uint64_t request;    /* the last one in that record that did more than change the content */
         bool is_wanted;      /* that record has it loaded or launched */
         bool was_destroyed;
 } Found;
@@ -81,6 +83,8 @@ static FoundState found_judge(const Found *found) {
                 return is_from_backup ? FOUND_LACKING : FOUND_RELEASED;
         if (found->state != FOUND_ASKING)
                 return FOUND_CLAIMED;
+        if (agent_note(found->unit).request < found->request)
+                return FOUND_RELEASED;
         return is_from_backup && agent_note_written_s(found->unit) <= registry_epoch(registry)
                        ? FOUND_CLAIMED
                        : FOUND_RELEASED;
@@ -92,6 +96,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         found->was_destroyed |= record->is_deleted;
         if (!record->is_deleted && !record->is_bad) {
                 found->generation = record->unit.generation;
+                found->request = record->unit.keeps ?: record->unit.generation;
                 found->is_wanted = record->unit.desired != JOB_STATE_INACTIVE;
         }
         if (follow->is_synced)
