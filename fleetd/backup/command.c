@@ -106,7 +106,7 @@ static int make_if_due(Run *run, Diag *diag) {
                 return 0;
         }
         r = r ?: lock(run, diag);
-        r = r ?: backup_make(run->path, &run->head, diag);
+        r = r ?: backup_make(run->cluster.backup.at_s, run->path, &run->head, diag);
         return r == 0 && run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : r;
 }
 

@@ -216,7 +216,7 @@ void daemon_report_backups(const Daemon *daemon, ReportRecord *report) {
 
         if (!backups)
                 return;
-        report->backup_s = backups->role == BACKUP_ROLE_NONE ? 0 : backups->at_s;
+        report->backup_s = backups->at_s;
         report->makes_backups = backups->role >= BACKUP_ROLE_MAKES;
         report->shares_backups = backups->role == BACKUP_ROLE_SHARES;
         if (backups->n_failures >= FAILURES_REPORTED)

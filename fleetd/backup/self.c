@@ -2,6 +2,8 @@
 
 #include "fleetd/backup/self.h"
 
+#include <poll.h>
+
 #include "fleetd/backup/authority.h"
 #include "fleetd/backup/folder.h"
 #include "fleetd/pki/authority.h"
@@ -89,14 +91,19 @@ static int add_authority(BackupWriter *writer, void *userdata, Diag *diag) {
         return r == -ENOKEY ? 0 : r;
 }
 
-int backup_make(char *ret_path, BackupHead *ret_head, Diag *diag) {
+int backup_make(uint64_t after_s, char *ret_path, BackupHead *ret_head, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        char name[BACKUP_FILE_NAME_BYTES];
+        char name[BACKUP_FILE_NAME_BYTES], by_clock[BACKUP_FILE_NAME_BYTES];
         int r = backup_folder_list(&names, diag);
 
         if (r < 0)
                 return r;
+        /* Backups in quick succession must not run ahead of the clock: only that is announced. */
         backup_name_next(&names, machine_now_s(), name);
+        backup_name_next(&(StrList){ 0 }, machine_now_s(), by_clock);
+        if (!streq(name, by_clock) || after_s >= machine_now_s())
+                (void)poll(NULL, 0, 1000);
+        backup_name_next(&names, machine_now_s() > after_s ? machine_now_s() : after_s + 1, name);
         return backup_from_pages(&(BackupSource){ get_page, add_authority },
                                  backup_folder_path(name, ret_path), false, ret_head, diag);
 }

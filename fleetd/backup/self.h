@@ -14,5 +14,6 @@ int backup_ask(const char *path, const Schema *schema, void *ret_value, Diag *di
 int backup_ask_machines(BackupMachines *machines, Diag *diag);
 
 /* Make a new generation, with the authorities' files if this machine has them and a secrets key. The
- * caller has the folder's lock. */
-int backup_make(char *ret_path, BackupHead *ret_head, Diag *diag);
+ * caller has the folder's lock. Its name is later than `after_s`, the time of another machine's last
+ * backup, and than all names here, even if a clock is wrong. */
+int backup_make(uint64_t after_s, char *ret_path, BackupHead *ret_head, Diag *diag);
