@@ -8,6 +8,16 @@
 #include "agent/usage.h"
 #include "fleetd/daemon-private.h"
 
+static const char removed_remedy[] =
+        "to come back, run 'fleetd join --force' here, with a token from "
+        "'fleetctl create-token' on a member";
+
+/* etcd gives no reason when its CRL refuses a key. An ID stays in the list if its machine joins again. */
+static bool is_removed_member(const Daemon *daemon) {
+        return daemon->was_turned_away &&
+               strlist_has(&daemon->cluster.removed, daemon->identity->machine);
+}
+
 /* What to do if the store refuses this machine's certificate, which no waiting cures; or NULL. */
 static const char *certificate_remedy(Daemon *daemon) {
         Certificate certificates[CERTIFICATES_MAX];
@@ -37,6 +47,8 @@ static const char *certificate_remedy(Daemon *daemon) {
 ApiObstacle daemon_obstacle(void *userdata) {
         Daemon *daemon = userdata;
 
+        if (!store_is_connected(daemon->store) && is_removed_member(daemon))
+                return (ApiObstacle){ "it was removed", removed_remedy };
         if (!store_is_connected(daemon->store))
                 return (ApiObstacle){ .remedy = certificate_remedy(daemon),
                                       .is_replicated = daemon->member_servers.n_items > 0 };

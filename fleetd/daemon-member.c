@@ -174,6 +174,8 @@ int daemon_update_member(Daemon *daemon) {
 static void note_trouble(Daemon *daemon, const char *why) {
         (void)snprintf(daemon->trouble, sizeof(daemon->trouble), "%s", why);
         daemon->is_trouble_new = true;
+        daemon->was_turned_away = *why && (daemon->was_turned_away ||
+                                           strstr(why, "before it said anything"));
         daemon_note_backup_trouble(daemon, why);
         daemon_check_refusal(daemon, why);
 }

@@ -146,8 +146,9 @@ struct Daemon {
         char trouble[512];           /* the latest reason; empty while the store is reachable */
         char why_out[512];           /* scratch of daemon_report() and daemon_obstacle() */
         bool is_trouble_new;         /* not yet reported to the service manager */
-        DaemonPhase phase;           /* as last reported */
-        uint64_t started_us;         /* env_wall_us() */
+        bool was_turned_away; /* since the last connection, a server has ended one without a word */
+        DaemonPhase phase;    /* as last reported */
+        uint64_t started_us;  /* env_wall_us() */
         uint64_t heartbeat_us;  /* when the store last renewed our lease; before that, our start */
         LoopTimer health;       /* set while the machine's record is to get its health */
         uint64_t window_us;     /* start of the window in which turns are counted */

@@ -35,7 +35,8 @@ typedef struct Remove {
         char *id, *name;
         size_t n_keys, n_valid_keys; /* of this machine, at the start */
         Removal removal;
-        bool was_in_store; /* it was a member of the replicated store */
+        bool was_in_store; /* it was a member of the replicated store... */
+        bool has_left;     /* ...and left the cluster when it was taken out */
         Page units;        /* that it kept while it was missing */
 } Remove;
 
@@ -270,6 +271,7 @@ static int await_take_out(Remove *self) {
 /* A member that was taken out leaves the cluster by itself. If it has left before its key is revoked, two
  * remaining members need not restart, which would pause the store. */
 static int take_out(Remove *self) {
+        const bool was_drained = self->removal.is_member;
         int r = request_take_out(self) ?: await_take_out(self);
         const Deadline deadline = deadline_begin(LEAVE_MS);
 
@@ -280,6 +282,7 @@ static int take_out(Remove *self) {
                 r = look(self);
         while (r == 0 && self->removal.is_member &&
                maintenance_pause(&self->maintenance, &deadline));
+        self->has_left = was_drained && !self->removal.is_member;
         return r;
 }
 
@@ -394,9 +397,14 @@ static int report_member(Remove *self) {
 static void report_removed(const Remove *self) {
         maintenance_print(stdout, "Machine %s is removed", self->name);
         maintenance_print(
-                stdout, "The cluster cannot reach it, so it may keep running units, except "
-                        "Exclusive ones. Switch it off, or run 'systemctl disable fleet' there and "
-                        "reboot it");
+                stdout, "%s",
+                self->has_left
+                        ? "It stops its units and disables fleet by itself, unless it was cut off "
+                          "just now"
+                        : "The cluster cannot reach it, so it may keep running units, except "
+                          "Exclusive ones. Switch it off, or run 'systemctl disable fleet' there "
+                          "and "
+                          "reboot it");
         if (self->removal.n_data > 0)
                 maintenance_print(stdout, "Units whose data is there run nowhere until you destroy "
                                           "them and start them again, without the data");

@@ -26,7 +26,7 @@ class Members(unittest.TestCase):
             return m1.exec("curl", "-sSf", "--http1.1", *files, f"https://{m2.address}:4379/version")
 
         knock().ok()
-        self.assertIn("no longer a member of the store", m2.fleetctl("remove", "m1", timeout_s=240).ok())
+        self.assertRegex(m2.fleetctl("remove", "m1", timeout_s=240).ok(), "(?s)no longer a member of the store.*disables fleet by itself")
         wait_for(lambda: not m1.is_active("fleet-members.service"), 60, "m1 has retired")
         self.assertEqual([unit for unit in ("fleet-etcd.service", "fleet-authority.socket", "fleet.service") if m1.is_active(unit)], [])
         self.assertFalse((m1.root / "var/lib/fleet/authority").exists())
@@ -34,5 +34,7 @@ class Members(unittest.TestCase):
         wait_for(lambda: knock().rc != 0 and "Restarting fleet-etcd" in m2.journal("fleet-members.service"), 60, "the CRL is in force")
         wait_for(lambda: m2.fleetctl("list-machines").rc == 0, 60, "the store is back")
         self.assertNotEqual(knock().rc, 0)
+        m1.exec("systemctl", "start", "fleet").ok()
+        wait_for(lambda: "it was removed" in m1.api("GET", "/fleet/v1/units").message(), 60, "m1 says that it was removed")
         self.assertEqual([member["machine"] for member in json.loads((m2.root / "var/lib/fleet/cluster").read_text())["members"]], [m2.id])
         self.assertIn(f"fleetd join {m2.address} ", wait_for(lambda: m2.fleetctl("create-token").out, 60, "a token"))
