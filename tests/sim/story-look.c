@@ -57,16 +57,15 @@ static bool is_provisional(const Story *story, const MirrorUnit *record, size_t 
 }
 
 /* Is the unit scheduled to a machine that does not run it, for example because it failed there, or
- * because the machine has another ID; or is it in its healthy period there? Then leftover copies
- * keep running (docs/records.md, "Copies
- * too many"). */
+ * because the machine has another ID or is lost; or is it in its healthy period there? Then leftover
+ * copies keep running (docs/records.md, "Surplus copies"). */
 static bool is_awaited(const Story *story, const StoryUnit *unit) {
         const MirrorUnit *record = &story->mirror.units[unit - story->units];
 
         for (size_t i = 0; unit->kind != STORY_GLOBAL && i < story->options.n_machines; i++)
                 if (record->rows[i].exists &&
                     (!fake_machine_unit_is_active(story->sim.machines[i].fake, unit->name) ||
-                     is_provisional(story, record, i)))
+                     !story->mirror.machines[i].is_present || is_provisional(story, record, i)))
                         return true;
         return record->is_placed &&
                mirror_machine(&story->mirror, record->machine, strlen(record->machine)) < 0;
