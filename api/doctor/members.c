@@ -22,12 +22,14 @@ static void check_member(Findings *findings, const QuorumMember *member) {
         else if (member->health == QUORUM_DOWN)
                 findings_add(findings, name,
                              "start the machine, or see systemctl status fleet-etcd there. If it "
-                             "is lost, replace it: fleetctl remove, then fleetd join --store on "
-                             "another one",
+                             "or its data is lost, replace it: fleetctl remove, then fleetd join "
+                             "--store on another one, or there with --force",
                              "this member of the store is missing: %s does not answer%s",
                              member->url ?: "it",
                              member->absence == QUORUM_REBOOTS ? ", since it was told to reboot"
-                                                               : "");
+                             : member->absence == QUORUM_MAINTAINED
+                                     ? ", since fleet restarts or defragments it just now"
+                                     : "");
         else if (member->health == QUORUM_BEHIND)
                 findings_add(
                         findings, name,

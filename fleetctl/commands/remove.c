@@ -5,6 +5,9 @@
  *   check --> drain, if it is a member --> take it out of the replicated store --> revoke its keys
  *         --> wait until its lease has expired --> evict it --> delete its drain and metadata
  *
+ * A member whose etcd is down is taken out as soon as the drain has begun: that may take minutes, and no
+ * other member can be added while one is missing.
+ *
  * Each step can be repeated, and the command keeps no state. The drain stays until the machine is gone, so
  * that it gets no unit meanwhile. Its lease and its locks are never touched: the time that they take to end
  * is what keeps an Exclusive unit from running twice. */
@@ -36,8 +39,10 @@ typedef struct Remove {
         size_t n_keys, n_valid_keys; /* of this machine, at the start */
         Removal removal;
         bool was_in_store; /* it was a member of the replicated store... */
-        bool has_left;     /* ...and left the cluster when it was taken out */
-        Page units;        /* that it kept while it was missing */
+        bool is_taken_out;
+        bool keeps_units; /* the drain has left some, and --force goes on */
+        bool has_left;    /* ...and left the cluster when it was taken out */
+        Page units;       /* that it kept while it was missing */
 } Remove;
 
 static void remove_done(Remove *self) {
@@ -201,34 +206,6 @@ static int check(Remove *self) {
 
 /* ---- the steps */
 
-static int drain(Remove *self) {
-        Maintenance *maintenance = &self->maintenance;
-        const OperationSpec spec = { OPERATION_DRAIN, self->id,
-                                     maintenance->options->parallel.value };
-        MoveTally moves = { 0 };
-        int r = operations_request(&maintenance->operations, &spec, &maintenance->diag);
-
-        /* It may just have vanished. */
-        if (r == -EREMOTEIO) {
-                Diag refusal = maintenance->diag;
-
-                if (look(self) == 0 && !self->removal.is_member)
-                        return 0;
-                maintenance->diag = refusal;
-        }
-        if (r < 0)
-                return r;
-        maintenance_print(stdout, "Machine %s is being drained", self->name);
-        r = moves_follow(maintenance, &spec, moves_deadline(maintenance), &moves)
-                    ?: look(self) ?: check(self);
-        if (r == 0 && moves.n_troubled > 0 && self->removal.is_member &&
-            !maintenance->options->force)
-                return diag_set(&maintenance->diag, -EBUSY,
-                                "not all of its units run elsewhere, so it stays, drained; --force "
-                                "removes it anyway");
-        return r;
-}
-
 static int await_quorum(Remove *self) {
         int r = self->removal.is_store_replicated
                         ? quorum_await_safe(&self->maintenance, self->id, QUORUM_REMOVE)
@@ -268,16 +245,71 @@ static int await_take_out(Remove *self) {
                         (double)deadline.span_ms / 1000);
 }
 
-/* A member that was taken out leaves the cluster by itself. If it has left before its key is revoked, two
- * remaining members need not restart, which would pause the store. */
+static int take_out_of_store(Remove *self) {
+        int r = request_take_out(self) ?: await_take_out(self);
+
+        self->is_taken_out = r == 0;
+        if (r == 0 && self->was_in_store)
+                maintenance_print(stdout, "Machine %s is no longer a member of the store",
+                                  self->name);
+        return r;
+}
+
+static int take_out_if_down(Remove *self) {
+        _cleanup_(quorum_done) Quorum quorum = { 0 };
+        const QuorumMember *member;
+        int r;
+
+        if (!self->was_in_store)
+                return 0;
+        r = operations_get_members(&self->maintenance.operations, &quorum, &self->maintenance.diag);
+        if (r < 0)
+                return r;
+        member = quorum_find(&quorum, self->id);
+        return member && member->health == QUORUM_DOWN && member->absence != QUORUM_MAINTAINED
+                       ? take_out_of_store(self)
+                       : 0;
+}
+
+static int drain(Remove *self) {
+        Maintenance *maintenance = &self->maintenance;
+        const OperationSpec spec = { OPERATION_DRAIN, self->id,
+                                     maintenance->options->parallel.value };
+        MoveTally moves = { 0 };
+        int r = operations_request(&maintenance->operations, &spec, &maintenance->diag);
+
+        /* It may just have vanished. */
+        if (r == -EREMOTEIO) {
+                Diag refusal = maintenance->diag;
+
+                if (look(self) == 0 && !self->removal.is_member)
+                        return 0;
+                maintenance->diag = refusal;
+        }
+        if (r < 0)
+                return r;
+        maintenance_print(stdout, "Machine %s is being drained", self->name);
+        r = take_out_if_down(self);
+        r = r ?: moves_follow(maintenance, &spec, moves_deadline(maintenance), &moves);
+        r = r ?: look(self) ?: check(self);
+        if (r == 0 && moves.n_troubled > 0 && self->removal.is_member &&
+            !maintenance->options->force)
+                return diag_set(&maintenance->diag, -EBUSY,
+                                "not all of its units run elsewhere, so it stays, drained; --force "
+                                "removes it anyway");
+        self->keeps_units = moves.n_troubled > 0;
+        return r;
+}
+
+/* A member that was taken out leaves the cluster by itself, once it is drained. If it has left before its
+ * key is revoked, two remaining members need not restart, which would pause the store. */
 static int take_out(Remove *self) {
         const bool was_drained = self->removal.is_member;
-        int r = request_take_out(self) ?: await_take_out(self);
+        int r = self->is_taken_out ? 0 : take_out_of_store(self);
         const Deadline deadline = deadline_begin(LEAVE_MS);
 
-        if (r != 0 || !self->was_in_store)
+        if (r != 0 || !self->was_in_store || self->keeps_units)
                 return r;
-        maintenance_print(stdout, "Machine %s is no longer a member of the store", self->name);
         do
                 r = look(self);
         while (r == 0 && self->removal.is_member &&

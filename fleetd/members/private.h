@@ -27,11 +27,12 @@ typedef struct Keeper {
         uint64_t lock_since_us; /* ...and since when it has had that revision */
         uint64_t ask_after_us; /* when the authorities may next be asked about this machine's key */
         bool owes_disarm;      /* it has defragmented a full store, whose alarm may still be set */
+        bool is_drained;       /* since it was taken out: no drain has units left here */
 } Keeper;
 
 /* Do all that is due of those three. */
 int tasks_run(Keeper *keeper, Diag *diag);
 
-/* If this member has been taken out, retire it. `has_store` says whether keeper->cluster is from the
+/* If this member has been taken out and drained, or revoked, retire it. `has_store` says whether keeper->cluster is from the
  * store, or from the disk. */
 int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag);

@@ -8,11 +8,14 @@
 #include "fleetd/join/etcd.h"
 #include "fleetd/members/private.h"
 #include "fleetd/members/rules.h"
+#include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
+#include "lib/model/record/operation.h"
 
 enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };
+enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
 
 /* A machine that joins again is in etcd's list before the record says so, at first without its name. */
 static bool is_unlisted(const Keeper *keeper) {
@@ -40,8 +43,33 @@ static bool is_refused(void) {
                strstr(why.message, "key has been revoked");
 }
 
+static bool has_moved_all(const ProgressRecord *progress) {
+        for (size_t i = 0; i < progress->units.n_items; i++)
+                if (progress->units.items[i].state == PROGRESS_STUCK ||
+                    progress->units.items[i].state == PROGRESS_MISFIT)
+                        return false;
+        return progress->is_done;
+}
+
+/* A member whose etcd is down is taken out while its machine is still being drained, and stopping fleet
+ * would end the units that have not moved. Without an answer, the last one holds. */
+static void look_at_drain(Keeper *keeper) {
+        _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
+        _cleanup_(freep) char *path = text_format("drains/%s", keeper->machine);
+        _cleanup_(buf_done) Buf body = buf_make(PROGRESS_MAX_BYTES);
+        Diag ignored = { 0 };
+        const int status = path ? local_call("GET", path, NULL, ASK_US, &body, &ignored) : -ENOMEM;
+
+        if (status == 202 || status == 204)
+                keeper->is_drained = status == 204;
+        else if (status == 200 && body.data &&
+                 progress_record_decode(body.data, body.n_bytes, &progress, &ignored) == 0)
+                keeper->is_drained = has_moved_all(&progress);
+}
+
 static bool is_removed(const Keeper *keeper) {
-        return (rules_is_taken_out(&keeper->cluster, keeper->machine) && is_unlisted(keeper)) ||
+        return (rules_is_taken_out(&keeper->cluster, keeper->machine) && keeper->is_drained &&
+                is_unlisted(keeper)) ||
                is_refused();
 }
 
@@ -94,12 +122,20 @@ int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
         const bool is_taken_out = rules_is_taken_out(&keeper->cluster, keeper->machine);
         int r;
 
+        if (!is_taken_out)
+                keeper->is_drained = false;
         if (!is_taken_out && !is_time_to_ask(keeper, has_store))
                 return 0;
+        if (is_taken_out && has_store)
+                look_at_drain(keeper);
         if (!is_removed(keeper))
-                return is_taken_out ? diag_set(diag, -EAGAIN,
-                                               "This machine is not a member of the store yet")
-                                    : 0;
+                return is_taken_out
+                               ? diag_set(diag, -EAGAIN, "%s",
+                                          keeper->is_drained
+                                                  ? "This machine is not a member of the store yet"
+                                                  : "This machine was taken out of the store, and "
+                                                    "waits until it is drained")
+                               : 0;
 
         /* `fleetd join` may be making it a member again. */
         r = setup_open(&setup, diag);

@@ -194,6 +194,17 @@ class Remove(CommandTest):
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stdout + done.stderr, [path.split("/")[3] for method, path, _ in self.cluster.requests if method != "GET"]
 
+    def test_only_a_member_that_is_down_is_taken_out_before_the_drain_ends(self):
+        for health, expected in ("down", ["drains", "members"]), ("healthy", ["drains"]):
+            self.given(member=True, replicated=True)
+            members = [{"machine": self.ID, "health": health}, *({"machine": digit * 32, "health": "healthy"} for digit in "12")]
+            self.cluster.replies.update({
+                ("GET", V1 + "/members"): {"members": members}, ("DELETE", f"{V1}/members/{self.ID}"): None, ("GET", V1 + "/cluster"): {},
+                ("GET", f"{V1}/drains/{self.ID}"): {"left": 1, "more": 0, "moved": 0, "order": 1}})
+            printed, writes = self.remove("--timeout=0.2", "m9", code=1)
+            self.assertIn("have not all moved", printed)
+            self.assertEqual(writes, expected)
+
     def test_refusals_change_nothing(self):
         for removal, flags, why in (({"store": True}, ["--force"], "last machine with the store"), ({"authority": True}, [], "authorities"),
                                     ({"data": ["db.service"], "dataCount": 1}, [], "db.service"), ({"server": True}, [], "fleetctl talks to")):
