@@ -57,6 +57,10 @@ enum {
         RETRY_US = 500 * US_PER_MS, /* after a failed write or read */
 };
 
+#define EARLIER_LEASE_TEXT                                                                  \
+        "is Exclusive, and waits until it cannot still run under an earlier lease of this " \
+        "machine's ID: for about agent_ttl"
+
 typedef enum LockWrite {
         LOCK_IDLE,
         LOCK_TAKING, /* or rewriting it */
@@ -188,6 +192,17 @@ bool agent_lacks_lock(const AgentUnit *unit) {
         return !file_is_exclusive(unit);
 }
 
+static const char *earlier_lease_text(const AgentUnit *unit) {
+        AgentLock *lock = lock_of(unit);
+
+        if (!lock)
+                return EARLIER_LEASE_TEXT;
+        (void)snprintf(lock->text, sizeof(lock->text),
+                       EARLIER_LEASE_TEXT ", plus its stop time of %" PRIu64 " s if it ran here",
+                       unit->assignment.exclusive_s);
+        return lock->text;
+}
+
 static const char *lock_text(const AgentUnit *unit) {
         if (unit->assignment.keeps > 0 && !unit->op && agent_lacks_lock(unit))
                 return "waits for its run to end, because the new content needs another lock "
@@ -202,8 +217,7 @@ static const char *lock_text(const AgentUnit *unit) {
                 return lock_of(unit)->text;
         if (!agent_is_alone(unit->agent) ||
             (lock_of(unit) && now_us(unit->agent) < lock_free_us(lock_of(unit))))
-                return "is Exclusive, and waits until it cannot still run under an earlier lease "
-                       "of this machine's ID: for about agent_ttl and its stop time";
+                return earlier_lease_text(unit);
         return deadline_of(unit->agent)->n_ending > 0
                        ? "is Exclusive, and waits until the Exclusive units that "
                          "must leave this machine have stopped"
