@@ -77,6 +77,22 @@ void configure_no_serving(Setup *setup) {
         configure_files(setup, "store", NULL);
 }
 
+void configure_copy_shared(Edit *to, const char *from, const char *own) {
+        static const char keys[][20] = { "agent_ttl", "eviction_limit", "etcd_compact_after",
+                                         "backup_generations", "schedule_max_age" };
+        /* `own` may be the text of `to`, which each change replaces. */
+        bool is_own[ELEMENTSOF(keys)];
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+                _cleanup_(freep) char *value = edit_get(own, keys[i]);
+
+                is_own[i] = value != NULL;
+        }
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (!is_own[i])
+                        edit_copy(to, from, keys[i]);
+}
+
 void configure_no_etcd(Setup *setup) {
         if (setup->config.store == STORE_MODE_ETCD)
                 edit_set(&setup->edit, "store", NULL);

@@ -369,7 +369,6 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
 
 /* What `fleetd join` is told about the cluster. No password or key of etcd is among it. */
 static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
-        static const char *const shared[] = { "agent_ttl", "eviction_limit", "etcd_compact_after" };
         _cleanup_(edit_done) Edit settings = { 0 };
         char port[8];
 
@@ -379,8 +378,7 @@ static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
         else
                 edit_set(&settings, "store_port", port);
         edit_set(&settings, "etcd_key_prefix", setup->config.etcd_key_prefix);
-        for (size_t i = 0; i < ELEMENTSOF(shared); i++)
-                edit_copy(&settings, setup->edit.text, shared[i]);
+        configure_copy_shared(&settings, setup->edit.text, NULL);
         if (settings.error < 0)
                 return diag_set(diag, -EBADMSG, "cannot write the settings of the cluster: %s",
                                 strerror(-settings.error));

@@ -320,8 +320,6 @@ static void edit_store(Setup *setup, const Join *join, const char *host, const c
 }
 
 static int edit_config(Setup *setup, const Join *join, Diag *diag) {
-        static const char *const defaults[] = { "agent_ttl", "eviction_limit",
-                                                "etcd_compact_after" };
         _cleanup_(freep) char *host = edit_get(join->settings.text, "host"),
                               *port = edit_get(join->settings.text, "store_port"),
                               *prefix = edit_get(join->settings.text, "etcd_key_prefix");
@@ -337,12 +335,7 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
                 edit_store(setup, join, host, port);
                 if (!streq(prefix, setup->config.etcd_key_prefix))
                         edit_set(&setup->edit, "etcd_key_prefix", prefix);
-                for (size_t i = 0; i < ELEMENTSOF(defaults); i++) {
-                        _cleanup_(freep) char *own = edit_get(setup->edit.text, defaults[i]);
-
-                        if (!own)
-                                edit_copy(&setup->edit, join->settings.text, defaults[i]);
-                }
+                configure_copy_shared(&setup->edit, join->settings.text, setup->edit.text);
         }
         configure_machine(setup, *own_address(setup) ? own_address(setup) : host);
         return configure_check(setup, diag);

@@ -91,6 +91,10 @@ void configure_machine(Setup *setup, const char *address);
 void configure_no_serving(Setup *setup);
 void configure_no_etcd(Setup *setup);
 
+/* Copy the settings that a cluster's machines share from the text `from`, except those that the text `own`
+ * has. Both may be NULL. */
+void configure_copy_shared(Edit *to, const char *from, const char *own);
+
 /* Does the configuration on disk select the built-in store? */
 bool configure_uses_builtin(const Setup *setup);
 

@@ -33,9 +33,6 @@
 #define PLAN_FILE     "restore"
 #define BUILDING_FILE "store.db.restoring"
 
-/* The settings that a restore takes from the backup, unless fleet.conf has them. */
-static const char shared_keys[][20] = { "agent_ttl", "eviction_limit", "etcd_compact_after" };
-
 typedef struct Restore {
         char path[PATH_MAX];        /* of the backup */
         char pin[PKI_DIGEST_BYTES]; /* of the authority that the cluster is to have; "" = a new one */
@@ -152,7 +149,14 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         if (r == -ENOEXEC)
                 return diag_wrap(diag, r,
                                  "for a file of 'fleetd store backup', use 'fleetd store restore'");
-        if (r == -ENOKEY || r == -EKEYREJECTED)
+        /* The cipher's own remedy needs a running cluster. */
+        if (r == -ENOKEY)
+                return diag_set(diag, -EPERM,
+                                "this machine lacks the secrets key with which the backup's "
+                                "authorities are encrypted: give --secrets-key, with a copy of %s "
+                                "from a machine of the cluster",
+                                state_path(MACHINE_KEYRING, newest));
+        if (r == -EKEYREJECTED)
                 return diag_wrap(
                         diag, -EPERM,
                         "give --secrets-key, with a copy of %s from a machine of the cluster",
@@ -239,12 +243,7 @@ static void make_plan(const Setup *setup, Restore *restore) {
                         !contents->files[FILE_MACHINES] &&
                                 !(*restore->pin && contents->has_own_key));
         edit_set(plan, "etcd_key_prefix", contents->head.prefix);
-        for (size_t i = 0; i < ELEMENTSOF(shared_keys); i++) {
-                _cleanup_(freep) char *own = edit_get(setup->edit.text, shared_keys[i]);
-
-                if (!own)
-                        edit_copy(plan, contents->files[FILE_JOIN_CONF], shared_keys[i]);
-        }
+        configure_copy_shared(plan, contents->files[FILE_JOIN_CONF], setup->edit.text);
         for (size_t i = 0; i < contents->n_machines; i++)
                 if (contents->machines[i].has_store &&
                     contents_awaits(&contents->machines[i], setup->identity.machine))
@@ -359,8 +358,7 @@ static void edit_config(Setup *setup, const Edit *plan) {
         edit_set(&setup->edit, "store", "builtin");
         if (prefix && !streq(prefix, setup->config.etcd_key_prefix))
                 edit_set(&setup->edit, "etcd_key_prefix", prefix);
-        for (size_t i = 0; i < ELEMENTSOF(shared_keys); i++)
-                edit_copy(&setup->edit, plan->text, shared_keys[i]);
+        configure_copy_shared(&setup->edit, plan->text, NULL);
 }
 
 /* fleet.conf must not name the built-in store before that is the restored one. */
