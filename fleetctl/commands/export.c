@@ -168,10 +168,33 @@ static int note_scaled(Run *run, const Unit *template) {
                             n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
+/* With --set, too: the store does not know the set of a unit that it lacks. */
+static int note_lacking(Run *run) {
+        const Page *states = &run->cluster.states;
+        const char *last = NULL;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < states->n_states; i++) {
+                const UnitState *state = &states->states[i];
+                const Unit *unit = state->name ? snapshot_unit(&run->cluster, state->name) : NULL;
+
+                if (!state->name || !state->is_differing || streq_optional(last, state->name))
+                        continue;
+                last = state->name;
+                r = strlist_addf(&run->export.notes,
+                                 "%s runs, but the restored store %s; to keep what runs, start it "
+                                 "from its file, and export again",
+                                 state->name,
+                                 unit ? "has an earlier content or state of it"
+                                      : "lacks it, so it is not exported");
+        }
+        return r;
+}
+
 static int add_notes(Run *run, const char *only) {
         _cleanup_(strlist_done) StrList secrets = { 0 };
         const Page *units = &run->cluster.units;
-        int r = 0;
+        int r = note_lacking(run);
 
         for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
              unit++) {

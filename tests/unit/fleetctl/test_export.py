@@ -49,6 +49,12 @@ class ExportTest(RequestTest):
 
 
 class Units(ExportTest):
+    def test_a_unit_that_a_restored_store_lacks(self):
+        self.add("web.service")
+        [state] = self.cluster.unit_states()
+        self.cluster.states = [state, {**state, "name": "late.service", "differs": True}]
+        self.assertRegex(self.do("export out").stderr, r"^.*WARN late.service runs, but the restored store lacks it.*\n$")
+
     def test_every_kind_and_state(self):
         self.add("web.service", "[Unit]\nDescription=a $b; %c \"d\" ü\n" + PLAIN + "Environment=\n")
         self.add("stopped.service", state="loaded")
