@@ -17,10 +17,10 @@ class BootContainers(PodmanTest):
         machine.put_unit("web.container", f"[Container]\nImage={self.registry.push('web:1')}\nContainerName=web\nVolume=data.volume:/data\n")
         machine.fleetctl("start", "web.container", timeout_s=180).ok()
         podman(machine, "exec", "web", "touch", "/data/written")
-        wait_for(lambda: b"kept=yes" in (machine.root / "var/lib/fleet/schedule").read_bytes(), what="the schedule on disk has the volume")
+        wait_for(lambda: b"kept=yes" in (machine.root / "var/lib/fleet/schedule").read_bytes(), 30, "the schedule on disk has the volume")
 
+        self.cluster.members[0].stop()  # first, or the machine's lease might expire
         machine.power_off()
-        self.cluster.members[0].stop()
         self.registry.machine.exec("systemctl", "stop", "registry").ok()
         machine.power_on()
         wait_for(lambda: machine.is_active("web.service"), 60, "the container runs")

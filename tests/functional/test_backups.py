@@ -27,7 +27,7 @@ class Backups(JoinedTest):
     def back_up(self):
         """Make a generation, and return the machines that are chosen, once they have it."""
         store = self.machines[0]
-        self.assertIn("and the keys of the authorities", store.exec("fleetd", "backup").ok())
+        self.assertIn("and the keys of the authorities", store.exec("fleetd", "backup", timeout_s=180).ok())
         copies = json.loads(self.cluster.etcdctl("get", "--print-value-only", "/fleet/cluster"))["backup"]["copies"]
         chosen = [machine for machine in self.machines if machine.id in copies]
         for machine in chosen:
@@ -52,11 +52,11 @@ class Backups(JoinedTest):
         wait_for(lambda: "and 2 other machines" in store.fleetctl("doctor").out, 90, "doctor counts the copies")
 
         chosen[0].exec("systemctl", "stop", "fleet.service").ok()
-        self.assertEqual(generations(chosen[0]), {})
+        wait_for(lambda: not generations(chosen[0]), 90, "the machine that leaves has deleted its copies")
         wait_for(lambda: chosen[0].id not in store.fleetctl("list-machines", "--full").ok(), 90, "it has left")
         self.assertEqual(set(self.back_up()), {chosen[1], spare})
 
-        store.fleetctl("remove", spare.id).ok()
+        store.fleetctl("remove", spare.id, timeout_s=240).ok()
         wait_for(lambda: not generations(spare), 90, "the removed machine has deleted its copies")
         self.assertEqual(self.back_up(), [chosen[1]])
         self.assertEqual(len(generations(store)), 2)

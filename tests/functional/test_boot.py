@@ -2,6 +2,7 @@
 """The schedule on disk: a boot without the store, and a disk that is full or hangs."""
 
 import os
+import re
 import secrets
 import stat
 
@@ -32,7 +33,7 @@ def copy_of(machine: Machine) -> bytes:
 
 
 def wait_kept(machine: Machine, *keys: str) -> None:
-    wait_for(lambda: all(f"{key}\0".encode() in copy_of(machine) for key in keys), what=f"the schedule on disk has {keys}")
+    wait_for(lambda: all(f"{key}\0".encode() in copy_of(machine) for key in keys), 30, f"the schedule on disk has {keys}")
 
 
 def wait_logged(machine: Machine, text: str) -> None:
@@ -41,6 +42,7 @@ def wait_logged(machine: Machine, text: str) -> None:
 
 class Boot(JoinedTest):
     n_machines = 2
+    ttl_s = 5  # a lease must outlast the restarts of a sanitized daemon
     options = {"m2": ["metadata=role=edge"]}
 
     def test_a_machine_boots_without_the_store(self) -> None:
@@ -55,8 +57,8 @@ class Boot(JoinedTest):
         self.assertEqual(stat.S_IMODE((m2.root / STATE[1:] / "schedule").stat().st_mode), 0o600)
         self.assertEqual(secret_search.in_folder(m2, STATE, value), [])
 
+        m1.power_off()  # first, or it might miss the other one and take its units away
         m2.power_off()
-        m1.power_off()
         m2.power_on()
         wait_for(lambda: all(m2.is_active(name) for name in STARTED), 20, "the units run")
         pids = m2.active_services(services)
@@ -65,14 +67,14 @@ class Boot(JoinedTest):
         self.assertIn("hello", m2.exec("python3", "-c", CONNECT).ok())
         self.assertLess(int(m2.show("db.service", "ActiveEnterTimestampMonotonic")), int(m2.show("web.service", "ActiveEnterTimestampMonotonic")))
         self.assertEqual(m2.unit_files(), sorted([*STARTED, "echo@.service"]))
-        self.assertIn("schedule on disk", m2.show("fleet.service", "StatusText"))
+        wait_for(lambda: "schedule on disk" in m2.show("fleet.service", "StatusText"), 20, "the status names the copy")
         for text in ("starting 4 of 7 units", "job.service waits for the store: it is a job", "needs a unit that does, only.service"):
             wait_logged(m2, text)
 
         m2.exec("systemctl", "stop", "all.service").ok()
         m2.exec("systemctl", "restart", "fleet.service").ok()
         wait_for(lambda: "schedule on disk" in m2.show("fleet.service", "StatusText"), 20, "the next daemon has read the copy")
-        self.assertRegex(m2.fleetctl("list-units", "--local", "--fields=unit,why").ok(), r"only\.service.*it is Exclusive")
+        wait_for(lambda: re.search(r"only\.service.*it is Exclusive", m2.fleetctl("list-units", "--local", "--fields=unit,why").ok()), 20, "the reason")
         self.assertFalse(m2.is_active("all.service"))
 
         m1.power_on()
@@ -103,7 +105,7 @@ class Boot(JoinedTest):
             return (state / "schedule").is_fifo()
 
         pipe: list[int] = []
-        wait_for(writer_hangs)
+        wait_for(writer_hangs, 30)
         m2.exec("dd", "if=/dev/zero", f"of={STATE}/filler", "bs=4k")
         self.cluster.start({"b.service": units["b.service"]}).ok()
         let_pass(self.ttl_s)

@@ -19,14 +19,15 @@ class Members(unittest.TestCase):
         m1, m2 = cluster.machines
         self.assertIn("last member of the store", m2.fleetctl("remove", "--force", "m1").err)
         self.assertIn("use 'fleetctl remove'", m2.api("POST", "/fleet/v1/revocations", {"machine": m1.id}).message())
-        m2.exec("fleetd", "join", "--store", *store_arguments(m1.fleetctl("create-token", "--store").ok()), timeout_s=240).ok()
+        arguments = store_arguments(m1.fleetctl("--request-timeout=30", "create-token", "--store").ok())
+        m2.exec("fleetd", "join", "--store", *arguments, timeout_s=240).ok()
 
         def knock():
             files = "--cacert", f"{PKI}/machines-ca.pem", "--cert", f"{PKI}/machine.pem", "--key", f"{PKI}/machine.key"
             return m1.exec("curl", "-sSf", "--http1.1", *files, f"https://{m2.address}:4379/version")
 
         knock().ok()
-        self.assertRegex(m2.fleetctl("remove", "m1", timeout_s=240).ok(), "(?s)no longer a member of the store.*disables fleet by itself")
+        self.assertRegex(m2.fleetctl("--request-timeout=30", "remove", "m1", timeout_s=240).ok(), "(?s)no longer a member of the store.*disables fleet by itself")
         wait_for(lambda: not m1.is_active("fleet-members.service"), 60, "m1 has retired")
         self.assertEqual([unit for unit in ("fleet-etcd.service", "fleet-authority.socket", "fleet.service") if m1.is_active(unit)], [])
         self.assertFalse((m1.root / "var/lib/fleet/authority").exists())

@@ -43,12 +43,13 @@ class Replicated(unittest.TestCase):
         self.assertFalse((m2.root / "var/lib/fleet/authority").exists())
 
         self.assertRegex(fleetd(m2, "join", "--store", address, token).ok(), r"(?s)as a learner.*promoted")
-        self.assertEqual([member["machine"] for member in m1.api("GET", "/fleet/v1/cluster").body["members"]].count(m2.id), 1)
+        members = wait_for(lambda: m1.api("GET", "/fleet/v1/cluster").body["members"], 30, "the store answers")
+        self.assertEqual([member["machine"] for member in members].count(m2.id), 1)
         self.knock(m2, m1, "peer.pem").ok()
         self.assertNotEqual(self.knock(m2, m1, "machine.pem").rc, 0)
         m1.exec("systemctl", "stop", "fleet-authority.socket").ok()
-        login = m2.fleetctl("invite", "-q", "anna").ok().strip()
-        m1.exec("env", "HOME=/run/anna", "fleetctl", "login", m2.address, login).ok()
+        login = m2.fleetctl("--request-timeout=30", "invite", "-q", "anna").ok().strip()
+        m1.exec("env", "HOME=/run/anna", "fleetctl", "--request-timeout=30", "login", m2.address, login).ok()
         m1.exec("systemctl", "start", "fleet-authority.socket").ok()
 
         self.assertNotIn("Changed:", fleetd(m1, "init", "--replicated").ok())

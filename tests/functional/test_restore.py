@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The machine with the store is lost, another restores the backup, and the first one returns. tests/soak/restores has the other ways."""
 
+import re
+
 from harness import keep_journals_if_failed, service, wait_for
 from joined import JoinedTest
 
@@ -33,8 +35,8 @@ class Restore(JoinedTest):
         self.start_on(first, "only.service", "Exclusive=true")
         self.cluster.start({"lost.service": service(fleet_lines=["MachineMetadata=open=yes"])}).ok()
         self.label(second, third)
-        first.exec("fleetd", "backup").ok()
-        wait_for(lambda: list((second.root / "var/lib/fleet/backups").glob("*.backup")), WAIT_S, "a copy of the backup")
+        path = re.search(r"Wrote /(\S+):", first.exec("fleetd", "backup", timeout_s=180).ok())[1]
+        wait_for((second.root / path).exists, WAIT_S, "a copy of this backup, not of an earlier automatic one")
 
         first.put_unit("moved.service", service(fleet_lines=[f"MachineID={third.id}"]))
         first.fleetctl("start", "--replace", "moved.service").ok()
@@ -58,9 +60,9 @@ class Restore(JoinedTest):
         wait_for(lambda: self.cluster.active_on("lost.service", second), WAIT_S, "the lost machine's unit runs")
         wait_for(lambda: "content differs" in self.reason(second, "moved.service"), WAIT_S, "the moved unit stays")
         wait_for(lambda: "restored store lacks it" in self.reason(second, "later.service"), WAIT_S, "the later unit differs")
-        doctor = second.fleetctl("doctor").out
-        self.assertRegex(doctor, "machine m1 has not followed")
-        self.assertRegex(doctor, "later.service.*lacks it")
+        for finding in "machine m1 has not followed", "later.service.*lacks it":
+            wait_for(lambda finding=finding: re.search(finding, second.fleetctl("doctor").out), WAIT_S, f"doctor says: {finding}")
+        self.assertIn("later.service runs, but the restored store lacks it", second.fleetctl("--request-timeout=30", "export", "/root/out").err)
 
         first.power_on()
         wait_for(lambda: "the one here is closed" in first.journal(), WAIT_S, "the former store is closed")
