@@ -27,7 +27,8 @@ class Members(unittest.TestCase):
             return m1.exec("curl", "-sSf", "--http1.1", *files, f"https://{m2.address}:4379/version")
 
         knock().ok()
-        self.assertRegex(m2.fleetctl("--request-timeout=30", "remove", "m1", timeout_s=240).ok(), "(?s)no longer a member of the store.*disables fleet by itself")
+        printed = m2.fleetctl("--request-timeout=30", "remove", "m1", timeout_s=240).ok()
+        self.assertRegex(printed, "(?s)no longer a member of the store.*disables fleet by itself")
         wait_for(lambda: not m1.is_active("fleet-members.service"), 60, "m1 has retired")
         self.assertEqual([unit for unit in ("fleet-etcd.service", "fleet-authority.socket", "fleet.service") if m1.is_active(unit)], [])
         self.assertFalse((m1.root / "var/lib/fleet/authority").exists())
