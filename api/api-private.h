@@ -260,6 +260,7 @@ void api_events(Api *api, HttpExchange *exchange, const char *name);
 void api_evictions_list(Api *api, HttpExchange *exchange, const char *name);
 void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
 void api_discovery(Api *api, HttpExchange *exchange, const char *name);
+void api_openapi(Api *api, HttpExchange *exchange, const char *name);
 void api_memory(Api *api, HttpExchange *exchange, const char *name);
 void api_metrics(Api *api, HttpExchange *exchange, const char *name);
 void api_file_get(Api *api, HttpExchange *exchange, const char *name);

@@ -52,6 +52,7 @@ typedef struct ApiOptions {
         ApiMetricsFn metrics; /* or NULL */
         void *metrics_userdata;
         const char *machine;    /* ID of this machine; borrowed; NULL = unknown */
+        const char *openapi;    /* the answer to GET openapi; borrowed; or NULL */
         ApiReportFn report;     /* or NULL */
         ApiObstacleFn obstacle; /* or NULL */
         /* Fills a zeroed ApiLocal. Returns 0, -ENOMEM, or -EAGAIN without systemd. Or NULL. */

@@ -5,6 +5,8 @@
  *
  * The document is constant. It describes only what fleet 1.0 served, since the clients that read it
  * were made for that; PATCH machines is left out. The URLs in it have no host on purpose.
+ *
+ * GET openapi describes all routes, with the document that api/openapi/generate.c has made.
  */
 
 #include "api/api-private.h"
@@ -67,12 +69,24 @@ static const char document[] =
         "\"unitName\":{\"type\":\"string\",\"location\":\"query\"},\"machineID\":{\"type\":"
         "\"string\",\"location\":\"query\"}},\"response\":{\"$ref\":\"UnitStatePage\"}}}}}}";
 
-void api_discovery(Api *api, HttpExchange *exchange, const char *name) {
+static void reply_document(Api *api, HttpExchange *exchange, const char *text) {
         /* Borrowed, and only read. */
-        const Buf body = { .data = (char *)document,
-                           .n_bytes = sizeof(document) - 1,
-                           .n_allocated = sizeof(document) };
+        const Buf body = { .data = (char *)text,
+                           .n_bytes = strlen(text),
+                           .n_allocated = strlen(text) + 1 };
 
-        (void)name;
         api_reply_bytes(api, exchange, 200, "application/json", &body);
+}
+
+void api_discovery(Api *api, HttpExchange *exchange, const char *name) {
+        (void)name;
+        reply_document(api, exchange, document);
+}
+
+void api_openapi(Api *api, HttpExchange *exchange, const char *name) {
+        (void)name;
+        if (api->options.openapi)
+                reply_document(api, exchange, api->options.openapi);
+        else
+                api_reply_error(api, exchange, 404, "%s", "");
 }

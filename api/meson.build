@@ -80,3 +80,7 @@ api = static_library('api', [
   ],
   link_with: [backup_entry, base, loop, unit, model, store, registry, http],
   include_directories: root)
+
+openapi_document = custom_target('openapi', output: 'openapi-document.c', capture: true,
+  command: executable('generate-openapi', 'openapi/generate.c', 'openapi/operations.c',
+    link_with: api, dependencies: jansson, include_directories: root, build_by_default: false))

@@ -89,6 +89,8 @@ static const ApiRoute routes[] = {
         { "/members/", API_CLASS_OPERATIONS,
           METHODS([HTTP_DELETE] = { api_member_delete, ROLE_ADMIN }) },
         { "/memory", API_CLASS_DOCTOR, METHODS([HTTP_GET] = { api_memory, ROLE_VIEW }) },
+        { "/openapi", API_CLASS_DISCOVERY, METHODS([HTTP_GET] = { api_openapi, ROLE_VIEW }),
+          .is_local = true },
         { "/rebalance/", API_CLASS_OPERATIONS,
           METHODS([HTTP_GET] = { api_rebalance, ROLE_VIEW },
                   [HTTP_PUT] = { api_rebalance, ROLE_OPERATE },
@@ -284,6 +286,18 @@ static Role role_needed(const ApiRoute *route, HttpMethod method) {
         if (!route || !route_has(route, method))
                 return ROLE_VIEW;
         return route->methods[method].role == ROLE_NONE ? ROLE_ADMIN : route->methods[method].role;
+}
+
+bool api_route_info(size_t index, ApiRouteInfo *ret_info) {
+        for (const ApiRoute *route = routes; route < routes + ELEMENTSOF(routes); route++)
+                for (HttpMethod method = 0; method < _HTTP_METHOD_MAX; method++)
+                        if (route_has(route, method) && index-- == 0) {
+                                *ret_info = (ApiRouteInfo){ verbs[method], route->path,
+                                                            role_needed(route, method),
+                                                            route->is_for_root };
+                                return true;
+                        }
+        return false;
 }
 
 bool api_route_admit(Api *api, HttpExchange *exchange) {

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "agent/member/lease-file.h"
+#include "api/openapi/document.h"
 #include "fleetd/boot/disk.h"
 #include "fleetd/daemon-private.h"
 #include "fleetd/listen.h"
@@ -321,6 +322,7 @@ static int make_api(Daemon *daemon) {
                 .max_logs_requests = logs_requests_max(daemon),
                 .has_user_manager = daemon->config->systemd_user,
                 .access = &daemon->access,
+                .openapi = openapi_document,
                 .state_directory = getenv("STATE_DIRECTORY"),
                 .keys = &daemon->keys,
                 .authority = daemon_read_authority,

@@ -24,7 +24,7 @@ answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'ans
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
-fleetd = executable('fleetd', leak_check, 'main.c', 'backup/daemon.c', 'boot/wiring.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-answers.c', 'daemon-doctor.c', 'daemon-keys.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-renewal.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'members/follow.c', 'members/search.c', 'memory.c', 'metrics.c', 'metrics-units.c', 'notify.c', 'restore/daemon.c',
+fleetd = executable('fleetd', leak_check, openapi_document, 'main.c', 'backup/daemon.c', 'boot/wiring.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-answers.c', 'daemon-doctor.c', 'daemon-keys.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-renewal.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'members/follow.c', 'members/search.c', 'memory.c', 'metrics.c', 'metrics-units.c', 'notify.c', 'restore/daemon.c',
   include_directories: root,
   c_args: '-DFLEET_PKI="@0@"'.format(guard_dir / 'fleet-pki'),
   # The kernel maps code in runs of 64 kB, so what an idle daemon executes is kept together. The linker still drops unused functions.

@@ -20,6 +20,7 @@ model = static_library('model', [
     'entity/removal.c',
     'entity/secret.c',
     'entity/versions.c',
+    'json/describe.c',
     'json/in.c',
     'json/out.c',
     'json/plain.c',

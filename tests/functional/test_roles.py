@@ -20,6 +20,7 @@ def unit(text=None, **members):
 # The role that is needed, the request, and the status for those who have the role.
 ROUTES = [
     ("view", "GET", "/discovery", None, 200),
+    ("view", "GET", "/openapi", None, 200),
     ("view", "GET", "/doctor", None, 200),
     ("view", "GET", "/events?back=1000&list=true", None, 200),
     ("view", "GET", "/evictions", None, 200),
