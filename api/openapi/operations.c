@@ -88,6 +88,8 @@ const OpenApiParameter openapi_parameters[] = {
 
 /* clang-format off */
 const OpenApiOperation openapi_operations[] = {
+        { "GET", "/backup", "getBackup", "Fetch a page of the entries of a backup", "200", "nextPageToken",
+          .reply = BYTES },
         { "GET", "/cluster", "getCluster", "Show the epoch, the store's members and the last backup", "200",
           .reply = { &cluster_record_schema } },
         { "PUT", "/cluster/{revision}", "replaceCluster", "Replace that record, if this was its last change", "204",
@@ -124,6 +126,7 @@ const OpenApiOperation openapi_operations[] = {
           .request = { .literal = metadata_changes } },
         { "GET", "/members", "listMembers", "Ask the members of a replicated store for their state", "200",
           .reply = { &quorum_schema } },
+        { "DELETE", "/members/{machine}", "removeMember", "Have a member of a replicated store taken out", "204" },
         { "GET", "/memory", "getMemory", "Show reserved and used memory, in MiB", "200", .reply = { &usages_schema } },
         { "GET", "/openapi", "getOpenAPI", "Fetch this document", "200", .reply = DOCUMENT },
         { "GET", "/rebalance/{what}", "getRebalance", "Show the progress of run, preview or auto", "200 202 204",

@@ -78,7 +78,7 @@ class OpenApi(JoinedTest):
         self.ask("PUT", "/sets/site", {"changed": [{"former": FILE_HASH, "unit": "web.service"}], "created": ["bad.service"]})
         for target in ("units?sets=true&generations=true", "units/bad.service", "state", "state?order=machine&terse=true&current=true", "state/bad.service",
                        "versions/web.service", "sets/site", f"files/{FILE_HASH}", "endpoints?format=prometheus", "events?back=1000&list=true",
-                       "journal?units=web.service&lines=3", "status?units=web.service", "local/units", "local/memory", "memory", "doctor"):
+                       "journal?units=web.service&lines=3", "status?units=web.service", "local/units", "local/memory", "memory", "doctor", "backup"):
             self.ask("GET", "/" + target)
         self.ask("GET", "/units/none.service", status=404)
         self.ask("DELETE", "/sets/site")
@@ -93,7 +93,7 @@ class OpenApi(JoinedTest):
         self.ask("PUT", f"/reboots/{own}", {"stage": "asked"})
         for target in ("machines", "drains", "reboots", f"reboots/{own}", f"removals/{own}", "evictions", "members", "discovery", "openapi"):
             self.ask("GET", "/" + target)
-        for target in (f"reboots/{own}", f"drains/{own}", "rebalance/preview", "removals/0123"):
+        for target in (f"reboots/{own}", f"drains/{own}", "rebalance/preview", "removals/0123", "members/0123"):
             self.ask("DELETE", "/" + target)
         self.ask("PUT", "/evictions/0123", status=404)
         cluster = self.ask("GET", "/cluster").body
