@@ -48,6 +48,7 @@ void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCall
         list->is_terse = list_parameter_is(exchange, "terse", "true");
         list->is_stateless = list_parameter_is(exchange, "states", "false");
         list->wants_current = list_parameter_is(exchange, "current", "true");
+        list->wants_facts = list_parameter_is(exchange, "facts", "true");
         if (can_begin_a_name(list->unit_prefix) && can_begin_a_name(list->machine_prefix))
                 return list;
         list_reply(list, (Page){ 0 }, NULL);
@@ -158,6 +159,8 @@ void list_reply(ListCall *list, Page page, const char *last) {
                 token = page_token_encode(list->call.token_limit, list->token.revision, last);
         page.next_page_token = token;
         page.is_terse = list->is_terse && page.n_states > 0;
+        for (size_t i = 0; !list->wants_facts && i < page.n_states; i++)
+                page.states[i].facts = (UnitFacts){ 0 };
         if (last && !token)
                 api_call_fail(&list->call, -ENOMEM);
         else
@@ -183,5 +186,6 @@ UnitState list_state_of(const Record *record) {
                 .fell = record->state.fell,
                 .is_differing = record->state.is_differing,
                 .is_stale = record->state.is_stale,
+                .facts = record->state.facts,
         };
 }

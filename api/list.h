@@ -26,6 +26,7 @@ typedef struct ListCall {
         bool is_terse;        /* terse=true */
         bool is_stateless;    /* states=false */
         bool wants_current;   /* current=true */
+        bool wants_facts;     /* facts=true */
         char until[3];    /* list_read() stops at this key, and another page follows; or empty */
         RecordKind kind;  /* of list_read() */
         ApiReadStep then; /* likewise */

@@ -26,6 +26,7 @@ static Event of_state(const StateRecord *state) {
                         .why = state->why,
                         .waits = state->waits,
                         .fell = state->fell,
+                        .facts = state->facts,
                         .is_differing = state->is_differing };
 }
 

@@ -16,6 +16,7 @@ typedef struct StateCall {
         char *name;       /* owned */
         StrList machines; /* to read its state on, for a global unit */
         Buf body;         /* the encoded first state found */
+        bool wants_facts;
 } StateCall;
 
 static void state_done(ApiCall *call) {
@@ -46,6 +47,8 @@ static int state_keep(StateCall *state, const RegistryPage *page) {
                 return 0;
 
         entity = list_state_of(record);
+        if (!state->wants_facts)
+                entity.facts = (UnitFacts){ 0 };
         return unit_state_encode(&entity, &state->body);
 }
 
@@ -128,6 +131,7 @@ void api_state_get(Api *api, HttpExchange *exchange, const char *name) {
                 return;
 
         state->body = buf_make(API_REPLY_MAX_BYTES);
+        state->wants_facts = list_parameter_is(exchange, "facts", "true");
         state->name = strdup(name);
         if (!state->name) {
                 api_call_fail(&state->call, -ENOMEM);

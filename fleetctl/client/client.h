@@ -74,6 +74,7 @@ struct Client {
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
         char *author;               /* owned: the `by` of contents */
         Page local;                 /* empty unless the client is local (local.h) */
+        bool wants_facts;           /* see client_want_facts() */
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
@@ -125,6 +126,11 @@ int client_read_events(Client *client, const EventsQuery *query, ClientListener 
 /* Read a list, sorted as sort.h says. It has at least the entries within the scope, and may have
  * others. The caller calls page_done(), even after an error. */
 int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
+
+/* From now on, read states with their facts, if the server has them. Without this they are zero. */
+static inline void client_want_facts(Client *client) {
+        client->wants_facts = true;
+}
 
 /* Read the states that machines report for one unit. The caller calls page_done(), even after an
  * error. */

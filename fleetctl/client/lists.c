@@ -35,6 +35,7 @@ typedef struct Query {
         const char *value;      /* its value; empty = leave it out */
         size_t n_entries_max;   /* stop after the page that reaches this count; 0 = never */
         bool is_stateless;      /* ask for units without their current states */
+        bool wants_facts;       /* of states */
 } Query;
 
 /* --- pages --- */
@@ -129,6 +130,8 @@ static int read_next_page(const Query *query, Paging *paging) {
                 r = add_parameter(&path, query->parameter, query->value);
         if (r == 0 && query->is_stateless)
                 r = add_parameter(&path, "states=", "false");
+        if (r == 0 && query->wants_facts)
+                r = add_parameter(&path, "facts=", "true");
         if (r == 0 && paging->token)
                 r = add_parameter(&path, "nextPageToken=", paging->token);
         if (r < 0)
@@ -160,9 +163,11 @@ static int read_pages(const Query *query, Page *page, Diag *diag) {
 }
 
 int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *diag) {
-        const Query query = {
-                .http = client->http, .collection = "state", .parameter = "unitName=", .value = unit
-        };
+        const Query query = { .http = client->http,
+                              .collection = "state",
+                              .parameter = "unitName=",
+                              .value = unit,
+                              .wants_facts = client->wants_facts };
 
         return client_is_local(client) ? local_list(&client->local, LIST_STATES, unit, ret_page)
                                        : read_pages(&query, ret_page, diag);
@@ -363,6 +368,7 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
         bool is_by_machine = scope.machines && scope.machines->n_items > 0, is_whole = false;
         Query query = { .http = client->http,
                         .collection = collections[kind],
+                        .wants_facts = client->wants_facts && kind == LIST_STATES,
                         .parameter = is_by_machine ? "machinePrefix=" : "unitPrefix=" };
         int r;
 

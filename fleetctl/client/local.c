@@ -32,6 +32,8 @@ int client_go_local(Client *client, Diag *diag) {
         if (r < 0)
                 return r;
 
+        for (size_t i = 0; !client->wants_facts && i < page.n_states; i++)
+                page.states[i].facts = (UnitFacts){ 0 };
         sort_page(&page);
         client->local = page;
         page = (Page){ 0 };

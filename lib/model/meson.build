@@ -1,5 +1,6 @@
 model = static_library('model', [
     'dump.c',
+    'facts.c',
     'health.c',
     'job-state.c',
     'level.c',

@@ -13,6 +13,7 @@
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
+#include "lib/model/facts.h"
 #include "lib/model/job-state.h"
 #include "lib/model/json/schema.h"
 #include "lib/model/level.h"
@@ -95,6 +96,7 @@ typedef struct UnitState {
         const char *current; /* our addition ("currentState"), on request: as in a Unit */
         bool is_differing;   /* our addition ("differs"): as in StateRecord */
         bool is_stale;       /* our addition ("stale"): as in StateRecord */
+        UnitFacts facts;     /* our additions, on request */
 } UnitState;
 DECLARE_ENTITY(UnitState, unit_state)
 

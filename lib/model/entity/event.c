@@ -95,6 +95,7 @@ static const Field event_fields[] = {
         { "primaryIP", MEMBER(Event, address) },
         { "restart", MEMBER(Event, is_restart) },
         { "revision", MEMBER(Event, revision) },
+        { "since", offsetof(Event, facts), .ops = &unit_facts_ops },
         { "storeFull", MEMBER(Event, is_store_full) },
         { "systemdActiveState", MEMBER(Event, active) },
         { "systemdSubState", MEMBER(Event, sub) },

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/model/facts.h"
 #include "lib/model/json/schema.h"
 
 enum { EVENTS_HEARTBEAT_S = 5 /* the longest gap between lines on a healthy stream */ };
@@ -71,5 +72,6 @@ typedef struct Event {
         const char *why;
         const char *waits;
         const char *fell;
+        UnitFacts facts;
 } Event;
 DECLARE_ENTITY(Event, event)

@@ -26,6 +26,7 @@ static const Field state_fields[] = {
         { "why", MEMBER(UnitState, why) },
         { "differs", MEMBER(UnitState, is_differing) },
         { "stale", MEMBER(UnitState, is_stale) },
+        { "since", offsetof(UnitState, facts), .ops = &unit_facts_ops },
 };
 const Schema unit_state_schema = { SCHEMA(UnitState, state_fields), "a state" };
 

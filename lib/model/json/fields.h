@@ -119,6 +119,8 @@ bool field_enum_equals(const void *a, const void *b);
 /* Schemas and fields that several files use. */
 extern const Schema usage_schema, port_record_schema;
 extern const FieldOps unit_options_ops; /* a UnitFile *, NULL if there are no options */
+extern const FieldOps
+        unit_facts_ops; /* a UnitFacts, as several members; the row's key is "since" */
 extern const FieldOps role_ops, holder_kind_ops;
 
 /* Schema.finish of a TokenRecord. */

@@ -207,6 +207,7 @@ static const Field state_fields[] = {
         { "hash", MEMBER(StateRecord, hash) },
         { "load", MEMBER(StateRecord, load), FIELD_NOT_NULL },
         { "provisional", MEMBER(StateRecord, is_provisional) },
+        { "since", offsetof(StateRecord, facts), .ops = &unit_facts_ops },
         { "stale", MEMBER(StateRecord, is_stale) },
         { "state", MEMBER(StateRecord, state) },
         { "stuck", MEMBER(StateRecord, is_stuck) },

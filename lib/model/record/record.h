@@ -134,6 +134,7 @@ typedef struct StateRecord {
         /* How it stopped unexpectedly since that request, even if it is up again; or NULL. */
         const char *fell;
         uint64_t endpoint; /* endpoint_record_digest() of its endpoint; 0 = it has none */
+        UnitFacts facts;
 } StateRecord;
 DECLARE_RECORD(StateRecord, state_record)
 

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The tables here have no pointers, which would cost every daemon private memory. */
+
+#include "lib/model/facts.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/model/json/fields.h"
+
+static const struct {
+        char word[16], phrase[40];
+} results[_UNIT_RESULT_MAX] = {
+        [UNIT_RESULT_SUCCESS] = { "success" },
+        [UNIT_RESULT_EXIT_CODE] = { "exit-code", "failed in one of its commands" },
+        [UNIT_RESULT_SIGNAL] = { "signal", "had one of its commands killed" },
+        [UNIT_RESULT_CORE_DUMP] = { "core-dump", "dumped core in one of its commands" },
+        [UNIT_RESULT_OOM_KILL] = { "oom-kill", "was killed by the OOM killer" },
+        [UNIT_RESULT_WATCHDOG] = { "watchdog", "was killed by its watchdog" },
+        [UNIT_RESULT_TIMEOUT] = { "timeout", "timed out" },
+        [UNIT_RESULT_START_LIMIT_HIT] = { "start-limit-hit", "hit its start limit" },
+        [UNIT_RESULT_RESOURCES] = { "resources", "lacked a file or resource to start" },
+        [UNIT_RESULT_PROTOCOL] = { "protocol", "did not start as its Type= requires" },
+        [UNIT_RESULT_HEALTH_CHECK] = { "health-check", "failed its health check" },
+        [UNIT_RESULT_OTHER] = { "other", "failed" },
+};
+
+const char *unit_result_to_string(UnitResult result) {
+        return results[result].word;
+}
+
+UnitResult unit_result_from_string(const char *word) {
+        UnitResult result = UNIT_RESULT_NONE;
+
+        while (word && result < UNIT_RESULT_OTHER && !streq(word, results[result].word))
+                result++;
+        return result;
+}
+
+/* Words */
+
+const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]) {
+        static const struct {
+                uint32_t ms;
+                char name[8];
+        } units[] = {
+                { 86400000, "days" }, { 3600000, "h" }, { 60000, "min" }, { 1000, "s" }, { 1, "ms" }
+        };
+        size_t i = 0;
+
+        /* Times that are known to the second must not read "1000 ms". */
+        while (i < ELEMENTSOF(units) - 1 && span_ms / units[i].ms < (units[i].ms > 1000 ? 2U : 1U))
+                i++;
+        (void)snprintf(text, SPAN_TEXT_BYTES, "%" PRIu64 " %s", span_ms / units[i].ms,
+                       units[i].name);
+        return text;
+}
+
+/* Does the end of the main process say more than the result? */
+static bool is_told_by_process(const UnitFacts *facts) {
+        return (facts->exit_status > 0 || facts->signal > 0) &&
+               (facts->result == UNIT_RESULT_EXIT_CODE || facts->result == UNIT_RESULT_SIGNAL ||
+                facts->result == UNIT_RESULT_CORE_DUMP ||
+                facts->result == UNIT_RESULT_START_LIMIT_HIT);
+}
+
+static void print_cause(const UnitFacts *facts, char *text, size_t n_bytes) {
+        const char *name = sigabbrev_np((int)(facts->signal & 0xff));
+
+        if (!is_told_by_process(facts))
+                (void)snprintf(text, n_bytes, "%s", results[facts->result].phrase);
+        else if (facts->signal == 0)
+                (void)snprintf(text, n_bytes, "exited with status %" PRIu32, facts->exit_status);
+        else
+                (void)snprintf(text, n_bytes, "was killed by signal %" PRIu32 "%s%s%s",
+                               facts->signal, name ? "/" : "", name ?: "",
+                               facts->result == UNIT_RESULT_CORE_DUMP ? " and dumped core" : "");
+}
+
+static void print_restarts(const UnitFacts *facts, char *text, size_t n_bytes) {
+        const bool has_span = facts->restarts_since_s > 0 &&
+                              facts->ended_s >= facts->restarts_since_s;
+        const uint64_t span_s = has_span ? facts->ended_s - facts->restarts_since_s : 0;
+        char span[SPAN_TEXT_BYTES];
+
+        if (facts->n_restarts == 1)
+                (void)snprintf(text, n_bytes, "restarted once");
+        else
+                (void)snprintf(text, n_bytes, "restarted %" PRIu32 " times%s%s", facts->n_restarts,
+                               has_span ? " in " : "",
+                               has_span ? span_format((span_s ?: 1) * 1000, span) : "");
+}
+
+static void append(char text[static UNIT_FACTS_TEXT_BYTES], const char *more) {
+        const size_t n = strlen(text);
+
+        (void)snprintf(text + n, UNIT_FACTS_TEXT_BYTES - n, "%s", more);
+}
+
+const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FACTS_TEXT_BYTES]) {
+        print_cause(facts, text, UNIT_FACTS_TEXT_BYTES);
+        if (facts->n_restarts > 0) {
+                append(text, *text                                  ? ", "
+                             : facts->result == UNIT_RESULT_SUCCESS ? "exited with status 0, "
+                                                                    : "was ");
+                print_restarts(facts, strchr(text, '\0'), UNIT_FACTS_TEXT_BYTES - strlen(text));
+        }
+        if (facts->result == UNIT_RESULT_START_LIMIT_HIT && is_told_by_process(facts))
+                append(text, ", then hit its start limit");
+        return text;
+}
+
+/* JSON: the facts are members of the object that has them. */
+
+static const struct {
+        char key[15];
+        uint8_t offset;
+} numbers[] = {
+        { "ended", offsetof(UnitFacts, ended_s) },
+        { "exitStatus", offsetof(UnitFacts, exit_status) },
+        { "lastRun", offsetof(UnitFacts, last_run_s) },
+        { "nextRun", offsetof(UnitFacts, next_run_s) },
+        { "restarts", offsetof(UnitFacts, n_restarts) },
+        { "restartsSince", offsetof(UnitFacts, restarts_since_s) },
+        { "runMs", offsetof(UnitFacts, run_ms) },
+        { "signal", offsetof(UnitFacts, signal) },
+        { "since", offsetof(UnitFacts, since_s) },
+};
+
+static Field number_field(size_t i) {
+        return (Field){ numbers[i].key, numbers[i].offset, .type = FIELD_NUMBER32 };
+}
+
+static int facts_read(const json_t *object, const char *key, void *value, Diag *diag) {
+        _cleanup_(freep) const char *word = NULL;
+        UnitFacts *facts = value;
+        int r = json_in_get_string(object, "result", &word, diag);
+
+        (void)key;
+        facts->result = unit_result_from_string(word);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(numbers); i++) {
+                const Field field = number_field(i);
+
+                r = field_read(&field, object, facts, diag);
+        }
+        return r;
+}
+
+static void facts_write(JsonOut *out, const char *key, const void *value) {
+        const UnitFacts *facts = value;
+
+        (void)key;
+        json_out_string(out, "result", unit_result_to_string(facts->result));
+        for (size_t i = 0; i < ELEMENTSOF(numbers); i++) {
+                const Field field = number_field(i);
+
+                field_write(&field, facts, out);
+        }
+}
+
+static bool facts_equal(const void *a, const void *b) {
+        return memcmp(a, b, sizeof(UnitFacts)) == 0;
+}
+
+const FieldOps unit_facts_ops = { facts_read, facts_write, .equals = facts_equal };

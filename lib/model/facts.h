@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What a machine knows of a unit besides its state: since when it is in that state, how its last run
+ * ended, how often it was restarted, and when a timer fires (docs/records.md). Pure. */
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* How a run ended: the values of systemd's Result (systemd.exec(5), $SERVICE_RESULT), and one more. */
+typedef enum UnitResult {
+        UNIT_RESULT_NONE, /* no run is known to have ended */
+        UNIT_RESULT_SUCCESS,
+        UNIT_RESULT_EXIT_CODE,
+        UNIT_RESULT_SIGNAL,
+        UNIT_RESULT_CORE_DUMP,
+        UNIT_RESULT_OOM_KILL,
+        UNIT_RESULT_WATCHDOG,
+        UNIT_RESULT_TIMEOUT,
+        UNIT_RESULT_START_LIMIT_HIT,
+        UNIT_RESULT_RESOURCES,
+        UNIT_RESULT_PROTOCOL,
+        UNIT_RESULT_HEALTH_CHECK, /* it was ended because its HealthCheck= failed */
+        UNIT_RESULT_OTHER,        /* a failure with another word */
+        _UNIT_RESULT_MAX,
+} UnitResult;
+
+/* The facts. A zero means none, or not known, as with an older daemon. Times are seconds since the
+ * epoch, by the clock of the unit's machine. Owns nothing. */
+typedef struct UnitFacts {
+        uint32_t since_s; /* "since": the last change of its state */
+
+        uint32_t n_restarts;       /* "restarts": automatic ones since the last request */
+        uint32_t restarts_since_s; /* "restartsSince": the end that led to the first of them */
+
+        /* The last run that ended by itself since the last request, even if it runs again now. */
+        UnitResult result;    /* "result" */
+        uint32_t exit_status; /* "exitStatus" of its main process, or... */
+        uint32_t signal;      /* ..."signal": the number of the signal that killed it */
+        uint32_t ended_s;     /* "ended" */
+        uint32_t run_ms;      /* "runMs": how long it took */
+
+        /* Of a timer. The result and duration of a run are facts of the unit that it activates. */
+        uint32_t next_run_s; /* "nextRun" */
+        uint32_t last_run_s; /* "lastRun" */
+} UnitFacts;
+
+enum {
+        UNIT_FACTS_TEXT_BYTES = 128,
+        SPAN_TEXT_BYTES = 24,
+};
+
+/* The word of a result, such as "oom-kill"; empty for UNIT_RESULT_NONE. */
+const char *unit_result_to_string(UnitResult result);
+
+/* The reverse: UNIT_RESULT_NONE for NULL or an empty word, UNIT_RESULT_OTHER for an unknown one. */
+UnitResult unit_result_from_string(const char *word);
+
+/* Has that run failed? */
+static inline bool unit_result_is_failure(UnitResult result) {
+        return result > UNIT_RESULT_SUCCESS;
+}
+
+/* Put the last failure and the restarts into words that can follow "it" or the unit's name: "exited with
+ * status 3, restarted 14 times in 2 min". Returns `text`, which is empty if there was neither. For the
+ * cause alone, pass a copy without `n_restarts`. */
+const char *unit_facts_describe(const UnitFacts *facts, char text[static UNIT_FACTS_TEXT_BYTES]);
+
+/* A span of time in its largest unit that gives at least 2, rounded down: "350 ms", "90 s", "2 min",
+ * "5 h", "3 days". Returns `text`. */
+const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]);
