@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The query of GET history, and its reply (docs/api.md). */
+
+#include "lib/base/strlist.h"
+#include "lib/model/entity/event.h"
+
+enum {
+        HISTORY_PAGE_EVENTS_MAX = 1000,
+        HISTORY_QUERY_VALUES_MAX = 64, /* of each list, in one request */
+};
+
+/* The bit of a kind in HistoryQuery.kinds. */
+#define HISTORY_KIND(kind) (UINT32_C(1) << (kind))
+
+/* Which events to read. An event must match every member that is set, and one value of each list.
+ * A gap matches by its time alone. Borrows everything; zeroed, it selects all. */
+typedef struct HistoryQuery {
+        uint64_t since_ms, until_ms; /* since the epoch, inclusive; the event must overlap them */
+        const StrList *units;        /* whole names, or globs for unit_glob_matches() */
+        /* IDs or at least their first 8 digits, or host names with or without the domain. A move matches
+         * both of its machines. */
+        const StrList *machines;
+        const StrList *authors; /* "anna" also matches "anna@laptop" */
+        uint32_t kinds;         /* HISTORY_KIND() of each */
+        size_t limit;           /* only this many: those that end last */
+} HistoryQuery;
+
+/* When an event ends: the last of its repeats, or the end of a gap; UINT64_MAX if that has none yet. */
+uint64_t history_event_end_ms(const Event *event);
+
+/* Does the event match? `limit` plays no part. */
+bool history_query_matches(const HistoryQuery *query, const Event *event);
+
+/* Events of the history. Owns everything. */
+typedef struct HistoryPage {
+        Event *events;
+        size_t n_events;
+        const char *next_token; /* NULL unless earlier events may match, too */
+        uint64_t first_ms;      /* the history begins here; 0 = it is empty */
+        uint64_t recorded;      /* it has all changes up to this revision of the store, or 0 */
+        uint64_t revision;      /* of the store, when it was read */
+        const char *warning;    /* why nothing is being recorded, for people; or NULL */
+} HistoryPage;
+DECLARE_ENTITY(HistoryPage, history_page)
