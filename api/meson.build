@@ -25,7 +25,6 @@ api = static_library('api', [
     'doctor/view.c',
     'events/events.c',
     'events/query.c',
-    'events/record.c',
     'keys/change.c',
     'keys/issue.c',
     'keys/keys.c',

@@ -28,6 +28,8 @@ model = static_library('model', [
     'json/schema.c',
     'record/access.c',
     'record/cluster.c',
+    'record/event.c',
+    'record/history.c',
     'record/operation.c',
     'record/record.c',
     'record/secret.c',

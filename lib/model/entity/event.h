@@ -44,6 +44,10 @@ typedef enum EventKind {
         EVENT_REBOOTING, /* the machine was told to reboot now */
         EVENT_LEADER,    /* the machine leads; without one, nobody does */
         EVENT_RETAINED,  /* `n_machines` missing machines keep their units */
+        /* Only in the history: */
+        EVENT_VERDICT, /* the update to `hash` has ended: it is healthy, or `has_failed` */
+        EVENT_BACKUP,  /* an automatic backup has failed on the machine, for the reason in `why` */
+        EVENT_GAP,     /* events up to `last_ms` may be missing; without it, they still are */
         _EVENT_KIND_MAX,
 } EventKind;
 
@@ -73,5 +77,16 @@ typedef struct Event {
         const char *waits;
         const char *fell;
         UnitFacts facts;
+        /* REQUESTED: "created", "updated" (new content) or "reverted" (the content before). */
+        const char *change;
+        const char *reason; /* PLACED: why the leader chose the machine, if this is the decision */
+        const char *from;   /* PLACED: ID of the machine that it moves from */
+        bool has_failed;    /* VERDICT */
+        /* Only in the history: */
+        bool is_estimated; /* no leader saw it happen, so `at_ms` is a guess */
+        uint32_t count;    /* STATE: failures since `at_ms`, if several; it describes the last */
+        uint64_t last_ms;  /* the last of these failures, or the end of a gap... */
+        uint64_t last_revision; /* ...and its revision */
+        const char *from_hostname;
 } Event;
 DECLARE_ENTITY(Event, event)

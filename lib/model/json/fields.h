@@ -59,10 +59,10 @@ typedef struct FieldOps {
 /* One member of a JSON object. */
 typedef struct Field {
         const char *key;
-        uint8_t offset;
-        uint8_t count_offset; /* of an array's size_t */
-        uint8_t type;         /* FieldType */
-        uint8_t flags;
+        uint32_t offset : 10;
+        uint32_t count_offset : 10; /* of an array's size_t */
+        uint32_t type : 6;          /* FieldType */
+        uint32_t flags : 6;
         uint32_t max; /* see FIELD_NUMBER32 and FIELD_ARRAY; 0 = no limit */
         union {
                 const Schema *element; /* FIELD_ARRAY */
@@ -87,8 +87,10 @@ typedef struct Field {
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY
 
+enum { SCHEMA_MAX_BYTES = 512 };
+
 struct Schema {
-        size_t n_bytes; /* of the struct: at most UINT8_MAX */
+        size_t n_bytes; /* of the struct: at most SCHEMA_MAX_BYTES */
         const Field *fields;
         size_t n_fields;
         const char *noun; /* for messages about an array's element: "a unit" */
@@ -97,9 +99,9 @@ struct Schema {
         int (*finish)(void *value, Diag *diag);
 };
 
-/* The first members of a Schema. Offsets are single bytes, so a larger struct does not compile. */
-#define SCHEMA(Type, fields)                                                        \
-        sizeof(char[sizeof(Type) <= UINT8_MAX ? (int)sizeof(Type) : -1]), (fields), \
+/* The first members of a Schema. A struct that is too large does not compile. */
+#define SCHEMA(Type, fields)                                                               \
+        sizeof(char[sizeof(Type) <= SCHEMA_MAX_BYTES ? (int)sizeof(Type) : -1]), (fields), \
                 ELEMENTSOF(fields)
 
 /* Write a value as an object. */

@@ -9,7 +9,7 @@
 
 /* Room for any struct that has a schema. */
 typedef struct Scratch {
-        alignas(max_align_t) char bytes[UINT8_MAX];
+        alignas(max_align_t) char bytes[SCHEMA_MAX_BYTES];
 } Scratch;
 
 /* The elements of an array field. */

@@ -16,6 +16,7 @@
 #include "lib/model/metadata.h"
 #include "lib/model/record/access.h"
 #include "lib/model/record/cluster.h"
+#include "lib/model/record/history.h"
 #include "lib/model/record/operation.h"
 #include "lib/model/record/secret.h"
 #include "lib/model/record/unit.h"
@@ -107,6 +108,9 @@ typedef struct PlacementRecord {
         const char *from; /* while an operation moves it: its old machine; else NULL */
         uint64_t moved_s; /* time of its last move, since the epoch; 0 = never */
         bool is_return;   /* it is moving back, because it failed on `from` */
+        /* Only in the write that gives it another machine, for the history: why that one was chosen,
+         * and the ID of the one before. Else NULL. */
+        const char *reason, *previous;
 } PlacementRecord;
 DECLARE_RECORD(PlacementRecord, placement_record)
 
@@ -370,6 +374,9 @@ typedef enum RecordKind {
         RECORD_EVICT,     /* evict/<machine> */
         RECORD_FILE,      /* file/<sha1> */
         RECORD_OWN_LOCK,  /* held/<machine>/<unit> */
+        RECORD_BATCH,     /* history/batch/<number> */
+        RECORD_HEAD,      /* history/head */
+        RECORD_INDEX,     /* history/index/<number> */
         RECORD_LOCK,      /* hold/<unit> */
         RECORD_JOB,       /* job/<unit> */
         RECORD_BLOB,      /* kept/<sha1>: former content, or an attached file */
@@ -478,6 +485,9 @@ typedef struct Record {
                 CurrentRecord current;
                 TokenRecord token;
                 KeyRecord public_key;
+                HistoryHeadRecord head;
+                HistoryIndexRecord index;
+                RemovedRecord removed;
                 char value[1]; /* the address of any member above, to pass with the kind's schema */
         };
 } Record;

@@ -138,6 +138,38 @@ static bool scope_equals(const void *a, const void *b) {
 
 static const FieldOps scope_ops = { scope_read, scope_write, .equals = scope_equals };
 
+/* "change" is a word; an unknown one counts as none. */
+
+const char *unit_edit_to_string(UnitEdit edit) {
+        static const char words[_UNIT_EDIT_MAX][sizeof("reverted")] = {
+                [UNIT_EDIT_CREATED] = "created",
+                [UNIT_EDIT_UPDATED] = "updated",
+                [UNIT_EDIT_REVERTED] = "reverted",
+        };
+
+        return edit == UNIT_EDIT_NONE ? NULL : words[edit];
+}
+
+static int edit_read(const json_t *object, const char *key, void *value, Diag *diag) {
+        _cleanup_(freep) const char *word = NULL;
+        int r = json_in_get_string(object, key, &word, diag);
+
+        for (UnitEdit edit = UNIT_EDIT_CREATED; word && edit < _UNIT_EDIT_MAX; edit++)
+                if (streq(word, unit_edit_to_string(edit)))
+                        ((UnitRecord *)value)->edit = edit;
+        return r;
+}
+
+static void edit_write(JsonOut *out, const char *key, const void *value) {
+        json_out_string(out, key, unit_edit_to_string(((const UnitRecord *)value)->edit));
+}
+
+static bool edit_equals(const void *a, const void *b) {
+        return ((const UnitRecord *)a)->edit == ((const UnitRecord *)b)->edit;
+}
+
+static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals };
+
 /* "restarts" is an object of generations by machine. */
 
 static int restarts_read(const json_t *object, const char *key, void *restarts, Diag *diag) {
@@ -195,7 +227,9 @@ static const FieldOps restarts_ops = { restarts_read, restarts_write, restarts_f
                                        restarts_field_copy, restarts_equal };
 
 static const Field unit_fields[] = {
+        { "at", MEMBER(UnitRecord, at_s) },
         { "by", MEMBER(UnitRecord, by) },
+        { "change", .ops = &edit_ops },
         { "desired", MEMBER(UnitRecord, desired) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },
         { "former", offsetof(UnitRecord, rollout), .ops = &rollout_ops },
@@ -222,6 +256,14 @@ bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b) {
         UnitRecord other = *b;
 
         other.by = a->by;
+        other.at_s = a->at_s;
+        other.edit = a->edit;
         other.is_judged = a->is_judged;
         return unit_record_equals(a, &other);
 }
+
+static const Field removed_fields[] = {
+        { "at", MEMBER(RemovedRecord, at_s) },
+        { "by", MEMBER(RemovedRecord, by) },
+};
+const Schema removed_record_schema = { SCHEMA(RemovedRecord, removed_fields) };

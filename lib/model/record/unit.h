@@ -19,6 +19,18 @@ typedef enum UnitScope {
         UNIT_SCOPE_GLOBAL,
 } UnitScope;
 
+/* What the last request did to a unit's content, for the history. */
+typedef enum UnitEdit {
+        UNIT_EDIT_NONE,
+        UNIT_EDIT_CREATED,
+        UNIT_EDIT_UPDATED,
+        UNIT_EDIT_REVERTED, /* it gets back the content that it had before the last update */
+        _UNIT_EDIT_MAX,
+} UnitEdit;
+
+/* Its word; NULL for UNIT_EDIT_NONE. Static. */
+const char *unit_edit_to_string(UnitEdit edit);
+
 /* A rollout of new content to the machines of a global unit, in byte order of their IDs. */
 typedef struct UnitRollout {
         uint64_t generation; /* of the last request that concerns machines without it; smaller than
@@ -36,11 +48,13 @@ bool unit_rollout_reaches(const UnitRollout *rollout, const char *machine);
 /* The record. */
 typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
-        UnitScope scope : 8;
+        UnitScope scope : 4;
+        UnitEdit edit : 4;
         bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
         bool is_judged;      /* the record was last written by that verdict, not by a request */
         JobState desired;    /* what the user asked for */
         uint32_t healthy_ms; /* how long the last request is watched; 0 = not, or no longer */
+        uint32_t at_s;       /* time of the last request, since the epoch; 0 = not known */
         /* If the last request only changes content: generation of the last one that did more; else
          * 0. */
         uint64_t keeps;
@@ -65,9 +79,17 @@ uint64_t unit_record_restart_on(const UnitRecord *record, const char *machine);
 /* Returns the largest generation of any request for this unit. */
 uint64_t unit_record_last_generation(const UnitRecord *record);
 
-/* Are the two records equal, apart from who wrote them (`by`, `is_judged`)? */
+/* Are the two records equal, apart from who wrote them, when and why (`by`, `at_s`, `edit`,
+ * `is_judged`)? */
 bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b);
 
 /* Copy all but `by`, which is for people: a leader keeps a copy of every record. Returns 0 or
  * -ENOMEM. */
 int unit_record_copy_request(const UnitRecord *record, UnitRecord *ret_copy);
+
+/* removed/<slot>: the last removal of a unit of this slot, written in the same transaction. */
+typedef struct RemovedRecord {
+        const char *by; /* who destroyed the unit, or NULL */
+        uint64_t at_s;  /* when, since the epoch; 0 = not known */
+} RemovedRecord;
+DECLARE_RECORD(RemovedRecord, removed_record)

@@ -26,6 +26,7 @@ static int versions_finish(void *value, Diag *diag) {
 }
 
 static const Field versions_fields[] = {
+        { "judged", MEMBER(VersionsRecord, judged) },
         { "set", MEMBER(VersionsRecord, set) },
         { "versions", MEMBER_ARRAY(VersionsRecord, versions, n_versions), FIELD_ALWAYS,
           .element = &version_schema },

@@ -33,6 +33,8 @@ typedef struct VersionsRecord {
         const char *set;   /* or NULL: it belongs to none */
         Version *versions; /* owned array, newest first; each content is there once */
         size_t n_versions; /* <= VERSIONS_MAX */
+        /* Only in the write of a verdict, for the history: hash of its content; else empty. */
+        char judged[UNIT_HASH_BYTES];
 } VersionsRecord;
 DECLARE_RECORD(VersionsRecord, versions_record)
 

@@ -3,15 +3,14 @@
 /* Turns records into events. An event depends on its record alone, so the daemon remembers nothing, and
  * every machine reports the same events. */
 
-#include "api/events/events.h"
-
-#include "api/maintenance/operation-call.h"
+#include "lib/model/record/event.h"
 
 static Event of_unit(const UnitRecord *unit) {
         return (Event){ .kind = EVENT_REQUESTED,
                         .desired = job_state_to_string(unit->desired),
                         .hash = unit->file,
                         .by = unit->by,
+                        .change = unit_edit_to_string(unit->edit),
                         .generation = unit->generation,
                         .keeps = unit->keeps,
                         .is_restart = unit->restart == unit->generation ||
@@ -38,6 +37,8 @@ static Event of_value(const Record *record) {
                 return (Event){ .kind = record->placement.machine ? EVENT_PLACED : EVENT_UNPLACED,
                                 .machine = record->placement.machine,
                                 .is_ordered = record->placement.from,
+                                .reason = record->placement.reason,
+                                .from = record->placement.previous,
                                 .why = record->placement.why };
         case RECORD_STATE:
                 return of_state(&record->state);
@@ -81,7 +82,8 @@ Event event_of_record(const Record *record) {
         };
         Event event = { .kind = EVENT_UNKNOWN };
 
-        if (operation_key_is_drain(&record->key))
+        if (record->key.kind == RECORD_OPERATION &&
+            operation_verb_from_string(record->key.unit) == OPERATION_DRAIN)
                 return of_drain(record);
         if (record->is_deleted)
                 event.kind = deletions[record->key.kind];

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* history/: the events that last (docs/records.md). Written by the leading engine.
+ *
+ * A batch is lines of JSON, each an Event; the index with the same number says what it holds. A reader
+ * lists the indexes, and reads the batches that may concern it at the revision of that list. Events are
+ * only roughly in order, within a batch and among batches: sort them by history_event_compare(). */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/model/json/schema.h"
+
+struct Event;
+
+enum {
+        HISTORY_MAX_BYTES = 16 * 1000 * 1000, /* of all batches and indexes */
+        HISTORY_MAX_S = 7 * 24 * 3600,
+        HISTORY_BATCHES_MAX = 4096,
+        HISTORY_BATCH_BYTES = 32 * 1024, /* a batch ends with the event that reaches this size */
+        HISTORY_NUMBER_BYTES = 10,       /* the last part of a key, with its NUL */
+        HISTORY_FILTER_BYTES = 512,
+        /* The batch of the entries that may still change: failures that may repeat, and a gap that has
+         * not ended. It can be larger than the others, and cover any time. */
+        HISTORY_OPEN_BATCH = 0,
+};
+
+/* history/head: how far the history reaches. Each write of the history compares and writes it. */
+typedef struct HistoryHeadRecord {
+        uint64_t revision;      /* all changes up to here are recorded; includes registry_base() */
+        uint64_t at_ms;         /* time of that revision, since the epoch */
+        uint64_t n_machines;    /* members at that revision */
+        uint64_t epoch;         /* as in ClusterRecord */
+        bool has_failed_backup; /* ClusterBackup.failure was set */
+} HistoryHeadRecord;
+DECLARE_RECORD(HistoryHeadRecord, history_head_record)
+
+/* history/index/<number>: describes history/batch/<number>. */
+typedef struct HistoryIndexRecord {
+        uint64_t first_ms, last_ms; /* the earliest and the latest time in the batch */
+        uint64_t n_bytes;           /* of the batch */
+        const char *names;          /* history_filter_print() of its events; NULL = any */
+        bool has_gap;               /* a gap concerns every reader, whatever `names` says */
+} HistoryIndexRecord;
+DECLARE_RECORD(HistoryIndexRecord, history_index_record)
+
+/* Convert between a batch's number and the last part of its keys. */
+void history_number_print(uint32_t number, char ret_text[static HISTORY_NUMBER_BYTES]);
+uint32_t history_number_parse(const char *valid_text);
+bool history_number_is_valid(const char *text);
+
+/* A Bloom filter of the names in events. Zeroed, it is empty. */
+typedef struct HistoryFilter {
+        uint8_t bits[HISTORY_FILTER_BYTES];
+} HistoryFilter;
+
+/* Add the event's unit, the beginning of that up to and including an '@', and the IDs and host names
+ * of its machines. */
+void history_filter_add(HistoryFilter *filter, const struct Event *event);
+
+/* Print the filter in hexadecimal; the fewer names it has, the shorter. */
+void history_filter_print(const HistoryFilter *filter,
+                          char ret_text[static 2 * HISTORY_FILTER_BYTES + 1]);
+
+/* May the batch have a gap, or an event with this whole name, as history_filter_add() takes them? */
+bool history_index_may_have(const HistoryIndexRecord *index, const char *name);
+
+/* Gets an event, and may take it by zeroing it. A result other than 0 ends the batch. */
+typedef int (*HistoryEventFn)(struct Event *event, void *userdata);
+
+/* Decode a batch. With `needle`, only gaps and the lines that contain this text are decoded, which is
+ * far cheaper; a needle that JSON would escape is ignored. Lines that do not parse and unknown kinds are
+ * skipped. Returns 0, -ENOMEM, or the result of `fn`. */
+int history_batch_read(const char *text, size_t n_bytes, const char *needle, HistoryEventFn fn,
+                       void *userdata);
+
+/* Order two events by time, then by revision. For qsort(). */
+int history_event_compare(const void *a, const void *b);
