@@ -24,6 +24,8 @@ api = static_library('api', [
     'doctor/store.c',
     'doctor/view.c',
     'events/events.c',
+    'events/history-request.c',
+    'events/history.c',
     'events/query.c',
     'keys/change.c',
     'keys/issue.c',

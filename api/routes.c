@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "api/api-private.h"
+#include "api/events/history.h"
 #include "api/gate.h"
 #include "api/keys/routes.h"
 #include "api/maintenance/members.h"
@@ -79,6 +80,7 @@ static const ApiRoute routes[] = {
         { "/files/", API_CLASS_FILES,
           METHODS([HTTP_GET] = { api_file_get, ROLE_ADMIN }, [HTTP_PUT] = { api_file_put,
                                                                             ROLE_ADMIN }) },
+        { "/history", API_CLASS_EVENTS, METHODS([HTTP_GET] = { api_history, ROLE_VIEW }) },
         { "/journal", API_CLASS_LOGS, METHODS([HTTP_GET] = { api_journal, ROLE_VIEW }) },
         { "/keys", API_CLASS_ACCESS, METHODS([HTTP_GET] = { api_keys_list, ROLE_VIEW }) },
         { "/local/", API_CLASS_STATES, METHODS([HTTP_GET] = { api_local, ROLE_VIEW }),

@@ -23,7 +23,7 @@
 enum {
         TRIES_FAILED_US = US_PER_S, /* a unit is also "failed" for a moment before each restart */
         TRIES_RETRY_US = 500 * US_PER_MS,
-        HISTORY_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES,
+        FAILURES_MAX_BYTES = 2 * HOST_WHY_MAX_BYTES,
 };
 
 static const char given_up[] = "systemd gave it up on ";
@@ -86,7 +86,7 @@ static int history_print(const StrList *machines, const char *cause, Buf *out) {
 
         /* An earlier run of the daemon has reported it. */
         if (cause && begins_with(cause, given_up))
-                return buf_printf(out, "%.*s", HISTORY_MAX_BYTES - 1, cause);
+                return buf_printf(out, "%.*s", FAILURES_MAX_BYTES - 1, cause);
 
         for (size_t i = 0; r == 0 && i < machines->n_items; i++)
                 r = buf_printf(out, "%s%.8s", i == 0 ? given_up : ", then ", machines->items[i]);
@@ -98,7 +98,7 @@ static int history_print(const StrList *machines, const char *cause, Buf *out) {
 }
 
 static int tries_conclude(AgentUnit *unit, const StrList *machines) {
-        _cleanup_(buf_done) Buf history = buf_make(HISTORY_MAX_BYTES);
+        _cleanup_(buf_done) Buf history = buf_make(FAILURES_MAX_BYTES);
         Agent *agent = unit->agent;
         int r = history_print(machines, unit->why ?: host_check_reason(agent->host, unit->name),
                               &history);

@@ -6,6 +6,7 @@
 #include "lib/model/entity/endpoint.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/entity/event.h"
+#include "lib/model/entity/history.h"
 #include "lib/model/entity/logs.h"
 #include "lib/model/entity/removal.h"
 #include "lib/model/entity/secret.h"
@@ -34,6 +35,7 @@ const NamedSchema openapi_schemas[] = {
         { "DoctorOutcome", &doctor_outcome_schema },
         { "EndpointList", &endpoint_list_schema },
         { "Event", &event_schema },
+        { "HistoryPage", &history_page_schema },
         { "Key", &key_entry_schema },
         { "KeyList", &key_list_schema },
         { "KeyRequest", &key_request_schema },
@@ -54,9 +56,11 @@ const NamedSchema openapi_schemas[] = {
 
 const OpenApiParameter openapi_parameters[] = {
         { "after", "string", "Begin after this revision, or this cursor of the journal" },
+        { "author", "string", "Only requests of this person" },
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
         { "current", "boolean", "With order=machine: add currentState" },
+        { "event", "string", "Only events of this kind" },
         { "facts", "boolean",
           "Add a machine's facts, version, level and api, or the facts of a state" },
         { "fields", "string", "journalctl's --output-fields" },
@@ -64,9 +68,11 @@ const OpenApiParameter openapi_parameters[] = {
         { "format", "string", "prometheus: answer as its HTTP service discovery expects" },
         { "generations", "boolean", "Add the generation of the last request" },
         { "health", "boolean", "Show a container's last health check instead" },
+        { "limit", "integer", "At most this many" },
         { "lines", "integer", "journalctl's --lines" },
         { "list", "boolean", "First describe the state at the beginning" },
         { "local", "boolean", "Answer without the store" },
+        { "machine", "string", "Only this machine, by ID or host name" },
         { "machineID", "string", "The ID of a machine" },
         { "machinePrefix", "string", "Only machines whose IDs have this prefix" },
         { "name", "string", "Only the copies with this name in DNS" },
@@ -79,11 +85,14 @@ const OpenApiParameter openapi_parameters[] = {
         { "replaces", "string", "Only if the unit has the content with this hash" },
         { "sets", "boolean", "Add set, healthyMs and failed" },
         { "since", "string", "journalctl's --since" },
+        { "sinceMs", "integer", "Nothing before this time, in milliseconds since the epoch" },
         { "states", "boolean", "false: leave out what machines report" },
         { "terse", "boolean", "Leave out members that are as in the previous state" },
+        { "unit", "string", "Only units that match this name or pattern" },
         { "unitName", "string", "Only this unit" },
         { "unitPrefix", "string", "Only units whose names have this prefix" },
         { "units", "string", "Names, separated by commas" },
+        { "untilMs", "integer", "Nothing after this time, in milliseconds since the epoch" },
         { 0 },
 };
 
@@ -114,6 +123,8 @@ const OpenApiOperation openapi_operations[] = {
         { "PUT", "/evictions/{machine}", "evict", "Give up a missing machine", "204" },
         { "GET", "/files/{hash}", "getFile", "Fetch the content of an attached file", "200", .reply = BYTES },
         { "PUT", "/files/{hash}", "putFile", "Upload the content of an attached file", "204", .request = BYTES },
+        { "GET", "/history", "listHistory", "List the events of the last days, the latest first", "200",
+          "sinceMs untilMs unit machine author event limit nextPageToken", .reply = { &history_page_schema } },
         { "GET", "/journal", "getJournal", "Run journalctl for units on this machine", "200",
           "units! local machineID lines since after output fields follow", .reply = LINES(logs_piece_schema) },
         { "GET", "/keys", "listKeys", "List the keys of machines and people", "200", .reply = { &key_list_schema } },

@@ -1,16 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* events: prints what has happened in the cluster, and what happens. */
+/* events: prints what has happened in the cluster, and what happens. The past comes from the store's
+ * latest revisions or, with a filter by time, machine or author, from the history that the leader
+ * writes. */
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "fleetctl/cli.h"
+#include "fleetctl/client/history.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/live/feed.h"
 #include "fleetctl/live/news.h"
+#include "fleetctl/options/time.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/filter.h"
+#include "lib/base/env.h"
 
 enum {
         LINE_MAX_BYTES = 16 * 1024 * 1024,
@@ -21,6 +27,9 @@ typedef struct Printer {
         Feed feed;
         Filter filter;
         Picture picture;
+        HistoryQuery query; /* borrows the lists */
+        StrList globs, machines, authors;
+        bool has_history; /* `query` takes the place of `filter` */
         bool is_json;
         bool has_reported_lost;
 } Printer;
@@ -28,13 +37,17 @@ typedef struct Printer {
 static void printer_done(Printer *printer) {
         filter_done(&printer->filter);
         picture_done(&printer->picture);
+        strlist_done(&printer->globs);
+        strlist_done(&printer->machines);
+        strlist_done(&printer->authors);
 }
 
+/* `picture` is NULL for an event of the history. */
 static int append_words(Buf *line, const Picture *picture, const Event *event) {
         _cleanup_(buf_done) Buf raw = buf_make(LINE_MAX_BYTES);
         _cleanup_(news_done) News news = { 0 };
         char when[NEWS_TIME_BYTES];
-        int r = news_make(picture, event, &news);
+        int r = picture ? news_make(picture, event, &news) : news_of_history(event, &news);
 
         if (news.text)
                 r = buf_printf(&raw, "%-7" PRIu64 " %-15s  %-24s %s", news.revision,
@@ -42,22 +55,46 @@ static int append_words(Buf *line, const Picture *picture, const Event *event) {
         return r < 0 ? r : text_append(line, raw.data, raw.n_bytes, "");
 }
 
-static bool is_wanted(const Filter *filter, const Event *event) {
-        return event->unit ? filter_keeps_unit(filter, &(Unit){ .name = event->unit })
-                           : filter->n_names == 0;
+static int print_event(const Printer *printer, const Picture *picture, const Event *event) {
+        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+        int r = printer->is_json ? event_encode(event, &line) : append_words(&line, picture, event);
+
+        if (r == 0 && line.n_bytes > 0)
+                (void)puts(line.data);
+        return r;
+}
+
+static uint64_t now_ms(void) {
+        return env_wall_us(env_system()) / US_PER_MS;
+}
+
+static const char *hostname_of(const Picture *picture, const char *machine) {
+        const Event *known = machine ? picture_find(picture, PICTURE_MACHINES, NULL, machine)
+                                     : NULL;
+
+        return known ? known->hostname : NULL;
+}
+
+static bool is_wanted(const Printer *printer, const Event *event) {
+        HistoryQuery query = printer->query;
+        Event named = *event; /* borrows */
+
+        if (!printer->has_history)
+                return event->unit
+                               ? filter_keeps_unit(&printer->filter, &(Unit){ .name = event->unit })
+                               : printer->filter.n_names == 0;
+
+        query.since_ms = 0;
+        named.hostname = event->hostname ?: hostname_of(&printer->picture, event->machine);
+        named.from_hostname = hostname_of(&printer->picture, event->from);
+        return !event->is_listed && history_query_matches(&query, &named);
 }
 
 static int on_event(Feed *feed, Event *event) {
         Printer *printer = container_of(feed, Printer, feed);
-        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
-        int r = 0;
+        int r = is_wanted(printer, event) ? print_event(printer, &printer->picture, event) : 0;
 
-        if (is_wanted(&printer->filter, event))
-                r = printer->is_json ? event_encode(event, &line)
-                                     : append_words(&line, &printer->picture, event);
-        if (r == 0 && line.n_bytes > 0)
-                (void)puts(line.data);
-        return r < 0 || printer->is_json ? r : picture_apply(&printer->picture, event);
+        return r < 0 || !feed->query.lists ? r : picture_apply(&printer->picture, event);
 }
 
 static int on_tick(Feed *feed) {
@@ -74,9 +111,64 @@ static int on_tick(Feed *feed) {
         return 0;
 }
 
+static int read_time(const char *flag, const char *text, uint64_t *ret_ms, Diag *diag) {
+        if (!text || time_parse(text, now_ms(), ret_ms) == 0)
+                return 0;
+        return diag_set(diag, -EINVAL,
+                        "invalid value \"%.100s\" for flag --%s: expected a time such as -2h, "
+                        "\"2 hours ago\", 03:12, yesterday or \"2026-03-01 03:12\"",
+                        text, flag);
+}
+
+static int read_times(HistoryQuery *query, const Options *options, Diag *diag) {
+        char when[NEWS_TIME_BYTES];
+
+        if (read_time("since", options->since, &query->since_ms, diag) < 0 ||
+            read_time("until", options->until, &query->until_ms, diag) < 0)
+                return -EINVAL;
+        /* Lines show whole seconds, so the last one counts as a whole. */
+        if (options->until && query->until_ms % 1000 == 0)
+                query->until_ms += 999;
+        if (query->since_ms <= (options->until ? query->until_ms : now_ms()))
+                return 0;
+        return diag_set(diag, -EINVAL,
+                        "--since is %s, which is %s. A time alone means today; last night is "
+                        "\"yesterday 22:00\"",
+                        news_time(query->since_ms, when),
+                        options->until ? "after --until" : "in the future");
+}
+
+static int query_init(Printer *printer, const Options *options, Diag *diag) {
+        const Filter *filter = &printer->filter;
+        int r;
+
+        if (options->after)
+                return diag_set(
+                        diag, -EINVAL,
+                        "--after cannot be combined with --since, --until, --machine or --by");
+        if (options->until && options->follow)
+                return diag_set(diag, -EINVAL, "--until cannot be combined with --follow");
+
+        printer->query = (HistoryQuery){
+                .units = &printer->globs,
+                .machines = &printer->machines,
+                .authors = &printer->authors,
+                .limit = options->back.is_given ? (size_t)options->back.value : 0,
+        };
+        r = read_times(&printer->query, options, diag);
+        r = r ?: filter_read_list("by", options->by, &printer->authors, diag);
+        for (size_t i = 0; r == 0 && i < filter->n_names; i++) {
+                r = strlist_add(&printer->globs, filter->names[i].glob);
+                if (r == 0 && filter->names[i].service)
+                        r = strlist_add(&printer->globs, filter->names[i].service);
+        }
+        return r;
+}
+
 static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
         const Options *options = &cli->options;
         EventsQuery query = { .back = (int64_t)options->back.value, .follows = options->follow };
+        int r;
 
         printer->is_json = options->is_json;
         if (options->after && events_number_parse(options->after, &query.after) < 0)
@@ -85,9 +177,96 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
                                 "as in the first column",
                                 options->after);
 
-        query.lists = !printer->is_json;
+        printer->has_history = options->since || options->until || options->machine || options->by;
+        query.lists = !printer->is_json || options->machine;
         printer->feed = (Feed){ .query = query, .on_event = on_event, .on_tick = on_tick };
-        return filter_init_units(&printer->filter, options, &cli->args, diag);
+        r = filter_init_units(&printer->filter, options, &cli->args, diag);
+        return r < 0 || !printer->has_history ? r : query_init(printer, options, diag);
+}
+
+/* The history knows a machine by ID and host name, even if it is gone. Only the list of machines knows
+ * what an address or a few digits stand for. */
+static int add_machine(const Page *known, const char *word, StrList *words) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const size_t n_digits = machine_word_id_bytes(word);
+        int r = machines_resolve(known, word, &prefixes, &(Diag){ 0 });
+
+        if (r == -ENOMEM)
+                return r;
+        r = strlist_add_bytes(words, word, n_digits ?: strlen(word));
+        for (size_t i = 0; r == 0 && prefixes.n_items > 0 && i < known->n_machines; i++)
+                if (machines_include(&prefixes, known->machines[i].id))
+                        r = strlist_add_once(words, known->machines[i].id);
+        return r;
+}
+
+static int look_up_machines(Printer *printer, Client *client, Diag *diag) {
+        const StrList *words = &printer->filter.machines;
+        _cleanup_(page_done) Page known = { 0 };
+        int r = words->n_items > 0 ? machines_read_all(client, &known, diag) : 0;
+
+        for (size_t i = 0; r == 0 && i < words->n_items; i++)
+                r = add_machine(&known, words->items[i], &printer->machines);
+        return r;
+}
+
+static int print_history(const Printer *printer, const HistoryPage *page) {
+        char when[NEWS_TIME_BYTES];
+        int r = 0;
+
+        if (!printer->is_json && page->first_ms > printer->query.since_ms)
+                (void)fprintf(stderr, "-- The history begins at %s --\n",
+                              news_time(page->first_ms, when));
+        for (size_t i = 0; r == 0 && i < page->n_events; i++)
+                r = print_event(printer, NULL, &page->events[i]);
+        (void)fflush(stdout);
+        if (!printer->is_json && page->n_events == 0 && !printer->feed.query.follows)
+                (void)fputs("-- No events --\n", stderr);
+        return r;
+}
+
+static int print_warning(const char *warning) {
+        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+        int r = text_append(&line, warning, strlen(warning), "");
+
+        if (r == 0)
+                (void)fprintf(stderr, "WARNING: %s\n", line.data);
+        return r;
+}
+
+/* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster has
+ * been quiet since, or the history has said that it lacks something. */
+static int follow_history(Printer *printer, Client *client, uint64_t after, uint64_t revision) {
+        Feed *feed = &printer->feed;
+        int r;
+
+        feed->query.back = 0;
+        feed->query.after = (int64_t)(after ?: revision);
+        r = feed_run(feed, client);
+        if (r != -ESTALE || feed->state != FEED_STARTING || after == 0)
+                return r;
+
+        picture_done(&printer->picture);
+        *feed = (Feed){ .query = feed->query, .on_event = on_event, .on_tick = on_tick };
+        feed->query.after = (int64_t)revision;
+        return feed_run(feed, client);
+}
+
+static int run_history(Printer *printer, const Cli *cli) {
+        const bool wants_past = !cli->options.back.is_given || cli->options.back.value > 0;
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        Diag *diag = &printer->feed.trouble;
+        int r = look_up_machines(printer, cli->client, diag);
+
+        if (r == 0 && wants_past) {
+                r = client_history(cli->client, &printer->query, &page, diag);
+                r = r ?: print_history(printer, &page);
+        }
+        if (r == 0 && page.warning)
+                r = print_warning(page.warning);
+        if (r < 0 || !cli->options.follow)
+                return r;
+        return follow_history(printer, cli->client, page.recorded, page.revision);
 }
 
 static int run(Cli *cli) {
@@ -101,11 +280,27 @@ static int run(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
-        r = feed_run(&printer.feed, cli->client);
+        r = printer.has_history ? run_history(&printer, cli) : feed_run(&printer.feed, cli->client);
         return r < 0 ? cli_fail_because("Error reading events", r, &printer.feed.trouble) : EXIT_OK;
 }
 
 static const Flag rows[] = {
+        { .name = "since",
+          .metavar = "TIME",
+          .help = "Read the history from this time on: -2h, 03:12, yesterday, 2026-03-01",
+          .offset = offsetof(Options, since),
+          .kind = FLAG_STRING },
+        { .name = "until",
+          .metavar = "TIME",
+          .help = "Read the history up to this time",
+          .offset = offsetof(Options, until),
+          .kind = FLAG_STRING },
+        MACHINE_FLAG("LIST", "Read the history of these machines, even if they are gone"),
+        { .name = "by",
+          .metavar = "LIST",
+          .help = "Read the history of what these people asked for",
+          .offset = offsetof(Options, by),
+          .kind = FLAG_STRING },
         { .name = "follow",
           .help = "Keep showing events as they happen",
           .offset = offsetof(Options, follow),
@@ -114,7 +309,7 @@ static const Flag rows[] = {
         { .name = "back",
           .metavar = "N",
           .fallback = "100",
-          .help = "Begin this many revisions ago; 0 is now",
+          .help = "Begin this many revisions ago; 0 is now. In the history: only the last N events",
           .offset = offsetof(Options, back),
           .kind = FLAG_COUNT,
           .letter = 'n' },
@@ -129,17 +324,24 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_events = {
         .name = "events",
-        .usage = "[-f] [-n N | --after=REVISION] [-o json] [UNIT...]",
+        .usage = "[--since=TIME] [--until=TIME] [--machine=LIST] [--by=LIST] [-f] "
+                 "[-n N | --after=REVISION] [-o json] [UNIT...]",
         .summary = "Show what happens in the cluster",
         .description = "Prints requests, placements and their reasons, starts and failures,\n"
                        "and machines that come and go; with names or patterns, only the\n"
                        "events of these units. A line has the store's revision, the time,\n"
                        "the unit or machine, and what happened.\n"
                        "\n"
-                       "Past events come from the store's history and have no time. The\n"
-                       "built-in store keeps them for 10 to 20 minutes, etcd until it is\n"
-                       "compacted. With -f, a broken connection loses and repeats nothing.\n"
-                       "If the store was restored meanwhile, the command fails.\n",
+                       "With --since, --until, --machine or --by, past events come from the\n"
+                       "history that the leader keeps for seven days, and all that match are\n"
+                       "shown. Times are as in journalctl. A crash loop is one line.\n"
+                       "\n"
+                       "Otherwise they come from the store's latest revisions, and have no\n"
+                       "time. The built-in store keeps those for 10 to 20 minutes, etcd until\n"
+                       "it is compacted.\n"
+                       "\n"
+                       "With -f, a broken connection loses and repeats nothing. If the store\n"
+                       "was restored meanwhile, the command fails.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .max_args = COMMAND_ARGS_ANY,

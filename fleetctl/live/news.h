@@ -22,6 +22,9 @@ void news_done(News *news);
  * people would notice. Returns 0 or -ENOMEM. */
 int news_make(const Picture *picture, const Event *event, News *ret_news);
 
+/* The same for an event of the history, which needs no picture. */
+int news_of_history(const Event *event, News *ret_news);
+
 enum { NEWS_TIME_BYTES = 32 }; /* with the NUL */
 
 /* Write a local time as "Dec 25 04:45:08", or "-" for 0. Returns `ret_text`. */

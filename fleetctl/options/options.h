@@ -92,6 +92,7 @@ typedef struct Options {
 
         /* events, ui */
         const char *after; /* revision to begin after, or NULL */
+        const char *until; /* the end of the time that `since` begins, or NULL */
         Count back;        /* how many revisions ago to begin */
         Count port;        /* of the page; 0 = any free one */
 

@@ -26,8 +26,7 @@ void filter_done(Filter *filter) {
 
 /* --- creating filters --- */
 
-/* Appends the parts of "a,b". An empty part would match nothing, so it is refused. */
-static int read_list(const char *flag, const char *text, StrList *ret_parts, Diag *diag) {
+int filter_read_list(const char *flag, const char *text, StrList *ret_parts, Diag *diag) {
         while (text) {
                 size_t n = strcspn(text, ",");
                 int r = n > 0 ? strlist_add_bytes(ret_parts, text, n)
@@ -68,10 +67,10 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
 
         r = read_names(filter, words, diag);
         if (r == 0)
-                r = read_list("state", options->state, &filter->states, diag);
+                r = filter_read_list("state", options->state, &filter->states, diag);
         if (r == 0)
-                r = read_list("dstate", options->dstate, &filter->desired, diag);
-        return r < 0 ? r : read_list("machine", options->machine, &filter->machines, diag);
+                r = filter_read_list("dstate", options->dstate, &filter->desired, diag);
+        return r < 0 ? r : filter_read_list("machine", options->machine, &filter->machines, diag);
 }
 
 static int read_metadata(Filter *filter, const StrList *pairs, Diag *diag) {
@@ -94,7 +93,7 @@ int filter_init_machines(Filter *filter, const Options *options, const StrList *
 
         r = strlist_copy(words, &filter->machines);
         if (r == 0)
-                r = read_list("metadata", options->metadata, &pairs, diag);
+                r = filter_read_list("metadata", options->metadata, &pairs, diag);
         return r < 0 ? r : read_metadata(filter, &pairs, diag);
 }
 

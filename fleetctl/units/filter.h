@@ -33,6 +33,10 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
  * Otherwise as above. */
 int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag);
 
+/* Append the parts of a flag's value "a,b", which may be NULL. Returns 0, -ENOMEM, or -EINVAL with a
+ * message for an empty part, which would match nothing. */
+int filter_read_list(const char *flag, const char *text, StrList *ret_parts, Diag *diag);
+
 /* Free everything and zero the filter. */
 void filter_done(Filter *filter);
 

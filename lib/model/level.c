@@ -27,6 +27,7 @@ static const struct {
         [FEATURE_SERVICES] = { LEVEL_2_1, "Port=, HealthCheck=, WaitFor=, Names= or ReloadOn=" },
         [FEATURE_SECRETS] = { LEVEL_2_1, "secrets" },
         [FEATURE_BACKUPS] = { LEVEL_2_1, "backups" },
+        [FEATURE_HISTORY] = { LEVEL_2_1, "the history of events" },
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
 };
 

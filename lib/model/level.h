@@ -59,6 +59,7 @@ typedef enum Feature {
         FEATURE_SECRETS,
         FEATURE_ACCESS,
         FEATURE_BACKUPS,
+        FEATURE_HISTORY,
 } Feature;
 
 /* The lowest level that has the feature. */

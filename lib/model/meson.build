@@ -14,6 +14,7 @@ model = static_library('model', [
     'entity/endpoint.c',
     'entity/entity.c',
     'entity/event.c',
+    'entity/history.c',
     'entity/journal-entry.c',
     'entity/logs.c',
     'entity/metadata.c',

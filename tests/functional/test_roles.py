@@ -22,6 +22,7 @@ ROUTES = [
     ("view", "GET", "/discovery", None, 200),
     ("view", "GET", "/openapi", None, 200),
     ("view", "GET", "/doctor", None, 200),
+    ("view", "GET", "/history", None, 200),
     ("view", "GET", "/events?back=1000&list=true", None, 200),
     ("view", "GET", "/evictions", None, 200),
     ("view", "GET", "/journal?units=web.service", None, 200),

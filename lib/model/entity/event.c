@@ -48,15 +48,26 @@ static const struct {
         [EVENT_GAP] = { "gap" },
 };
 
+const char *event_kind_to_string(EventKind kind) {
+        return kinds[kind].word;
+}
+
+EventKind event_kind_from_string(const char *word) {
+        EventKind kind = _EVENT_KIND_MAX - 1;
+
+        while (kind != EVENT_UNKNOWN && !streq(word, kinds[kind].word))
+                kind--;
+        return kind;
+}
+
 static int kind_read(const json_t *root, const char *key, void *ret_kind, Diag *diag) {
         _cleanup_(freep) const char *word = NULL;
-        EventKind kind = _EVENT_KIND_MAX - 1;
+        EventKind kind;
         int r = json_in_require_string(root, key, &word, diag);
 
         if (r < 0)
                 return r;
-        while (kind != EVENT_UNKNOWN && !streq(word, kinds[kind].word))
-                kind--;
+        kind = event_kind_from_string(word);
 
         for (size_t i = 0; i < ELEMENTSOF(kinds->needs) && kinds[kind].needs[i]; i++)
                 if (json_string_length(json_in_get(root, kinds[kind].needs[i])) == 0)

@@ -51,6 +51,10 @@ typedef enum EventKind {
         _EVENT_KIND_MAX,
 } EventKind;
 
+/* Convert between a kind and its word in JSON. Any other word is EVENT_UNKNOWN. */
+const char *event_kind_to_string(EventKind kind);
+EventKind event_kind_from_string(const char *word);
+
 /* An event. Strings are owned, and may be NULL unless its kind needs them. */
 typedef struct Event {
         EventKind kind;

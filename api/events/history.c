@@ -1,0 +1,339 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET history: the matching events that end last, a page at a time.
+ *
+ *   head and leader -> the leader's machine -> the indexes -> rounds of batches -> the reply
+ *
+ * The batches are read from the latest back, until none can improve the page. A round is small, so that
+ * decoding it does not hold up the loop, and after each only a page's worth of events is kept. All reads
+ * are at one revision, which the token passes on; nothing is kept between two pages. */
+
+#include "api/events/history.h"
+
+#include <errno.h>
+
+#include "lib/base/array.h"
+#include "lib/base/text.h"
+#include "lib/model/level.h"
+
+enum {
+        READ_INDEXES = 512,
+        ROUND_BYTES = 96 * 1024,
+        PAGE_BYTES = 512 * 1024, /* a page ends with the event that reaches this */
+        /* A history with more was not written by fleet. */
+        BATCHES_MAX = 4 * HISTORY_BATCHES_MAX,
+};
+
+typedef struct Batch {
+        uint64_t last_ms, n_bytes;
+        char number[HISTORY_NUMBER_BYTES];
+} Batch;
+
+typedef struct Match {
+        HistoryPosition position;
+        size_t n_bytes; /* as JSON; 0 = not measured yet */
+        Event event;
+} Match;
+
+typedef struct HistoryCall {
+        ApiCall call;
+        HistoryRequest request;
+        int64_t revision;
+        HistoryPage page;
+        char *leader;                     /* owned: its ID */
+        char after[HISTORY_NUMBER_BYTES]; /* the last index that was read */
+        Batch *batches;                   /* owned: those to read, the latest first */
+        size_t n_batches, n_read;
+        HistoryPosition at; /* in the batch that is being decoded */
+        Match *matches;     /* owned; after a round, the latest first */
+        size_t n_matches;
+        bool has_more;         /* a match did not fit into the page... */
+        HistoryPosition floor; /* ...and this is the latest of them */
+} HistoryCall;
+
+static HistoryCall *history_of(ApiCall *call) {
+        return container_of(call, HistoryCall, call);
+}
+
+static void history_done(ApiCall *call) {
+        HistoryCall *history = history_of(call);
+
+        history_request_done(&history->request);
+        history_page_done(&history->page);
+        for (size_t i = 0; i < history->n_matches; i++)
+                event_done(&history->matches[i].event);
+        free(history->matches);
+        free(history->batches);
+        free(history->leader);
+}
+
+static bool is_before(const HistoryPosition *a, const HistoryPosition *b) {
+        if (a->end_ms != b->end_ms)
+                return a->end_ms < b->end_ms;
+        if (a->revision != b->revision)
+                return a->revision < b->revision;
+        return a->batch != b->batch ? a->batch < b->batch : a->line < b->line;
+}
+
+static int compare_matches(const void *a, const void *b) {
+        const HistoryPosition *x = &((const Match *)a)->position,
+                              *y = &((const Match *)b)->position;
+
+        return is_before(x, y) - is_before(y, x);
+}
+
+static int compare_batches(const void *a, const void *b) {
+        const Batch *x = a, *y = b;
+
+        return (x->last_ms < y->last_ms) - (x->last_ms > y->last_ms);
+}
+
+static int on_event(Event *event, void *userdata) {
+        HistoryCall *history = userdata;
+        HistoryPosition *at = &history->at;
+        Match *match;
+
+        if (!history_query_matches(&history->request.query, event))
+                return 0;
+        *at = (HistoryPosition){ history_event_end_ms(event), event->revision, at->batch,
+                                 at->line + 1 };
+        if ((history->request.revision > 0 && !is_before(at, &history->request.before)) ||
+            (history->has_more && is_before(at, &history->floor)))
+                return 0;
+
+        match = ARRAY_APPEND(history->matches, history->n_matches);
+        if (!match)
+                return -ENOMEM;
+        *match = (Match){ *at, .event = *event };
+        *event = (Event){ 0 };
+        return 0;
+}
+
+static int measure(Match *match) {
+        _cleanup_(buf_done) Buf json = buf_make(API_REPLY_MAX_BYTES);
+        int r = event_encode(&match->event, &json);
+
+        match->n_bytes = json.n_bytes;
+        return r;
+}
+
+/* Sort the matches, and drop those that do not fit into the page. */
+static int trim(HistoryCall *history) {
+        size_t n = 0, n_bytes = 0;
+
+        if (history->n_matches > 1)
+                qsort(history->matches, history->n_matches, sizeof(Match), compare_matches);
+        while (n < history->n_matches && n < history->request.query.limit && n_bytes < PAGE_BYTES) {
+                Match *match = &history->matches[n++];
+                int r = match->n_bytes > 0 ? 0 : measure(match);
+
+                if (r < 0)
+                        return r;
+                n_bytes += match->n_bytes;
+        }
+        if (n < history->n_matches) {
+                history->has_more = true;
+                history->floor = history->matches[n].position;
+        }
+        while (history->n_matches > n)
+                event_done(&history->matches[--history->n_matches].event);
+        return 0;
+}
+
+static void reply(HistoryCall *history) {
+        const size_t n = history->n_matches;
+        HistoryPage *page = &history->page;
+
+        if (history->has_more)
+                page->next_token = history_request_token(history->revision,
+                                                         &history->matches[n - 1].position);
+        if ((history->has_more && !page->next_token) ||
+            (n > 0 && ARRAY_RESERVE(page->events, n) < 0)) {
+                api_call_fail(&history->call, -ENOMEM);
+                return;
+        }
+        for (size_t i = 0; i < n; i++)
+                page->events[i] = history->matches[i].event;
+        page->n_events = n;
+        history->n_matches = 0;
+        page->revision = (uint64_t)history->revision;
+        api_call_reply_value(&history->call, &history_page_schema, page);
+}
+
+/* The batches of the round end at `n_read`. */
+static const Batch *batch_of(ApiCall *call, size_t i) {
+        const HistoryCall *history = history_of(call);
+
+        return &history->batches[history->n_read - call->fetch.n_items + i];
+}
+
+static void batch_range(ApiCall *call, size_t i, RegistryRange *range) {
+        *range = (RegistryRange){ .key = { RECORD_BATCH, .unit = batch_of(call, i)->number },
+                                  .revision = history_of(call)->revision };
+}
+
+static int batch_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        HistoryCall *history = history_of(call);
+        char needle[HISTORY_NEEDLE_BYTES];
+
+        if (page->n_records == 0 || page->records->is_bad)
+                return 0;
+        history->at = (HistoryPosition){ .batch = history_number_parse(batch_of(call, i)->number) };
+        return history_batch_read(page->records->text, page->records->n_text_bytes,
+                                  history_request_needle(&history->request, needle), on_event,
+                                  history);
+}
+
+static bool needs_next_batch(const HistoryCall *history) {
+        return history->n_read < history->n_batches &&
+               (!history->has_more ||
+                history->batches[history->n_read].last_ms >= history->floor.end_ms);
+}
+
+static void read_batches(ApiCall *call) {
+        HistoryCall *history = history_of(call);
+        uint64_t n_bytes = 0;
+        size_t n = 0;
+        int r = trim(history);
+
+        for (; n < API_FETCH_MAX && n_bytes < ROUND_BYTES && needs_next_batch(history); n++)
+                n_bytes += history->batches[history->n_read++].n_bytes;
+        if (r < 0)
+                api_call_fail(call, r);
+        else if (n > 0)
+                api_call_fetch(call, n, batch_range, batch_take, read_batches);
+        else
+                reply(history);
+}
+
+static int add_index(HistoryCall *history, const Record *record) {
+        const bool is_open = history_number_parse(record->key.unit) == HISTORY_OPEN_BATCH;
+        HistoryIndexRecord index = record->index;
+        uint64_t *first_ms = &history->page.first_ms;
+        Batch *batch;
+
+        memcpy(history->after, record->key.unit, sizeof(history->after));
+        if (record->is_bad) /* then nothing is known of the batch */
+                index = (HistoryIndexRecord){ .last_ms = UINT64_MAX, .n_bytes = ROUND_BYTES };
+        else if (is_open) /* its gap may have no end */
+                index.last_ms = UINT64_MAX;
+        if (!is_open && index.first_ms > 0 && (*first_ms == 0 || index.first_ms < *first_ms))
+                *first_ms = index.first_ms;
+        if (!history_request_needs(&history->request, &index) || history->n_batches == BATCHES_MAX)
+                return 0;
+
+        batch = ARRAY_APPEND(history->batches, history->n_batches);
+        if (!batch)
+                return -ENOMEM;
+        *batch = (Batch){ index.last_ms, index.n_bytes };
+        memcpy(batch->number, history->after, sizeof(batch->number));
+        return 0;
+}
+
+static void read_indexes(ApiCall *call);
+
+static void on_indexes(ApiCall *call, const RegistryPage *page) {
+        HistoryCall *history = history_of(call);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < page->n_records; i++)
+                r = add_index(history, &page->records[i]);
+        if (r < 0) {
+                api_call_fail(call, r);
+                return;
+        }
+        if (page->more) {
+                read_indexes(call);
+                return;
+        }
+        if (history->n_batches > 1)
+                qsort(history->batches, history->n_batches, sizeof(Batch), compare_batches);
+        read_batches(call);
+}
+
+static void read_indexes(ApiCall *call) {
+        const HistoryCall *history = history_of(call);
+
+        api_call_read(call,
+                      &(RegistryRange){ .key.kind = RECORD_INDEX,
+                                        .after = history->after[0] ? history->after : NULL,
+                                        .revision = history->revision,
+                                        .limit = READ_INDEXES },
+                      on_indexes);
+}
+
+/* Takes `text`, which is NULL if memory has run out. */
+static void warn_and_continue(ApiCall *call, const char *text) {
+        history_of(call)->page.warning = text;
+        if (text)
+                read_indexes(call);
+        else
+                api_call_fail(call, -ENOMEM);
+}
+
+static void on_leader_machine(ApiCall *call, const RegistryPage *page) {
+        const Record *record = page->n_records > 0 ? page->records : NULL;
+
+        if (!record || record->is_bad || record->machine.level >= feature_level(FEATURE_HISTORY))
+                read_indexes(call);
+        else
+                warn_and_continue(
+                        call,
+                        text_format("no events are being recorded: the leader, %.100s, is too "
+                                    "old for that; upgrade it to fleet %s",
+                                    record->machine.hostname ?: record->key.machine,
+                                    feature_release(FEATURE_HISTORY)));
+}
+
+static void on_leader(ApiCall *call, const RegistryPage *page) {
+        HistoryCall *history = history_of(call);
+
+        if (page->n_records == 0 || page->records->is_bad) {
+                warn_and_continue(call, strdup("the latest events may not be recorded yet: the "
+                                               "cluster has no leader"));
+                return;
+        }
+        history->leader = strdup(page->records->leader.machine);
+        if (!history->leader) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        api_call_read(call,
+                      &(RegistryRange){ .key = { RECORD_MACHINE, history->leader },
+                                        .revision = history->revision },
+                      on_leader_machine);
+}
+
+static void on_head(ApiCall *call, const RegistryPage *page) {
+        const uint64_t base = (uint64_t)registry_base(call->api->registry);
+        const uint64_t recorded = page->n_records > 0 ? page->records->head.revision : 0;
+        HistoryCall *history = history_of(call);
+
+        history->revision = page->revision;
+        if (recorded > base && recorded - base <= (uint64_t)page->revision)
+                history->page.recorded = recorded - base;
+        api_call_read(call,
+                      &(RegistryRange){ .key.kind = RECORD_LEADER, .revision = history->revision },
+                      on_leader);
+}
+
+void api_history(Api *api, HttpExchange *exchange, const char *name) {
+        static const ApiCallVtable vtable = { .done = history_done };
+        HistoryCall *history = api_call_new(sizeof(*history), api, exchange, &vtable);
+        Diag diag = { 0 };
+        int r;
+
+        (void)name;
+        if (!history)
+                return;
+        r = history_request_parse(http_exchange_query(exchange), &history->request, &diag);
+        history->revision = history->request.revision;
+        if (r == -EINVAL)
+                api_call_error(&history->call, 400, "%s", diag.message);
+        else if (r < 0)
+                api_call_fail(&history->call, r);
+        else if (history->revision > 0)
+                read_indexes(&history->call);
+        else
+                api_call_read(&history->call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* GET history (docs/api.md); private to api/. */
+
+#include "api/api-private.h"
+#include "lib/model/entity/history.h"
+
+/* The place of an event in the order of the reply. The last two members make it unique. */
+typedef struct HistoryPosition {
+        uint64_t end_ms, revision;
+        uint64_t batch, line;
+} HistoryPosition;
+
+/* The parameters. It must not be moved, since `query` points to the lists. */
+typedef struct HistoryRequest {
+        HistoryQuery query; /* with a limit */
+        StrList units, machines, authors;
+        int64_t revision;       /* from nextPageToken; 0 = this is the first page */
+        HistoryPosition before; /* likewise: of the last event of the previous page */
+} HistoryRequest;
+
+/* Parse the text after '?', which may be NULL, into a zeroed request. The caller calls
+ * history_request_done(), even after an error. Returns 0, -ENOMEM, or -EINVAL with a message. */
+int history_request_parse(const char *text, HistoryRequest *request, Diag *diag);
+void history_request_done(HistoryRequest *request);
+
+/* The token of the page that follows this position. The caller frees it; NULL if out of memory. */
+char *history_request_token(int64_t revision, const HistoryPosition *last);
+
+/* May the batch with this index have events for the request? */
+bool history_request_needs(const HistoryRequest *request, const HistoryIndexRecord *index);
+
+enum { HISTORY_NEEDLE_BYTES = 256 /* with the NUL */ };
+
+/* Text that the line of each matching event contains; it may be empty. Returns `text`. */
+const char *history_request_needle(const HistoryRequest *request,
+                                   char text[static HISTORY_NEEDLE_BYTES]);
+
+/* The handler. */
+void api_history(Api *api, HttpExchange *exchange, const char *name);

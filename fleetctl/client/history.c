@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The server sends the latest events first. A list that does not fit into a request is left out of it,
+ * and applied here. */
+
+#include "fleetctl/client/history.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/client/api.h"
+#include "lib/base/array.h"
+
+enum {
+        STATUS_GONE = 410,
+        ATTEMPTS = 3, /* if the store is compacted between two pages */
+        LIST_MAX_BYTES = PATH_MAX_BYTES / 4,
+};
+
+/* `*is_partial` is set if the list is left out. */
+static int append_list(Buf *text, const char *name, const StrList *list, bool *is_partial) {
+        _cleanup_(buf_done) Buf part = buf_make(LIST_MAX_BYTES);
+        int r = list && list->n_items > HISTORY_QUERY_VALUES_MAX ? -ENOBUFS : 0;
+
+        for (size_t i = 0; r == 0 && list && i < list->n_items; i++)
+                r = api_append_parameter(&part, name, list->items[i]);
+        if (r == -ENOBUFS) {
+                *is_partial = true;
+                return 0;
+        }
+        return r < 0 || part.n_bytes == 0 ? r : buf_append(text, part.data, part.n_bytes);
+}
+
+static int append_query(Buf *text, const HistoryQuery *query, const HistoryPage *all) {
+        size_t limit = query->limit - all->n_events;
+        bool is_partial = false;
+        int r = buf_printf(text, "?sinceMs=%" PRIu64, query->since_ms ?: 1);
+
+        if (r == 0 && query->until_ms > 0)
+                r = buf_printf(text, "&untilMs=%" PRIu64, query->until_ms);
+        r = r ?: append_list(text, "&unit=", query->units, &is_partial);
+        r = r ?: append_list(text, "&machine=", query->machines, &is_partial);
+        r = r ?: append_list(text, "&author=", query->authors, &is_partial);
+        for (EventKind kind = 0; r == 0 && kind < _EVENT_KIND_MAX; kind++)
+                if (query->kinds & HISTORY_KIND(kind))
+                        r = api_append_parameter(text, "&event=", event_kind_to_string(kind));
+        if (r == 0 && query->limit > 0 && limit < HISTORY_PAGE_EVENTS_MAX && !is_partial)
+                r = buf_printf(text, "&limit=%zu", limit);
+        if (r == 0 && all->next_token)
+                r = api_append_parameter(text, "&nextPageToken=", all->next_token);
+        return r;
+}
+
+static bool is_full(const HistoryQuery *query, const HistoryPage *all) {
+        return query->limit > 0 && all->n_events == query->limit;
+}
+
+static int take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage *all) {
+        if (!all->next_token) {
+                all->first_ms = page->first_ms;
+                all->recorded = page->recorded;
+                all->revision = page->revision;
+                all->warning = TAKE(page->warning);
+        }
+        free_text(all->next_token);
+        all->next_token = TAKE(page->next_token);
+
+        for (size_t i = 0; i < page->n_events && !is_full(query, all); i++) {
+                Event *event = &page->events[i], *slot;
+
+                if (event->kind == EVENT_UNKNOWN || !history_query_matches(query, event))
+                        continue;
+                slot = ARRAY_APPEND(all->events, all->n_events);
+                if (!slot)
+                        return -ENOMEM;
+                *slot = *event;
+                *event = (Event){ 0 };
+        }
+        return 0;
+}
+
+static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all, Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", "history", .feature = FEATURE_HISTORY };
+        _cleanup_(buf_done) Buf text = buf_make(PATH_MAX_BYTES);
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        int r = append_query(&text, query, all);
+
+        call.query = text.data;
+        r = r ?: client_call_run(client, &call, diag);
+        if (r < 0)
+                return call.request.status == STATUS_GONE ? -ESTALE : r;
+        r = API_DECODE(history_page_decode, &call.request, &page, diag);
+        return r < 0 ? r : take_page(query, &page, all);
+}
+
+/* Events of one revision and time keep the order in which they were written, which is the reverse of
+ * the reply's. */
+static int compare_in_place(const void *a, const void *b) {
+        const Event *x = *(const Event *const *)a, *y = *(const Event *const *)b;
+
+        return history_event_compare(x, y) ?: (x < y) - (x > y);
+}
+
+static int sort_events(HistoryPage *all) {
+        _cleanup_(freep) const Event **order = calloc(all->n_events, sizeof(const Event *));
+        Event *sorted = calloc(all->n_events, sizeof(*sorted));
+
+        if (!order || !sorted) {
+                free(sorted);
+                return -ENOMEM;
+        }
+        for (size_t i = 0; i < all->n_events; i++)
+                order[i] = &all->events[i];
+        qsort(order, all->n_events, sizeof(const Event *), compare_in_place);
+        for (size_t i = 0; i < all->n_events; i++)
+                sorted[i] = *order[i];
+        free(all->events);
+        all->events = sorted;
+        return 0;
+}
+
+int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag) {
+        int r = -ESTALE;
+
+        *ret_page = (HistoryPage){ 0 };
+        for (int i = 0; i < ATTEMPTS && r == -ESTALE; i++) {
+                history_page_done(ret_page);
+                *diag = (Diag){ 0 };
+                do
+                        r = read_page(client, query, ret_page, diag);
+                while (r == 0 && ret_page->next_token && !is_full(query, ret_page));
+        }
+        return r < 0 || ret_page->n_events < 2 ? r : sort_events(ret_page);
+}

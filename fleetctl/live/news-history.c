@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Words for the events of the history. A filter hides the events before each, so its own members must
+ * say what has changed. */
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/live/news.h"
+
+enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
+
+static const Picture empty;
+
+/* Text that remembers its first error. */
+typedef struct Words {
+        Buf text;
+        int error;
+        HealthGroup health;
+} Words;
+
+static void add(Words *words, const char *lead, const char *text) {
+        if (text && *text && words->error == 0)
+                words->error = buf_printf(&words->text, "%s%s", lead, text);
+}
+
+static void begin(Words *words, HealthGroup health, const char *text) {
+        words->health = health;
+        add(words, "", text);
+}
+
+static const char *machine_of(const Event *event) {
+        return event->hostname ?: event->machine;
+}
+
+static bool is_change(const Event *event, const char *word) {
+        return streq_optional(event->change, word);
+}
+
+static void add_hash(Words *words, const char *lead, const Event *event) {
+        char hash[8];
+
+        (void)snprintf(hash, sizeof(hash), "%s", event->hash ?: "");
+        add(words, lead, hash);
+}
+
+static const char *request_words(const Event *event) {
+        if (streq(event->desired, "launched"))
+                return event->is_restart ? "asked to restart" : "asked to start";
+        if (streq(event->desired, "loaded"))
+                return is_change(event, "stopped") ? "asked to stop" : "asked to load";
+        return is_change(event, "created") ? "submitted" : "asked to unload";
+}
+
+static void describe_request(const Event *event, Words *words) {
+        words->health = GROUP_INACTIVE;
+        if (is_change(event, "updated"))
+                add_hash(words, "given new content ", event);
+        else if (is_change(event, "reverted"))
+                add_hash(words, "reverted to content ", event);
+        if (words->text.n_bytes == 0)
+                add(words, "", request_words(event));
+        add(words, " by ", event->by);
+}
+
+static void describe_placement(const Event *event, Words *words) {
+        if (event->kind == EVENT_UNPLACED) {
+                begin(words, event->why ? GROUP_FAILING : GROUP_INACTIVE,
+                      event->why ? "no machine fits" : "taken off its machine");
+        } else if (event->why) {
+                begin(words, GROUP_FAILING, "stranded");
+                add(words, " on ", machine_of(event));
+        } else if (event->from) {
+                begin(words, GROUP_UNSETTLED, "moved");
+                add(words, " from ", event->from_hostname ?: event->from);
+                add(words, " to ", machine_of(event));
+        } else {
+                begin(words, GROUP_INACTIVE, "placed");
+                add(words, " on ", machine_of(event));
+        }
+        add(words, ": ", event->why ?: event->reason);
+}
+
+static void describe_repeats(const Event *event, const Verdict *verdict, Words *words) {
+        char count[32], last[NEWS_TIME_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
+        UnitFacts facts = event->facts;
+
+        facts.n_restarts = 0;
+        (void)snprintf(count, sizeof(count), "failed %u times", (unsigned)event->count);
+        begin(words, GROUP_FAILING, count);
+        add(words, " on ", machine_of(event));
+        add(words, ", last at ", news_time(event->last_ms, last));
+        add(words, ": ", *unit_facts_describe(&facts, cause) ? cause : verdict->why);
+}
+
+static void describe_state(const Event *event, Words *words) {
+        Verdict verdict = verdict_of_state(&empty, event);
+        char span[SPAN_TEXT_BYTES];
+
+        if (event->count > 1) {
+                describe_repeats(event, &verdict, words);
+                return;
+        }
+        if (verdict.health == GROUP_INACTIVE && event->facts.result == UNIT_RESULT_SUCCESS) {
+                begin(words, GROUP_INACTIVE, "finished");
+                add(words, " on ", machine_of(event));
+                if (event->facts.run_ms > 0)
+                        add(words, " after ", span_format(event->facts.run_ms, span));
+                return;
+        }
+        begin(words, verdict.health, verdict.word);
+        add(words, " on ", machine_of(event));
+        add(words, ": ", verdict.why);
+}
+
+static void describe_machine(const Event *event, Words *words) {
+        if (event->kind == EVENT_GONE && is_change(event, "left"))
+                begin(words, GROUP_INACTIVE, "has left");
+        else if (event->kind == EVENT_GONE)
+                begin(words, GROUP_FAILING, "is lost: it has stopped renewing its lease");
+        else if (event->why)
+                begin(words, GROUP_FAILING, "is unhealthy");
+        else
+                begin(words, GROUP_ACTIVE,
+                      is_change(event, "healthy") ? "is healthy again" : "has joined");
+        add(words, ": ", event->why);
+}
+
+static void describe_verdict(const Event *event, Words *words) {
+        begin(words, event->has_failed ? GROUP_FAILING : GROUP_ACTIVE, "the update");
+        add_hash(words, " to content ", event);
+        add(words, " ", event->has_failed ? "has failed" : "has succeeded");
+        add(words, ": ", event->why);
+}
+
+static void describe_gap(const Event *event, Words *words) {
+        char last[NEWS_TIME_BYTES];
+
+        begin(words, GROUP_UNSETTLED, "-- GAP: events are missing from here");
+        if (event->last_ms > 0)
+                add(words, " until ", news_time(event->last_ms, last));
+        else
+                add(words, " ", "until now");
+        add(words, ": ", event->why);
+}
+
+/* Adds nothing if the words of news_make() need no picture. */
+static void describe(const Event *event, Words *words) {
+        switch (event->kind) {
+        case EVENT_REQUESTED:
+                describe_request(event, words);
+                break;
+        case EVENT_DESTROYED:
+                begin(words, GROUP_INACTIVE, "destroyed");
+                add(words, " by ", event->by);
+                break;
+        case EVENT_PLACED:
+        case EVENT_UNPLACED:
+                describe_placement(event, words);
+                break;
+        case EVENT_STATE:
+                describe_state(event, words);
+                break;
+        case EVENT_FINISHED:
+        case EVENT_REMOVED:
+                begin(words, GROUP_INACTIVE,
+                      event->kind == EVENT_FINISHED ? "has succeeded on" : "removed from");
+                add(words, " ", machine_of(event));
+                break;
+        case EVENT_MEMBER:
+        case EVENT_GONE:
+                describe_machine(event, words);
+                break;
+        case EVENT_VERDICT:
+                describe_verdict(event, words);
+                break;
+        case EVENT_BACKUP:
+                begin(words, GROUP_FAILING, "could not back up the store");
+                add(words, ": ", event->why);
+                break;
+        case EVENT_GAP:
+                describe_gap(event, words);
+                break;
+        default:
+                break;
+        }
+}
+
+int news_of_history(const Event *event, News *ret_news) {
+        Words words = { .text = buf_make(TEXT_MAX_BYTES) };
+        _cleanup_(news_done) News plain = { 0 };
+
+        *ret_news = (News){ 0 };
+        describe(event, &words);
+        if (words.text.n_bytes == 0 && words.error == 0) {
+                words.error = news_make(&empty, event, &plain);
+                if (!plain.text)
+                        return words.error;
+                begin(&words, plain.health, plain.text);
+        }
+        if (event->is_estimated && event->kind != EVENT_GAP)
+                add(&words, " ", "(time estimated)");
+
+        *ret_news = (News){ .revision = event->revision,
+                            .at_ms = event->at_ms,
+                            .health = words.health,
+                            .is_of_unit = event->unit,
+                            .subject = strdup(event->unit ?: machine_of(event) ?: "cluster"),
+                            .text = TAKE(words.text.data) };
+        if (words.error == 0 && ret_news->subject)
+                return 0;
+        news_done(ret_news);
+        return -ENOMEM;
+}
