@@ -10,20 +10,21 @@ typedef struct Measuring {
         const Usages *usages;
 } Measuring;
 
-static uint64_t *place_of(const char *name, void *userdata) {
+static Usage *place_of(const char *name, void *userdata) {
         const Measuring *measuring = userdata;
         const AgentUnit *unit = agent_find_meant(measuring->agent, name);
         Usages found = { 0 };
 
         if (unit)
                 found = usages_find(measuring->usages, unit->name, NULL);
-        return found.n_items > 0 ? &found.items->used_mib : NULL;
+        return found.n_items > 0 ? found.items : NULL;
 }
 
 int agent_usages(const Agent *agent, const char *root, bool is_user, Usages *ret_usages) {
-        Usage whole = { .machine = agent->machine, .used_mib = memory_use_machine_mib(root) };
+        Usage whole = { .machine = agent->machine };
         int r = 0;
 
+        memory_use_of_machine(root, &whole);
         FOREACH_IN_MAP (const AgentUnit, unit, &agent->units, node) {
                 const Usage usage = { .machine = agent->machine,
                                       .unit = unit->name,
@@ -40,6 +41,6 @@ int agent_usages(const Agent *agent, const char *root, bool is_user, Usages *ret
 
         usages_sort(ret_usages);
         if (!is_user)
-                memory_use_units_mib(root, place_of, &(Measuring){ agent, ret_usages });
+                memory_use_of_units(root, place_of, &(Measuring){ agent, ret_usages });
         return 0;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The memory of this machine and its units, measured when somebody asks. */
+/* The memory and CPU time of this machine and its units, measured when somebody asks. */
 
 #include "agent/agent.h"
 #include "lib/model/usage.h"

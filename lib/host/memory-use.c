@@ -11,10 +11,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
 
 enum {
+        MS_PER_S = 1000,
         BYTES_PER_KIB = 1024,
         BYTES_PER_MIB = 1024 * 1024,
         TEXT_MAX_BYTES = 256 * 1024,
@@ -22,9 +24,11 @@ enum {
         WALK_STEPS_MAX = 20000, /* groups and processes: the loop waits meanwhile */
 };
 
+enum { STAT_IDLE = 3, STAT_IOWAIT = 4, STAT_FIELDS = 7 };
+
 typedef struct Walk {
         const char *root;
-        uint64_t *(*place)(const char *name, void *userdata);
+        Usage *(*place)(const char *name, void *userdata);
         void *userdata;
         char path[PATH_MAX]; /* of the current group */
         uint64_t n_bytes;    /* of the current unit so far */
@@ -51,12 +55,37 @@ static uint64_t number_after(const char *text, const char *label) {
         return at ? strtoull(at + strlen(label), NULL, 10) : 0;
 }
 
-uint64_t memory_use_machine_mib(const char *root) {
+/* The first line of /proc/stat has ticks of user, nice, system, idle, iowait, irq and softirq, and a line
+ * for each CPU follows (proc(5)). */
+static void measure_cpus(const char *root, Usage *usage) {
+        _cleanup_(freep) char *text = read_text(root, "proc/stat");
+        uint64_t n_ticks = 0;
+        char *rest;
+
+        if (!text || !begins_with(text, "cpu "))
+                return;
+        rest = text + strlen("cpu ");
+        for (int i = 0; i < STAT_FIELDS; i++) {
+                const uint64_t n = strtoull(rest, &rest, 10);
+
+                n_ticks += i == STAT_IDLE || i == STAT_IOWAIT ? 0 : n;
+        }
+        usage->cpu_ms = n_ticks * MS_PER_S / (uint64_t)sysconf(_SC_CLK_TCK);
+        for (; (rest = strstr(rest, "\ncpu")); rest++)
+                usage->n_cpus++;
+}
+
+void memory_use_of_machine(const char *root, Usage *usage) {
+        _cleanup_(freep) char *uptime = read_text(root, "proc/uptime");
         _cleanup_(freep) char *text = read_text(root, "proc/meminfo");
         const uint64_t all_kib = number_after(text, "MemTotal:");
         const uint64_t left_kib = number_after(text, "MemAvailable:");
 
-        return all_kib > left_kib ? to_mib((all_kib - left_kib) * BYTES_PER_KIB) : 0;
+        usage->used_mib = all_kib > left_kib ? to_mib((all_kib - left_kib) * BYTES_PER_KIB) : 0;
+        usage->total_mib = to_mib(all_kib * BYTES_PER_KIB);
+        /* Seconds, with two decimals. */
+        usage->uptime_ms = number_after(uptime, "") * MS_PER_S + number_after(uptime, ".") * 10;
+        measure_cpus(root, usage);
 }
 
 /* Makes each group right below the current one current, and visits it. */
@@ -104,19 +133,28 @@ static uint64_t unit_mib(Walk *walk) {
         return walk->n_steps < WALK_STEPS_MAX ? to_mib(walk->n_bytes) : 0;
 }
 
+/* The kernel has this file even without the CPU controller. */
+static uint64_t unit_cpu_ms(const Walk *walk) {
+        _cleanup_(freep) char *text = read_text(walk->path, "cpu.stat");
+
+        return (number_after(text, "usage_usec ") + US_PER_MS - 1) / US_PER_MS;
+}
+
 static void visit_unit(Walk *walk) {
         const char *name = strrchr(walk->path, '/') + 1;
         /* systemd puts '_' before a name that the kernel might use, such as memory.service. */
-        uint64_t *mib = walk->place(name + (name[0] == '_'), walk->userdata);
+        Usage *usage = walk->place(name + (name[0] == '_'), walk->userdata);
 
-        if (mib)
-                *mib = unit_mib(walk);
+        if (usage) {
+                usage->cpu_ms = unit_cpu_ms(walk);
+                usage->used_mib = unit_mib(walk);
+        }
         if (streq_optional(strrchr(name, '.'), ".slice"))
                 walk_below(walk, visit_unit);
 }
 
-void memory_use_units_mib(const char *root, uint64_t *(*place)(const char *name, void *userdata),
-                          void *userdata) {
+void memory_use_of_units(const char *root, Usage *(*place)(const char *name, void *userdata),
+                         void *userdata) {
         Walk walk = { .root = root, .place = place, .userdata = userdata };
 
         (void)snprintf(walk.path, sizeof(walk.path), "%s/sys/fs/cgroup", root);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* How much memory this machine and its units use, from the kernel's own files. `root` is the folder
- * that has proc/ and sys/: "/", except in tests. Amounts are rounded up. */
+/* How much memory and CPU time this machine and its units use, from the kernel's own files. `root` is
+ * the folder that has proc/ and sys/: "/", except in tests. Amounts are rounded up. */
 
-#include <stdint.h>
+#include "lib/model/usage.h"
 
-/* All but what the kernel deems available for new programs; 0 if that is unknown. */
-uint64_t memory_use_machine_mib(const char *root);
+/* Fill in what is measured of the machine. It uses all memory but what the kernel deems available for
+ * new programs. */
+void memory_use_of_machine(const char *root, Usage *usage);
 
-/* Go through the system's units that have a control group (v2). `place` returns where the amount of
- * one is to be stored, or NULL to skip it. */
-void memory_use_units_mib(const char *root, uint64_t *(*place)(const char *name, void *userdata),
-                          void *userdata);
+/* Go through the system's units that have a control group (v2). `place` returns the entry of one to fill
+ * in, or NULL to skip it. */
+void memory_use_of_units(const char *root, Usage *(*place)(const char *name, void *userdata),
+                         void *userdata);

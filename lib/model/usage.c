@@ -6,9 +6,13 @@
 #include "lib/model/json/fields.h"
 
 static const Field usage_fields[] = {
+        { "cpuMs", MEMBER(Usage, cpu_ms) },
+        { "cpus", MEMBER(Usage, n_cpus) },
         { "machineID", MEMBER(Usage, machine), FIELD_REQUIRED },
         { "name", MEMBER(Usage, unit) },
         { "reserved", MEMBER(Usage, reserved_mib), FIELD_ALWAYS },
+        { "total", MEMBER(Usage, total_mib) },
+        { "uptimeMs", MEMBER(Usage, uptime_ms) },
         { "used", MEMBER(Usage, used_mib), FIELD_ALWAYS },
 };
 const Schema usage_schema = { SCHEMA(Usage, usage_fields), "an entry" };

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The memory of machines and units: in reports (docs/records.md) and in GET memory (docs/api.md). */
+/* The memory and CPU time of machines and units: in reports (docs/records.md) and in GET memory
+ * (docs/api.md). */
 
 #include <stddef.h>
 #include <stdint.h>
@@ -14,6 +15,12 @@ typedef struct Usage {
         const char *unit;      /* NULL = the whole machine */
         uint64_t reserved_mib; /* reserved by Memory= */
         uint64_t used_mib;     /* rounded up; 0 = none, or unknown */
+        uint64_t cpu_ms;       /* CPU time since it started; 0 = unknown */
+
+        /* Only of a whole machine; 0 = unknown. */
+        uint64_t total_mib;
+        uint64_t n_cpus;
+        uint64_t uptime_ms; /* when it measured */
 } Usage;
 
 /* A zeroed one is empty. */

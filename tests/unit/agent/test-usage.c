@@ -25,6 +25,9 @@ START_TEST(test_usage_by_control_groups) {
         static char many[2 * 20000 + 1];
         static const ScratchEntry files[] = {
                 { "proc/meminfo", "MemTotal:  8192 kB\nMemFree:  1 kB\nMemAvailable:  3072 kB\n" },
+                { "proc/stat", "cpu  100 200 300 7000 9000 40 60 5 0 0\ncpu0 1\ncpu1 1\nintr 3\n" },
+                { "proc/uptime", "12.05 99.99\n" },
+                { SLICE "_cpu.service/cpu.stat", "usage_usec 41001\nuser_usec 7\n" },
                 { "proc/7/statm", "9999 1024 5\n" },
                 { SLICE "system-a.slice/a@1.service/memory.current", "2097153\n" },
                 { SLICE "system-a.slice/a@1.service/cgroup.procs", "7\n" },
@@ -50,6 +53,11 @@ START_TEST(test_usage_by_control_groups) {
         ck_assert_uint_eq(used_mib(&usages, "a@1.service"), 3);
         ck_assert_uint_eq(used_mib(&usages, "cpu.service"), 2 * sysconf(_SC_PAGESIZE) / 1024);
         ck_assert_uint_eq(used_mib(&usages, "dead.service"), 0);
+        ck_assert_uint_eq(usages.items[0].total_mib, 8);
+        ck_assert_uint_eq(usages.items[0].n_cpus, 2);
+        ck_assert_uint_eq(usages.items[0].uptime_ms, 12050);
+        ck_assert_uint_eq(usages.items[0].cpu_ms, 700 * 1000 / sysconf(_SC_CLK_TCK));
+        ck_assert_uint_eq(usages_find(&usages, "cpu.service", NULL).items->cpu_ms, 42);
 
         set_row(&sim, "many.service", plain, JOB_STATE_LAUNCHED, 1);
         ck_assert_int_eq(agent_usages(sim.machines[0].agent, ".", false, &later), 0);
@@ -73,6 +81,8 @@ START_TEST(test_usage_of_too_many_units) {
         rig_run_ms(&sim.rig, STEP_MS);
         ck_assert_int_eq(agent_usages(sim.machines[0].agent, "missing", false, &report.memory), 0);
         ck_assert_uint_eq(report.memory.n_items, AGENT_USAGES_MAX + 1);
+        for (size_t i = 0; i < report.memory.n_items; i++)
+                report.memory.items[i].cpu_ms = UINT64_C(1) << 45;
         ck_assert_int_eq(report_record_encode(&report, &json), 0);
         sim_done(&sim);
 }
