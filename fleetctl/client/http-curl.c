@@ -548,7 +548,7 @@ static uint64_t slot_limit_us(const Slot *slot) {
         uint64_t timeout_us = slot->http->timeout_us;
         uint64_t long_us = (slot->stream ? HTTP_SILENCE_S : HTTP_CHANGE_S) * (uint64_t)US_PER_S;
         bool is_long = slot->stream
-                               ? slot_status(slot) == HTTP_STATUS_OK
+                               ? slot_status(slot) == HTTP_STATUS_OK || slot->request->is_slow
                                : !request_is_repeatable(slot->request) || slot->request->is_slow;
 
         return is_long && long_us > timeout_us ? long_us : timeout_us;

@@ -31,6 +31,7 @@ struct Feed {
                 FEED_LOST, /* was current, and is reconnecting */
         } state;
         bool is_store_full; /* as the latest mark says */
+        uint64_t heard_ms;  /* when it was last known to be current, since the epoch */
         uint64_t n_replies; /* that have ended, each with a new `trouble` */
         Diag trouble;       /* why it was lost, or has failed */
 

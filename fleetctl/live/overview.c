@@ -7,9 +7,17 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/live/groups.h"
 #include "lib/unit/unit-name.h"
 
 void overview_done(Overview *overview) {
+        for (size_t i = 0; i < overview->n_groups; i++) {
+                free(overview->groups[i].name);
+                free(overview->groups[i].label);
+        }
+        overview->n_groups = 0;
+        free(TAKE(overview->groups));
+        free(TAKE(overview->members));
         free(TAKE(overview->units));
         free(TAKE(overview->machines));
 }
@@ -52,7 +60,11 @@ static void add_unit(Overview *overview, const Picture *picture, const Event *ev
                 .machine_name = event->machine ? picture_machine_name(picture, event->machine)
                                                : NULL,
                 .verdict = verdict,
-                .since_ms = event->at_ms,
+                .since_ms = event->facts.since_s > 0 ? (uint64_t)event->facts.since_s * 1000
+                                                     : event->at_ms,
+                .n_restarts = event->facts.n_restarts,
+                .is_global = event->kind == EVENT_STATE &&
+                             !picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL),
         };
 }
 
@@ -98,6 +110,18 @@ static void add_machines(Overview *overview, const Picture *picture) {
         }
         overview->n_present = overview->n_machines - overview->n_lost;
         qsort(overview->machines, overview->n_machines, sizeof(OverviewMachine), compare_keys);
+}
+
+static void add_uses(Overview *overview, const Meter *meter) {
+        for (size_t i = 0; i < overview->n_units; i++) {
+                OverviewUnit *unit = &overview->units[i];
+
+                if (unit->machine)
+                        unit->use = meter_read(meter, unit->name, unit->machine);
+        }
+        for (size_t i = 0; i < overview->n_machines; i++)
+                overview->machines[i].use = meter_read(meter, NULL, overview->machines[i].id);
+        overview->measured_ms = meter->measured_ms;
 }
 
 /* The name of a health group matches only that group: "active" is also part of "inactive". */
@@ -148,11 +172,15 @@ static void select_machines(Overview *overview, const char *match) {
         qsort(overview->machines, n, sizeof(OverviewMachine), compare_machines);
 }
 
+bool overview_matches_news(const News *news, const char *match) {
+        return matches(news->subject, &(Verdict){ news->health, news->text }, match);
+}
+
 static void select_news(Overview *overview, const Live *live, const char *match) {
         const News *news;
 
         for (size_t i = 0; (news = live_news(live, i)); i++)
-                if (matches(news->subject, &(Verdict){ news->health, news->text }, match))
+                if (overview_matches_news(news, match))
                         overview->news[overview->n_news++] = news;
 }
 
@@ -174,10 +202,12 @@ static void find_alarm(const Live *live, Diag *alarm) {
         size_t n_unhealthy;
         const Event *unhealthy = find_unhealthy(&live->picture, &n_unhealthy);
         const Event *retained = picture_next(&live->picture, PICTURE_RETAINED, NULL);
+        char since[NEWS_TIME_BYTES];
 
-        if (live->feed.state == FEED_LOST)
-                (void)diag_set(alarm, 0, "Out of date, trying again: %s",
-                               live->feed.trouble.message);
+        if (live_is_stale(live))
+                (void)diag_set(alarm, 0, "Out of date since %s, trying again: %s",
+                               news_time(live->feed.heard_ms, since),
+                               live->is_silent ? "fleetd is silent" : live->feed.trouble.message);
         else if (live->feed.is_store_full)
                 (void)diag_set(alarm, 0,
                                "The store is full, so nothing is placed or reported. See: fleetctl "
@@ -215,9 +245,13 @@ int overview_make(const Live *live, const char *match, Overview *ret_overview) {
 
         add_units(ret_overview, &live->picture);
         add_machines(ret_overview, &live->picture);
+        add_uses(ret_overview, &live->meter);
+        if (groups_make(ret_overview, &live->picture) < 0)
+                return -ENOMEM;
         select_units(ret_overview, match);
         select_machines(ret_overview, match);
         select_news(ret_overview, live, match);
         find_alarm(live, &ret_overview->alarm);
-        return 0;
+        ret_overview->is_stale = live_is_stale(live);
+        return groups_select(ret_overview);
 }

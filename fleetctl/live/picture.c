@@ -14,6 +14,7 @@ enum { KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1) };
 typedef struct Entry {
         HashNode node;
         Event event;
+        PictureUpdate update;
         char key[];
 } Entry;
 
@@ -78,6 +79,26 @@ static int picture_set(Picture *picture, PicturePart part, Event *event, bool ex
         return 0;
 }
 
+const PictureUpdate *picture_update(const Event *request) {
+        return &container_of(request, Entry, event)->update;
+}
+
+static int picture_set_request(Picture *picture, Event *event) {
+        const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
+        PictureUpdate update = before ? *picture_update(before) : (PictureUpdate){ 0 };
+        const char *unit = event->unit; /* the picture takes the string */
+        int r;
+
+        if (before && before->hash && !streq_optional(before->hash, event->hash)) {
+                update = (PictureUpdate){ event->revision, event->generation };
+                (void)snprintf(update.former, sizeof(update.former), "%s", before->hash);
+        }
+        r = picture_set(picture, PICTURE_UNITS, event, true);
+        if (r == 0)
+                entry_find(picture, PICTURE_UNITS, unit, NULL)->update = update;
+        return r;
+}
+
 static void picture_miss_machine(Picture *picture, const Event *event) {
         Entry *entry = entry_find(picture, PICTURE_MACHINES, NULL, event->machine);
 
@@ -90,7 +111,7 @@ static void picture_miss_machine(Picture *picture, const Event *event) {
 int picture_apply(Picture *picture, Event *event) {
         switch (event->kind) {
         case EVENT_REQUESTED:
-                return picture_set(picture, PICTURE_UNITS, event, true);
+                return picture_set_request(picture, event);
         case EVENT_DESTROYED:
                 (void)picture_set(picture, PICTURE_JOBS, event, false);
                 return picture_set(picture, PICTURE_UNITS, event, false);

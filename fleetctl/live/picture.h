@@ -5,6 +5,7 @@
 
 #include "lib/base/hash-map.h"
 #include "lib/model/entity/event.h"
+#include "lib/unit/unit-file.h"
 
 /* The kinds of objects in the picture. */
 typedef enum PicturePart {
@@ -39,6 +40,16 @@ const Event *picture_find(const Picture *picture, PicturePart part, const char *
 
 /* The event after this one in a walk through a part, in no order; NULL begins and ends the walk. */
 const Event *picture_next(const Picture *picture, PicturePart part, const Event *event);
+
+/* The last change of a unit's content that the picture has seen; zeroed is none. */
+typedef struct PictureUpdate {
+        uint64_t revision;
+        uint64_t generation;          /* of the request that made it */
+        char former[UNIT_HASH_BYTES]; /* the content before */
+} PictureUpdate;
+
+/* That of a request of PICTURE_UNITS. */
+const PictureUpdate *picture_update(const Event *request);
 
 /* Is this machine in the cluster, even if it is leaving? */
 bool picture_has_machine(const Picture *picture, const char *machine);
