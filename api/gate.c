@@ -136,6 +136,16 @@ int api_call_name_author(const ApiCall *call, const char **by) {
         return *by ? 0 : -ENOMEM;
 }
 
+void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYTES]) {
+        const char *claimed = api_names_author(call->api, call->exchange)
+                                      ? NULL
+                                      : http_exchange_header(call->exchange, "Fleet-Author");
+
+        (void)snprintf(ret_author, ACCESS_USER_BYTES, "%s",
+                       claimed && *claimed ? claimed : call->user);
+        mask_unprintable(ret_author);
+}
+
 void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
         char what[LOG_TEXT_BYTES];
         size_t n = (size_t)snprintf(what, sizeof(what), "%s", object ? object : "");

@@ -30,6 +30,10 @@ bool api_names_author(const Api *api, const HttpExchange *exchange);
  * owned, or NULL. The call must still have its exchange. Returns 0 or -ENOMEM. */
 int api_call_name_author(const ApiCall *call, const char **by);
 
+/* Who makes the request, for the history: the caller or, unless api_names_author(), whom the header
+ * Fleet-Author names. */
+void api_call_author(const ApiCall *call, char ret_author[static ACCESS_USER_BYTES]);
+
 /* Log what the call has written since the last audit. Ending a call does this too. */
 void api_call_audit(ApiCall *call, bool is_made);
 

@@ -41,6 +41,7 @@
 #include "engine/gc/unused-blobs.h"
 #include "engine/gc/unused-files.h"
 #include "engine/gc/unused-secrets.h"
+#include "engine/history/recorder.h"
 #include "engine/schedule/placement.h"
 #include "engine/view/cluster.h"
 #include "engine/view/commit.h"
@@ -70,6 +71,7 @@ struct Engine {
         UnusedSecrets secrets;
         Compactor compactor;
         Operations operations;
+        Recorder *recorder;    /* owned; NULL until it is first needed */
         RegistryFollow follow; /* the whole view, while leading */
         RegistryWrite commit;
         StoppedCopies stopped;
@@ -81,10 +83,11 @@ struct Engine {
         OwnWrites own;    /* our commits, to notice changes by others */
         StoreScope scope; /* all requests except the election's */
         EngineStats stats;
-        CommitCounts in_flight;  /* what the commit changes */
-        bool is_synced;          /* the view is complete */
-        bool is_tainted;         /* a commit was in flight when the list began: the list may or
+        CommitCounts in_flight; /* what the commit changes */
+        bool is_synced;         /* the view is complete */
+        bool is_tainted;        /* a commit was in flight when the list began: the list may or
                                    may not contain it */
+        bool keeps_history;
         bool is_pause_in_flight; /* the commit writes engine/brake */
         void (*closed)(Engine *engine, void *userdata);
         void *closed_userdata;
@@ -176,6 +179,7 @@ static void engine_commit(Engine *engine) {
         int r;
 
         engine_begin_commit(engine);
+        engine->cluster.explains_choices = engine->keeps_history;
         r = commit_fill(&engine->cluster, &engine->commit, counts);
         if (r == 0 && registry_write_is_empty(&engine->commit))
                 return;
@@ -377,6 +381,8 @@ static void on_caught_up(CatchUp *catch_up) {
         engine->cluster.is_settled = true;
         engine->failover.is_due = true;
         operations_synced(&engine->operations);
+        if (engine->recorder)
+                recorder_on_synced(engine->recorder);
         locks_synced(&engine->locks);
         if (pause_on_synced(&engine->pause, &engine->cluster) < 0)
                 engine_read_again_later(engine);
@@ -441,6 +447,15 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_SCHEDULE }, .is_noticed = true },
 };
 
+static void engine_record(Engine *engine, bool is_leading, bool is_elected_now) {
+        const int64_t fence = is_leading && engine->keeps_history ? engine->election.fence : 0;
+
+        if (fence > 0 && !engine->recorder)
+                engine->recorder = recorder_new(engine->registry, &engine->scope);
+        if (engine->recorder)
+                recorder_set_fence(engine->recorder, fence, is_elected_now);
+}
+
 static void engine_begin(Engine *engine) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
@@ -453,6 +468,7 @@ static void engine_begin(Engine *engine) {
         pause_begin(&engine->pause, engine->election.predecessor);
         unused_blobs_begin(&engine->blobs, engine->election.fence);
         compactor_set_leading(&engine->compactor, true);
+        engine_record(engine, true, true);
         engine->stats.n_elections++;
         engine->stats.leader_since_us = env_wall_us(loop_env(engine->loop));
         r = registry_follow_start(engine->registry, &engine->follow, followed, ELEMENTSOF(followed),
@@ -484,6 +500,7 @@ static void engine_end(Engine *engine) {
         unused_blobs_end(&engine->blobs);
         unused_secrets_end(&engine->secrets);
         compactor_set_leading(&engine->compactor, false);
+        engine_record(engine, false, false);
         scan_stop(&engine->scan);
         operations_end(&engine->operations);
         cluster_done(&engine->cluster);
@@ -565,6 +582,11 @@ void engine_set_compaction(Engine *engine, uint64_t after_us) {
         compactor_set_period(&engine->compactor, after_us);
 }
 
+void engine_set_history(Engine *engine, bool keeps_history) {
+        engine->keeps_history = keeps_history;
+        engine_record(engine, engine_is_leading(engine), false);
+}
+
 void engine_set_lease(Engine *engine, int64_t lease) {
         pause_set_lease(&engine->pause, lease);
         election_set_lease(&engine->election, lease);
@@ -626,6 +648,7 @@ Engine *engine_free(Engine *engine) {
 
         assert(engine->scope.n_pending == 0);
 
+        recorder_free(engine->recorder);
         pause_done(&engine->pause);
         unused_blobs_done(&engine->blobs);
         unused_secrets_done(&engine->secrets);

@@ -70,6 +70,9 @@ void engine_set_evictions(Engine *engine, EvictRule limit, uint64_t ttl_us);
  * store must support store_compact(). */
 void engine_set_compaction(Engine *engine, uint64_t after_us);
 
+/* While leading, write the history (engine/history/recorder.h). Initially off. */
+void engine_set_history(Engine *engine, bool keeps_history);
+
 /* Set the lease to lead on (the machine's membership). 0 = there is none at the moment: the engine
  * then neither leads nor stands. */
 void engine_set_lease(Engine *engine, int64_t lease);

@@ -39,6 +39,7 @@ void daemon_apply(Daemon *daemon, const Config *config) {
         daemon_apply_boot_rules(daemon);
         engine_set_disabled(daemon->engine, config->disable_engine);
         engine_set_compaction(daemon->engine, daemon->sqlite ? 0 : config->etcd_compact_after_us);
+        engine_set_history(daemon->engine, !config->disable_history);
         engine_set_evictions(daemon->engine, config->eviction_limit, config->agent_ttl_us);
 }
 

@@ -19,6 +19,7 @@ typedef struct DeleteCall {
         ApiCall call;
         char *name;     /* owned */
         char *replaces; /* owned; or NULL: whatever its content is */
+        char author[ACCESS_USER_BYTES];
 } DeleteCall;
 
 static void delete_done(ApiCall *call) {
@@ -56,7 +57,9 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
 
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write, key, page->records->mod_revision);
-        registry_write_delete_unit(&call->write, delete->name);
+        registry_write_delete_unit(&call->write, delete->name,
+                                   &(RemovedRecord){ .by = delete->author,
+                                                     .at_s = api_call_wall_us(call) / US_PER_S });
         api_call_commit(call);
 }
 
@@ -80,6 +83,7 @@ void api_unit_delete(Api *api, HttpExchange *exchange, const char *name) {
                 return;
 
         delete->replaces = http_exchange_parameter(exchange, "replaces", 0);
+        api_call_author(&delete->call, delete->author);
         delete->name = strdup(name);
         if (delete->name)
                 api_call_attempt(&delete->call, delete_read);

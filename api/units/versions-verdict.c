@@ -34,18 +34,22 @@ static void verdict_done(ApiCall *call) {
         versions_record_done(&verdict_of(call)->versions);
 }
 
+/* Writes the versions if the verdict changes them or has ended a watch: the history takes it from there. */
 static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
+        bool is_news = !registry_write_is_empty(txn);
+
         for (size_t i = 0; i < verdict->versions.n_versions; i++) {
                 Version *version = &verdict->versions.versions[i];
 
-                if (streq(version->file, verdict->verdict.hash) &&
-                    version->has_failed != verdict->verdict.has_failed) {
+                if (streq(version->file, verdict->verdict.hash)) {
+                        is_news |= version->has_failed != verdict->verdict.has_failed;
                         version->has_failed = verdict->verdict.has_failed;
-                        registry_write_put(txn,
-                                           &(Record){ { RECORD_VERSIONS, .unit = verdict->name },
-                                                      .versions = verdict->versions });
                 }
         }
+        memcpy(verdict->versions.judged, verdict->verdict.hash, UNIT_HASH_BYTES);
+        if (is_news)
+                registry_write_put(txn, &(Record){ { RECORD_VERSIONS, .unit = verdict->name },
+                                                   .versions = verdict->versions });
 }
 
 static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, RegistryWrite *txn) {
@@ -87,8 +91,8 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
         registry_write_if_modified_at(txn, key_of(verdict, RECORD_UNIT), unit->mod_revision);
         registry_write_if_modified_at(txn, key_of(verdict, RECORD_VERSIONS),
                                       verdict->versions_revision);
-        mark_version(verdict, txn);
         end_watch(verdict, &unit->unit, txn);
+        mark_version(verdict, txn);
         api_call_commit(call);
 }
 

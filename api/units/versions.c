@@ -100,7 +100,7 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
 }
 
 static int take_request(UnitVersions *answer, const UnitRecord *unit) {
-        if (!unit->by)
+        if (!unit->by || unit->is_claimed)
                 return 0;
 
         answer->asked_by = strdup(unit->by);

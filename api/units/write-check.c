@@ -227,6 +227,14 @@ static int check_replaced(const UnitWrite *change, const UnitRecord *stored, Dia
         return 409;
 }
 
+static UnitEdit edit_of(const UnitRecord *record, const UnitRecord *stored) {
+        if (!streq(record->file, stored->file))
+                return UNIT_EDIT_UPDATED;
+        if (record->desired >= stored->desired)
+                return UNIT_EDIT_NONE;
+        return record->desired == JOB_STATE_LOADED ? UNIT_EDIT_STOPPED : UNIT_EDIT_UNLOADED;
+}
+
 /* Record how the request must be carried out. `stored` is NULL for a new unit. */
 static void decide_manner(UnitWrite *change, const UnitRecord *stored) {
         const Unit *asked = &change->asked;
@@ -336,6 +344,7 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
         if (!stored) {
                 r = decide_creation(change, record, revision, diag);
                 decide_manner(change, NULL);
+                change->record.edit = UNIT_EDIT_CREATED;
                 return r;
         }
 
@@ -347,5 +356,8 @@ int unit_write_decide(UnitWrite *change, const Record *record, int64_t revision,
         decide_manner(change, stored);
         if (r == 0 && change->asked.restart)
                 r = decide_restart(change, stored);
-        return r == 0 ? unit_rollout_decide(change, stored) : r;
+        if (r == 0)
+                r = unit_rollout_decide(change, stored);
+        change->record.edit = edit_of(&change->record, stored);
+        return r;
 }

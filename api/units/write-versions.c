@@ -229,6 +229,12 @@ static int decide_one(UnitWrite *change, uint64_t now_s) {
         }
         if (r == 0 && *change->former)
                 r = versions_record_correct(versions, change->former);
+        /* Content that has failed is tried again, and not gone back to. */
+        if (change->record.edit == UNIT_EDIT_UPDATED && versions->n_versions > 1 &&
+            streq(versions->versions[1].file, change->record.file) &&
+            !versions->versions[1].has_failed)
+                change->record.edit = UNIT_EDIT_REVERTED;
+        *versions->judged = '\0';
         if (r == 0 && has_new_content)
                 r = add_content(change, now_s);
         return r;

@@ -46,7 +46,9 @@ typedef struct WriteCall {
         bool reads_names; /* comparing them is not enough (name-conflicts.h) */
         bool is_batch;
         bool is_admin;
-        bool is_signed;  /* the records say who has asked */
+        char author[ACCESS_USER_BYTES];
+        uint32_t at_s;   /* when the request came, since the epoch */
+        bool is_signed;  /* the author is known, and not just claimed */
         bool maybe_made; /* the outcome of an earlier transaction is unknown */
         /* The records at the last read that were as that transaction would have written them, and
          * those that were not. */
@@ -261,7 +263,7 @@ static void write_begin(WriteCall *write) {
         }
         for (size_t i = 0; i < write->n_changes; i++) {
                 n_ops += 1 + write->changes[i].puts_versions;
-                n_bytes += PUT_OVERHEAD_BYTES + (write->is_signed ? ACCESS_USER_BYTES : 0);
+                n_bytes += PUT_OVERHEAD_BYTES + ACCESS_USER_BYTES;
         }
         for (size_t i = 0; i < write_n_texts(write); i++) {
                 const WriteText text = write_text(write, i);
@@ -305,7 +307,11 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
                                     registry_base(call->api->registry) + write->revision, &diag);
         if (refusal < 0)
                 return refusal;
-        if (write->is_signed && !(change->record.by = strdup(call->user)))
+        change->record.at_s = write->at_s;
+        change->record.is_claimed = !write->is_signed;
+        change->record.by = strdup(!write->is_signed && change->asked.by ? change->asked.by
+                                                                         : write->author);
+        if (!change->record.by)
                 return -ENOMEM;
         if (!write->is_admin && unit_write_find_template(change) < 0)
                 return -ENOMEM;
@@ -619,6 +625,8 @@ void api_units_write(Api *api, HttpExchange *exchange, UnitWrite *changes, size_
         write->is_batch = is_batch;
         write->is_admin = api_role(api, exchange) == ROLE_ADMIN;
         write->is_signed = api_names_author(api, exchange);
+        api_call_author(&write->call, write->author);
+        write->at_s = (uint32_t)(api_call_wall_us(&write->call) / US_PER_S);
         write->deadline_us = loop_now_us(registry_loop(api->registry)) + BATCH_TIMEOUT_US;
         for (size_t i = 0; i < n_changes; i++) {
                 int r = unit_write_prepare(&changes[i]);

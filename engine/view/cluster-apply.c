@@ -407,6 +407,7 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
 }
 
 static int cluster_apply_placement(Cluster *cluster, const Record *record) {
+        PlacementRecord placement = record->placement;
         ClusterUnit *unit = cluster_unit(cluster, record->key.unit);
         int r;
 
@@ -419,7 +420,9 @@ static int cluster_apply_placement(Cluster *cluster, const Record *record) {
                 return 0;
         strlist_done(&unit->left);
         r = strlist_copy(&record->placement.left, &unit->left);
-        return r < 0 ? r : placement_record_assign(&record->placement, &unit->stored);
+        /* These describe one write, and are no reason for another. */
+        placement.reason = placement.previous = NULL;
+        return r < 0 ? r : placement_record_assign(&placement, &unit->stored);
 }
 
 static int cluster_apply_operation(Cluster *cluster, const Record *record) {

@@ -182,6 +182,7 @@ struct Cluster {
         uint64_t n_visits;       /* walks over Replaces and MachineOf so far */
         uint64_t n_released;     /* how often the load of a present machine has shrunk */
         bool avoids_idle_ports;  /* scratch of a search: ports of stopped units count, too */
+        bool explains_choices;   /* commits say why a unit has got its machine */
         bool is_sorted;          /* by_id is in order */
         bool has_new_chains; /* a Replaces or MachineOf was added or removed since the last round */
         bool is_settled;     /* no record arrived since a list was complete: a missing file is

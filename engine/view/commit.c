@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <syslog.h>
 
+#include "engine/view/choice.h"
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
 
@@ -87,7 +88,21 @@ static int commit_assignments(ClusterUnit *unit, bool are_reached, RegistryWrite
         return r;
 }
 
-static int commit_placement(ClusterUnit *unit, RegistryWrite *write, CommitCounts *counts) {
+static void put_placement(const Cluster *cluster, const ClusterUnit *unit, RegistryWrite *write) {
+        Record record = { { RECORD_PLACEMENT, .unit = unit->name }, .placement = unit->wanted };
+        char reason[CHOICE_TEXT_BYTES];
+
+        if (cluster->explains_choices &&
+            !streq_optional(unit->wanted.machine, unit->stored.machine)) {
+                record.placement.previous = unit->stored.machine;
+                if (unit->wanted.machine)
+                        record.placement.reason = choice_describe(cluster, unit, reason);
+        }
+        registry_write_put(write, &record);
+}
+
+static int commit_placement(const Cluster *cluster, ClusterUnit *unit, RegistryWrite *write,
+                            CommitCounts *counts) {
         if (!cluster_placement_differs(unit))
                 return 0;
 
@@ -98,8 +113,7 @@ static int commit_placement(ClusterUnit *unit, RegistryWrite *write, CommitCount
                 if (unit->wanted.why)
                         log_unit(LOG_INFO, unit->name, "%s cannot be placed: %s", unit->name,
                                  unit->wanted.why);
-                registry_write_put(write, &(Record){ { RECORD_PLACEMENT, .unit = unit->name },
-                                                     .placement = unit->wanted });
+                put_placement(cluster, unit, write);
         }
 
         counts->n_placements++;
@@ -123,7 +137,7 @@ int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts
                         r = commit_assignments(unit, true, write, &counts, &is_complete);
                 if (r < 0 || !is_complete)
                         break;
-                r = commit_placement(unit, write, &counts);
+                r = commit_placement(cluster, unit, write, &counts);
                 list_remove(node);
                 cluster_collect_unit(cluster, unit);
         }

@@ -467,6 +467,20 @@ static int driver_check(const char *driver, Diag *diag) {
         return diag_set(diag, -EINVAL, "unrecognized driver \"%s\": the only one is API", driver);
 }
 
+/* For the history of a cluster that does not know its clients. */
+static int name_author(Client *client) {
+        char header[sizeof("Fleet-Author: ") + VERSION_BY_MAX_BYTES];
+
+        client->author = author_name();
+        if (!client->author)
+                return 0;
+        (void)snprintf(header, sizeof(header), "Fleet-Author: %s", client->author);
+        for (char *c = header; *c; c++)
+                if (iscntrl((unsigned char)*c))
+                        *c = '?';
+        return http_add_header(client->http, header);
+}
+
 int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag) {
         static const ClientVtable vtable = { api_get_units, api_read_events, api_send };
         _cleanup_(client_freep) Client *client = calloc(1, sizeof(*client));
@@ -474,12 +488,13 @@ int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, D
 
         if (r == 0)
                 r = http_new(options, relay, &client->http, diag);
+        if (r == 0)
+                r = name_author(client);
         if (r < 0)
                 return r;
 
         client->vtable = &vtable;
         client->resume_ms = options->request_timeout_ms * RESUME_FACTOR;
-        client->author = author_name();
         *ret_client = TAKE(client);
         return 0;
 }

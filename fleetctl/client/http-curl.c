@@ -97,7 +97,7 @@ Http *http_free(Http *http) {
         return NULL;
 }
 
-static int http_add_header(Http *http, const char *header) {
+int http_add_header(Http *http, const char *header) {
         struct curl_slist *list = curl_slist_append(http->headers, header);
 
         if (!list)
@@ -244,12 +244,13 @@ static void slot_set_body(Slot *slot) {
         const HttpRequest *request = slot->request;
 
         (void)curl_easy_setopt(slot->easy, CURLOPT_CUSTOMREQUEST, request->method);
+        if (request->body || streq(request->method, "DELETE"))
+                (void)curl_easy_setopt(slot->easy, CURLOPT_HTTPHEADER, slot->http->headers);
         if (!request->body)
                 return;
         (void)curl_easy_setopt(slot->easy, CURLOPT_POSTFIELDS, request->body);
         (void)curl_easy_setopt(slot->easy, CURLOPT_POSTFIELDSIZE_LARGE,
                                (curl_off_t)request->n_body_bytes);
-        (void)curl_easy_setopt(slot->easy, CURLOPT_HTTPHEADER, slot->http->headers);
 
         /* If a reused connection breaks, libcurl resends the request on another one, which could
          * make a change twice. A fresh connection rules that out. */

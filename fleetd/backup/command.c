@@ -114,6 +114,7 @@ static int make_if_due(Run *run, Diag *diag) {
 typedef struct Announcement {
         const Run *run;
         const BackupMachines *machines;
+        const char *failure; /* of this run, or NULL */
 } Announcement;
 
 static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
@@ -129,16 +130,25 @@ static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
                 return r;
         strlist_done(&backup->copies);
         free_text(backup->machine);
-        *backup = (ClusterBackup){ .at_s = run->head.at_s, .copies = copies };
+        if (!announcement->failure)
+                free_text(TAKE(backup->failure));
+        *backup = (ClusterBackup){ .at_s = run->head.at_s,
+                                   .copies = copies,
+                                   .failure = backup->failure };
         copies = (StrList){ 0 };
-        return text_copy(run->machine, &backup->machine);
+        r = text_copy(run->machine, &backup->machine);
+        /* The first text stays: each change of the record makes every keeper run again. */
+        return r < 0 || backup->failure || !announcement->failure
+                       ? r
+                       : text_copy(announcement->failure, &backup->failure);
 }
 
-static int announce(const Run *run, Diag *diag) {
+static int announce(const Run *run, const char *failure, Diag *diag) {
         _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
 
         return backup_ask_machines(&machines, diag)
-                       ?: cluster_update(put_backup, &(Announcement){ run, &machines }, diag);
+                       ?: cluster_update(put_backup, &(Announcement){ run, &machines, failure },
+                                         diag);
 }
 
 static int make(Run *run, Diag *diag) {
@@ -152,10 +162,10 @@ static int make(Run *run, Diag *diag) {
                 return r;
         /* A full disk here must not keep a lost machine from being replaced. */
         if (r < 0) {
-                (void)announce(run, &(Diag){ 0 });
+                (void)announce(run, r == -EAGAIN ? NULL : diag->message, &(Diag){ 0 });
                 return r;
         }
-        r = announce(run, diag);
+        r = announce(run, NULL, diag);
         if (r == 0 && run->head.n_encrypted == 0)
                 return diag_set(diag, -ENOKEY,
                                 "the backup lacks the keys of the authorities, since this machine "

@@ -268,6 +268,12 @@ const ConfigKey config_keys[] = {
           .initial = "0",
           .help = "While this machine leads, it compacts the history of etcd that is older than\n"
                   "this, such as 1h. That affects all users of that etcd. 0: never." },
+        { .name = "disable_history",
+          .parse = config_value_bool,
+          .offset = offsetof(Config, disable_history),
+          .kind = KIND_BOOL,
+          .initial = "false",
+          .help = "While this machine leads, events are not recorded in the store." },
         { .name = "disable_watches",
           .parse = config_value_bool,
           .offset = offsetof(Config, disable_watches),

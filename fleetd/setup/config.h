@@ -62,6 +62,7 @@ typedef struct Config {
         uint16_t token_limit;             /* entries of a page of the API, >= 1 */
         bool disable_engine;              /* never lead */
         double etcd_request_timeout;      /* timeout of an ordinary request, in seconds */
+        bool disable_history;             /* as the leader, record no events */
         bool disable_watches;             /* poll the store instead of watching it */
         double engine_reconcile_interval; /* seconds between polls */
 

@@ -9,11 +9,28 @@
 
 #include "lib/registry/key.h"
 
+static_assert(_RECORD_KIND_MAX <= 64, "RegistryChangesFns.kinds has a bit for each");
+
+static bool changes_wants(const RegistryChanges *changes, const StoreBytes *key) {
+        const size_t n_prefix = strlen(changes->registry->prefix);
+
+        for (uint64_t kinds = changes->fns->kinds; kinds != 0; kinds &= kinds - 1) {
+                const char *word = record_format((RecordKind)__builtin_ctzll(kinds))->word;
+
+                if (key->n_bytes >= n_prefix + strlen(word) &&
+                    memcmp((const char *)key->data + n_prefix, word, strlen(word)) == 0)
+                        return true;
+        }
+        return changes->fns->kinds == 0;
+}
+
 static int changes_report(RegistryChanges *changes, const StoreEvent *event) {
         _cleanup_(freep) char *strings = NULL;
         Record record;
         int r;
 
+        if (!changes_wants(changes, &event->kv.key))
+                return 0;
         r = record_decode(changes->registry, &event->kv, event->kind == STORE_EVENT_DELETE, false,
                           &record, &strings);
         if (r < 0)
@@ -31,6 +48,7 @@ static void changes_end(RegistryChanges *changes) {
 static void on_watch(StoreWatch *watch, const StoreWatchReport *report) {
         RegistryChanges *changes = container_of(watch, RegistryChanges, watch);
 
+        changes->compacted = report->kind == STORE_WATCH_COMPACTED ? report->revision : 0;
         if (report->kind != STORE_WATCH_EVENTS)
                 changes_end(changes);
 

@@ -18,13 +18,16 @@ typedef struct RegistryChangesFns {
         /* The reports have stopped: the next revision was compacted, the store denies the watch, or
          * memory is out. */
         void (*on_end)(RegistryChanges *changes);
+        /* Bits, by RecordKind: only these are decoded and reported. 0 = all. */
+        uint64_t kinds;
 } RegistryChangesFns;
 
-/* Embed it and zero it before the first use. The members are private to the registry. */
+/* Embed it and zero it before the first use. Only `compacted` is public. */
 struct RegistryChanges {
         Registry *registry;            /* borrowed; NULL while stopped */
         const RegistryChangesFns *fns; /* static */
         StoreWatch watch;
+        int64_t compacted; /* for on_end(): the revision that the store was compacted to, or 0 */
 };
 
 /* Report the changes after `revision`, from the loop. Returns 0, -ENOMEM or -ESHUTDOWN. */

@@ -63,6 +63,7 @@ typedef struct Migration {
         int64_t *leases;   /* owned: those granted in the target */
         size_t n_leases;
         int64_t base;       /* the source's own `origin`, added to its revision */
+        size_t n_history;   /* of the records copied, those of the history */
         size_t n_lasting;   /* recheck of the source: the number of lasting records... */
         int64_t last;       /* ...and the revision of their last change */
         size_t n_in_target; /* records counted in the target */
@@ -77,6 +78,13 @@ static bool key_is(const MigrateSide *side, RecordKey key, const StoreBytes *byt
                bytes->n_bytes >= encoded.n_bytes &&
                (record_key_is_complete(&key) ? bytes->n_bytes == encoded.n_bytes : true) &&
                memcmp(bytes->data, encoded.data, encoded.n_bytes) == 0;
+}
+
+/* It is copied. But it lags behind the other records, so its changes are no reason to copy again. */
+static bool is_history(const MigrateSide *side, const StoreKv *kv) {
+        return key_is(side, (RecordKey){ .kind = RECORD_BATCH }, &kv->key) ||
+               key_is(side, (RecordKey){ .kind = RECORD_HEAD }, &kv->key) ||
+               key_is(side, (RecordKey){ .kind = RECORD_INDEX }, &kv->key);
 }
 
 static Class classify(const MigrateSide *side, const StoreKv *kv) {
@@ -312,6 +320,8 @@ static int take_page(void *userdata, const StoreReply *reply) {
                 if (class == CLASS_LOCAL || (class != CLASS_LASTING && !copy->options->moves))
                         continue;
                 copy->report.n_records += class == CLASS_LASTING;
+                copy->n_history += class == CLASS_LASTING &&
+                                   is_history(&copy->from, &reply->kvs[i]);
                 copy->report.n_machines += class == CLASS_MACHINE;
                 copy->report.n_states += class == CLASS_STATE;
                 copy->report.n_endpoints += class == CLASS_ENDPOINT;
@@ -428,7 +438,8 @@ static int take_changes(void *userdata, const StoreReply *reply) {
         Migration *copy = userdata;
 
         for (size_t i = 0; i < reply->n_kvs; i++) {
-                if (classify(&copy->from, &reply->kvs[i]) != CLASS_LASTING)
+                if (classify(&copy->from, &reply->kvs[i]) != CLASS_LASTING ||
+                    is_history(&copy->from, &reply->kvs[i]))
                         continue;
                 copy->n_lasting++;
                 if (copy->last < reply->kvs[i].mod_revision)
@@ -448,7 +459,8 @@ static int recheck_source(Migration *copy, Diag *diag) {
         r = side_list(&copy->from, 0, false, take_changes, NULL, copy, diag);
         if (r < 0)
                 return r;
-        if (copy->n_lasting == copy->report.n_records && copy->last <= copy->report.revision)
+        if (copy->n_lasting + copy->n_history == copy->report.n_records &&
+            copy->last <= copy->report.revision)
                 return 0;
         diag_set(diag, 0,
                  "the records in %s have changed since revision %" PRId64

@@ -196,15 +196,15 @@ void registry_write_delete(RegistryWrite *write, RecordKey key) {
         write->n_ops++;
 }
 
-void registry_write_delete_unit(RegistryWrite *write, const char *unit) {
+void registry_write_delete_unit(RegistryWrite *write, const char *unit, const RemovedRecord *note) {
         char slot[REMOVED_SLOT_BYTES];
 
         removed_slot(unit, slot);
+        registry_write_put(write, &(Record){ { RECORD_REMOVED, .unit = slot }, .removed = *note });
         registry_write_delete(write, (RecordKey){ .kind = RECORD_UNIT, .unit = unit });
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++)
                 if (record_format(kind)->flags & RECORD_ENDS_WITH_UNIT)
                         registry_write_delete(write, (RecordKey){ .kind = kind, .unit = unit });
-        write_put(write, (RecordKey){ .kind = RECORD_REMOVED, .unit = slot }, "{}", 2, 0);
 }
 
 bool registry_write_is_empty(const RegistryWrite *write) {

@@ -68,8 +68,8 @@ void registry_write_delete_lock(RegistryWrite *write, const char *unit, const ch
 /* Delete one record. */
 void registry_write_delete(RegistryWrite *write, RecordKey key);
 /* Delete a unit, its records with RECORD_ENDS_WITH_UNIT, and note that one was removed
- * (removed/<slot>). */
-void registry_write_delete_unit(RegistryWrite *write, const char *unit);
+ * (removed/<slot>). The note comes first, so that a watcher knows it when it sees the deletion. */
+void registry_write_delete_unit(RegistryWrite *write, const char *unit, const RemovedRecord *note);
 
 /* Is there nothing to write? False after an error, which the commit then returns. */
 bool registry_write_is_empty(const RegistryWrite *write);

@@ -186,7 +186,9 @@ static int memory_call_tell_status(MemoryCall *call) {
                 return STORE_E_DENIED;
 
         call->answer.reply.status = (StoreStatus){
-                .version = "",
+                .version = memory->size_percent > 0 ? "3.6.0" : "",
+                .size_bytes = memory->size_percent * 1000,
+                .quota_bytes = memory->size_percent > 0 ? 100000 : 0,
                 .troubles = memory->is_full ? "full" : "",
                 .has_leader = !memory->data.leases.is_paused,
                 .is_full = memory->is_full,

@@ -18,7 +18,8 @@ struct MemoryStore {
         size_t n_cut;     /* how many of them are cut off */
         bool is_full;     /* refuse everything that takes space */
         bool hides_status;
-        unsigned n_numbers; /* given to clients so far */
+        int64_t size_percent; /* of its quota; 0 = it reports no size */
+        unsigned n_numbers;   /* given to clients so far */
         MemoryStoreObserver observer;
         void *observer_userdata;
 };

@@ -55,6 +55,10 @@ void memory_store_set_full(MemoryStore *memory, bool is_full) {
         memory->is_full = is_full;
 }
 
+void memory_store_set_size(MemoryStore *memory, unsigned percent) {
+        memory->size_percent = percent;
+}
+
 void memory_store_hide_status(MemoryStore *memory) {
         memory->hides_status = true;
 }

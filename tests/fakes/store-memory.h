@@ -53,6 +53,9 @@ void memory_store_set_quorum(MemoryStore *memory, bool has_quorum);
  * Reads, deletions and keep-alives still work. */
 void memory_store_set_full(MemoryStore *memory, bool is_full);
 
+/* From now on, report a quota and a size of so many percent of it. */
+void memory_store_set_size(MemoryStore *memory, unsigned percent);
+
 /* Deny requests for the status from now on, as some releases of etcd do to all but root. */
 void memory_store_hide_status(MemoryStore *memory);
 

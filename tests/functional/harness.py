@@ -530,9 +530,10 @@ class Cluster:
         return json.loads(text) if text else None
 
     def records(self, revision="mod_revision"):
-        """Return all records of the store: key -> revision of the last change, or another one."""
+        """Return all records of the store but the history, which lags behind: key -> revision of the last change, or another one."""
         found = json.loads(self.etcdctl("get", PREFIX, "--prefix", "-w", "json")).get("kvs", [])
-        return {base64.b64decode(row["key"]).decode().removeprefix(PREFIX): row[revision] for row in found}
+        records = {base64.b64decode(row["key"]).decode().removeprefix(PREFIX): row[revision] for row in found}
+        return {key: value for key, value in records.items() if not key.startswith("history/")}
 
     def leader(self):
         """The machine whose engine leads."""

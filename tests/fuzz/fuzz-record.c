@@ -3,7 +3,7 @@
 /* Runs the decoders of all records on each input. A record that one accepts must encode to a text
  * that it accepts again, with the same result. */
 
-#include "lib/model/record/record.h"
+#include "lib/model/record/event.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_promises(RecordKind kind, const Record *record) {
@@ -12,6 +12,8 @@ static void check_promises(RecordKind kind, const Record *record) {
         if (kind == RECORD_STATE)
                 fuzz_require(record->state.load && record->state.active && record->state.sub,
                              "states are never NULL");
+        if (kind == RECORD_INDEX)
+                (void)history_index_may_have(&record->index, "a.service");
         for (size_t i = 1; kind == RECORD_METADATA && i < metadata->n_entries; i++)
                 fuzz_require(strcmp(metadata->entries[i - 1].key, metadata->entries[i].key) < 0,
                              "metadata is sorted");
@@ -39,7 +41,22 @@ static char *recode(RecordKind kind, const char *json, size_t n_bytes) {
         return text;
 }
 
+static int check_entry(Event *entry, void *userdata) {
+        char names[2 * HISTORY_FILTER_BYTES + 1];
+
+        history_filter_add(userdata, entry);
+        history_filter_print(userdata, names);
+        fuzz_require(!entry->unit || history_index_may_have(&(HistoryIndexRecord){ .names = names },
+                                                            entry->unit),
+                     "an index has the names of its batch");
+        return 0;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
+        HistoryFilter filter = { 0 };
+
+        (void)history_batch_read((const char *)data, n_bytes, n_bytes % 2 ? "a" : NULL, check_entry,
+                                 &filter);
         for (RecordKind kind = 0; kind < _RECORD_KIND_MAX; kind++) {
                 _cleanup_(freep) char *text = NULL, *again = NULL;
 

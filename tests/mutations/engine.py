@@ -262,4 +262,12 @@ MUTATIONS = [
      "tests/unit/engine/test-updates", "new content stops nothing on a machine that it does not fit"),
     ("old-machine-gets-any-unit", "engine/schedule/fit.c", "if (fit_lacks_level(unit, machine))", "if (false)",
      "tests/unit/engine/test-updates", "an old machine gets no unit that it would misread"),
+    ("history-hides-a-gap", "engine/history/recorder.c", "recorder->has_missed |= is_ahead;", "",
+     "tests/sim/test-history", "the history is complete, or has a gap"),
+    ("history-begins-at-the-election", "engine/history/recorder.c", "if (why || head->revision == 0)", "if (true)",
+     "tests/sim/test-history", "a new leader records what the last one had not written"),
+    ("history-ignores-its-size", "engine/history/batches.c", "n_bytes > HISTORY_MAX_BYTES ||", "",
+     "tests/sim/test-history", "the history stays within 16 MB"),
+    ("history-writes-each-crash", "engine/history/recorder.c", "GATHER_US + delay_ms * US_PER_MS", "GATHER_US",
+     "tests/sim/test-history", "a crash loop is written about once a minute"),
 ]

@@ -157,6 +157,7 @@ void sim_start(Sim *sim, size_t i) {
         ck_assert_int_eq(host_fake_new(&machine->host, machine->fake, machine->loop), 0);
         ck_assert_int_eq(agent_new(&machine->agent, registry, machine->host, &agent_options), 0);
         ck_assert_int_eq(engine_new(&machine->engine, registry, &engine_options), 0);
+        engine_set_history(machine->engine, sim->keeps_history);
         ck_assert_int_eq(api_new(&machine->server.api, registry, &api_options), 0);
         machine->server.loop = machine->loop;
         machine_join(machine, registry);
@@ -195,6 +196,7 @@ void sim_reload(Sim *sim, size_t i) {
         registry_set_polling(sim->rig.registries[machine->client], machine->poll_us);
         engine_set_disabled(machine->engine,
                             sim->is_engine_disabled || machine->is_engine_disabled);
+        engine_set_history(machine->engine, sim->keeps_history);
         engine_set_evictions(machine->engine, (EvictRule){ .percent = SIM_EVICTION_PERCENT },
                              machine->ttl_s * US_PER_S);
         machine_update(machine);

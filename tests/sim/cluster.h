@@ -65,6 +65,7 @@ struct Sim {
         SimMachine machines[SIM_MACHINES_MAX];
         size_t n_machines;
         bool is_engine_disabled;
+        bool keeps_history; /* read when a daemon starts, and by sim_reload() */
         char directory[64]; /* holds the files of the daemons; removed at the end */
 };
 

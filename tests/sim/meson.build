@@ -10,19 +10,19 @@ rig = static_library('rig', 'rig.c',
   include_directories: root)
 
 # Whole machines in one process. exchange.c replaces lib/http.
-sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c',
+sim_cluster = static_library('sim_cluster', 'cluster.c', 'disk.c', 'exchange.c', 'history.c',
   dependencies: check,
   link_with: [rig, fakes, agent, engine, api],
   include_directories: root)
 
-foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'epochs', 'exclusive', 'failover', 'gone', 'jobs', 'restored', 'rollout', 'unhealthy', 'wait-for']
+foreach name : ['announce', 'cluster', 'drain', 'leave', 'moves', 'brake', 'late', 'epochs', 'exclusive', 'failover', 'gone', 'history', 'jobs', 'restored', 'rollout', 'unhealthy', 'wait-for']
   test('sim ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: unit_test, link_with: sim_cluster, include_directories: root),
     suite: 'sim', env: ['CK_FORK=no'], timeout: 120)
 endforeach
 
 # Plays stories; see `simulate --help`.
-story = static_library('story', 'mirror.c', 'story.c', 'story-boot.c', 'story-calm.c', 'story-check.c', 'story-endpoints.c', 'story-hand.c', 'story-history.c', 'story-jobs.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c', 'story-wait-for.c',
+story = static_library('story', 'mirror.c', 'story.c', 'story-boot.c', 'story-calm.c', 'story-check.c', 'story-endpoints.c', 'story-events.c', 'story-hand.c', 'story-history.c', 'story-jobs.c', 'story-journal.c', 'story-life.c', 'story-look.c', 'story-orders.c', 'story-past.c', 'story-spread.c', 'story-strain.c', 'story-surroundings.c', 'story-timers.c', 'story-trouble.c', 'story-user.c', 'story-wait-for.c',
   dependencies: check, link_with: [sim_cluster, fleetd_parts], include_directories: root)
 simulate = executable('simulate', 'simulate.c', dependencies: check, link_with: story, include_directories: root)
 # A story takes four times as long with sanitizers.
@@ -51,6 +51,8 @@ test('sim ordered stories', simulate, args: ['--seed', '3000000000000', '--seeds
 # Stories whose units have Port= (story-endpoints.h).
 test('sim announced stories', simulate, args: ['--seed', '4000000000', '--seeds', (32 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 test('sim announced stories with drains', simulate, args: ['--seed', '7000000000000', '--seeds', (12 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
+# Leaders keep the history (story-events.h).
+test('sim stories with history', simulate, args: ['--history', '--seeds', (24 / slowness).to_string(), '--steps', '8000'], suite: 'sim', timeout: 240)
 test('sim replayed stories', simulate, args: ['--replay', '--seeds', '5', '--steps', '8000'], suite: 'sim', timeout: 120)
 # A copy that was surplus before a restore hands over after it.
 test('sim handover across a restore', simulate, args: ['--seed', '803350300', '--steps', '8000'], suite: 'sim', timeout: 120)

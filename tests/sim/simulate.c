@@ -60,9 +60,10 @@ START_TEST(test_stories) {
                 n_waits += story.n_waits;
                 n_faults += story.n_faults;
                 ck_assert_msg(is_kept,
-                              "seed %llu breaks a promise; play it again: --seed %llu --trace",
+                              "seed %llu breaks a promise; play it again: --seed %llu%s --trace",
                               (unsigned long long)options.story.seed,
-                              (unsigned long long)options.story.seed);
+                              (unsigned long long)options.story.seed,
+                              options.story.keeps_history ? " --history" : "");
                 if (options.is_replayed)
                         check_replay(&options.story);
                 options.story.seed++;
@@ -108,6 +109,8 @@ static bool read_arguments(int argc, char **argv) {
                         options.story.is_traced = true;
                 else if (streq(argv[i], "--replay"))
                         options.is_replayed = true;
+                else if (streq(argv[i], "--history"))
+                        options.story.keeps_history = true;
                 else if (streq(argv[i], "--fresh"))
                         options.is_fresh = true;
                 else
@@ -138,7 +141,7 @@ int main(int argc, char **argv) {
                 (void)fprintf(stderr,
                               "Usage: %s [--seed N] [--fresh] [--seeds HOW-MANY] [--steps N] "
                               "[--machines 2..%d] "
-                              "[--units 1..%d] [--trace | --replay]\n",
+                              "[--units 1..%d] [--history] [--trace | --replay]\n",
                               argv[0], SIM_MACHINES_MAX, STORY_UNITS_MAX);
                 return EXIT_FAILURE;
         }

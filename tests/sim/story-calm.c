@@ -179,7 +179,7 @@ static const char *daemon_keeps(const Story *story, size_t machine) {
                 return "has requests to the store under way";
         if (store.n_watches !=
             (leads ? REST_WATCHES_LEADER + 2 * story_orders_count_moves(story) : REST_WATCHES) +
-                    n_kept * KEPT_WATCHES)
+                    n_kept * KEPT_WATCHES + (leads && story->options.keeps_history))
                 return "watches more, or less, than it needs";
         return NULL;
 }

@@ -148,6 +148,8 @@ static void on_commit(unsigned from, const StoreKv *kv, bool is_deletion, void *
                 story_timers_check_commit(story, kv);
         if (story_has_boots(story) && !is_deletion)
                 story_jobs_note_commit(story, kv);
+        if (story->options.keeps_history)
+                story_events_note(story, from, kv, is_deletion);
         if (story_has_endpoints(story))
                 story_note_endpoint(story, kv, is_deletion);
         if (story->operations.is_on)
@@ -211,6 +213,7 @@ void story_begin(Story *story, const StoryOptions *options) {
                           .is_harsh = is_harsh(options->seed) };
         sim_init(&story->sim, story->options.seed, story->options.n_machines, false);
         memory_store_set_observer(story->sim.rig.memory, on_commit, story);
+        story->sim.keeps_history = options->keeps_history;
         story->mirror.n_machines = story->options.n_machines;
         story->mirror.n_units = story->options.n_units;
         for (size_t i = 0; i < story->options.n_units; i++) {
@@ -371,7 +374,7 @@ static size_t play_rounds(Story *story) {
 static void check_memory(Story *story) {
         size_t n_bytes = 1;
 
-        if (story->options.seed % MEMORY_EVERY != 0)
+        if (story->options.seed % MEMORY_EVERY != 0 || story->options.keeps_history)
                 return;
         ask_in_calm(story, true);
         for (unsigned i = 0; n_bytes > 0 && !story->is_violated && i < MEMORY_SERIES; i++)
@@ -445,6 +448,7 @@ void story_end(Story *story) {
                 story_end_fault(story, i);
         }
         sim_done(&story->sim);
+        free(TAKE(story->events.due));
 }
 
 bool story_play(Story *story, const StoryOptions *options) {
@@ -454,6 +458,8 @@ bool story_play(Story *story, const StoryOptions *options) {
                                     story->sim.rig.env.n_turns);
         if (!story->is_violated)
                 play_calm(story);
+        if (!story->is_violated && options->keeps_history)
+                story_events_check(story);
         if (!story->is_violated && has_changes(options->seed))
                 play_changes(story);
         if (story_has_boots(story))

@@ -12,6 +12,7 @@
 #include "tests/sim/story-boot.h"
 #include "tests/sim/story-changes.h"
 #include "tests/sim/story-endpoints.h"
+#include "tests/sim/story-events.h"
 #include "tests/sim/story-life.h"
 #include "tests/sim/story-orders.h"
 #include "tests/sim/story-requests.h"
@@ -107,8 +108,9 @@ typedef struct StoryOptions {
         uint64_t n_steps; /* turns of the loops until calm returns */
         size_t n_machines;
         size_t n_units;
-        bool is_traced;   /* print the events */
-        bool is_digested; /* hash the events into Story.digest */
+        bool is_traced;     /* print the events */
+        bool is_digested;   /* hash the events into Story.digest */
+        bool keeps_history; /* leaders record events (story-events.h) */
 } StoryOptions;
 
 struct Story {
@@ -121,6 +123,7 @@ struct Story {
         StoryTimer timers[STORY_TIMERS];
         StoryApp app;
         StoryBoot boot;
+        StoryEvents events;
         StoryRequest requests[STORY_REQUESTS_MAX];
         StoryWait waits[STORY_WAITS_MAX];
         unsigned char owner[MIRROR_CLIENTS_MAX]; /* number of the client's machine, plus one */

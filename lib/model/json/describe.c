@@ -27,7 +27,7 @@ static const struct {
 } customs[] = {
         { "", "{}" },
         { "backup", "{\"backup\":{\"type\":\"object\",\"properties\":{\"at\":" NUMBER
-                    ",\"copies\":" TEXTS ",\"machine\":" TEXT "}}}" },
+                    ",\"copies\":" TEXTS ",\"failure\":" TEXT ",\"machine\":" TEXT "}}}" },
         { "event", "{\"event\":" TEXT "}" },
         { "exit", "{\"exit\":" NUMBER "}" },
         { "health", "{\"away\":" TEXT ",\"health\":" TEXT "}" },

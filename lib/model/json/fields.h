@@ -87,7 +87,7 @@ typedef struct Field {
 /* Offsets and type of an owned array with its number of elements. */
 #define MEMBER_ARRAY(Type, items, count) offsetof(Type, items), offsetof(Type, count), FIELD_ARRAY
 
-enum { SCHEMA_MAX_BYTES = 512 };
+enum { SCHEMA_MAX_BYTES = 512 /* of a struct */ };
 
 struct Schema {
         size_t n_bytes; /* of the struct: at most SCHEMA_MAX_BYTES */

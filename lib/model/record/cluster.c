@@ -62,6 +62,7 @@ static const Schema member_schema = { SCHEMA(ClusterMember, member_fields), "a m
 static const Field backup_fields[] = {
         { "at", MEMBER(ClusterBackup, at_s) },
         { "copies", MEMBER(ClusterBackup, copies) },
+        { "failure", MEMBER(ClusterBackup, failure) },
         { "machine", MEMBER(ClusterBackup, machine) },
 };
 static const Schema backup_schema = { SCHEMA(ClusterBackup, backup_fields) };

@@ -31,6 +31,7 @@ typedef struct ClusterBackup {
         uint64_t at_s;       /* since the epoch */
         const char *machine; /* ID of the machine that made it */
         StrList copies;      /* IDs of the machines that keep a copy */
+        const char *failure; /* why the first attempt since then has failed, or NULL */
 } ClusterBackup;
 
 /* The record. A missing one is the same as a zeroed one. */

@@ -9,7 +9,7 @@ static Event of_unit(const UnitRecord *unit) {
         return (Event){ .kind = EVENT_REQUESTED,
                         .desired = job_state_to_string(unit->desired),
                         .hash = unit->file,
-                        .by = unit->by,
+                        .by = unit->is_claimed ? NULL : unit->by,
                         .change = unit_edit_to_string(unit->edit),
                         .generation = unit->generation,
                         .keeps = unit->keeps,

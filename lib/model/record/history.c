@@ -25,6 +25,7 @@ static const Field head_fields[] = {
         { "epoch", MEMBER(HistoryHeadRecord, epoch) },
         { "machines", MEMBER(HistoryHeadRecord, n_machines) },
         { "revision", MEMBER(HistoryHeadRecord, revision), FIELD_ALWAYS },
+        { "sinceMs", MEMBER(HistoryHeadRecord, since_ms) },
 };
 const Schema history_head_record_schema = { SCHEMA(HistoryHeadRecord, head_fields) };
 

@@ -142,9 +142,9 @@ static const FieldOps scope_ops = { scope_read, scope_write, .equals = scope_equ
 
 const char *unit_edit_to_string(UnitEdit edit) {
         static const char words[_UNIT_EDIT_MAX][sizeof("reverted")] = {
-                [UNIT_EDIT_CREATED] = "created",
-                [UNIT_EDIT_UPDATED] = "updated",
-                [UNIT_EDIT_REVERTED] = "reverted",
+                [UNIT_EDIT_CREATED] = "created",   [UNIT_EDIT_UPDATED] = "updated",
+                [UNIT_EDIT_REVERTED] = "reverted", [UNIT_EDIT_STOPPED] = "stopped",
+                [UNIT_EDIT_UNLOADED] = "unloaded",
         };
 
         return edit == UNIT_EDIT_NONE ? NULL : words[edit];
@@ -169,6 +169,22 @@ static bool edit_equals(const void *a, const void *b) {
 }
 
 static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals };
+
+/* "claimed" is a bit, which has no offset. */
+
+static int claimed_read(const json_t *object, const char *key, void *value, Diag *diag) {
+        bool is_claimed = false;
+        int r = json_in_get_bool(object, key, &is_claimed, diag);
+
+        ((UnitRecord *)value)->is_claimed = is_claimed;
+        return r;
+}
+
+static void claimed_write(JsonOut *out, const char *key, const void *value) {
+        json_out_true(out, key, ((const UnitRecord *)value)->is_claimed);
+}
+
+static const FieldOps claimed_ops = { claimed_read, claimed_write };
 
 /* "restarts" is an object of generations by machine. */
 
@@ -230,6 +246,7 @@ static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
         { "by", MEMBER(UnitRecord, by) },
         { "change", .ops = &edit_ops },
+        { "claimed", .ops = &claimed_ops },
         { "desired", MEMBER(UnitRecord, desired) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },
         { "former", offsetof(UnitRecord, rollout), .ops = &rollout_ops },

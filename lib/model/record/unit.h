@@ -19,12 +19,14 @@ typedef enum UnitScope {
         UNIT_SCOPE_GLOBAL,
 } UnitScope;
 
-/* What the last request did to a unit's content, for the history. */
+/* What the last request did to a unit, for the history. */
 typedef enum UnitEdit {
         UNIT_EDIT_NONE,
         UNIT_EDIT_CREATED,
         UNIT_EDIT_UPDATED,
         UNIT_EDIT_REVERTED, /* it gets back the content that it had before the last update */
+        UNIT_EDIT_STOPPED,
+        UNIT_EDIT_UNLOADED,
         _UNIT_EDIT_MAX,
 } UnitEdit;
 
@@ -48,8 +50,9 @@ bool unit_rollout_reaches(const UnitRollout *rollout, const char *machine);
 /* The record. */
 typedef struct UnitRecord {
         char file[UNIT_HASH_BYTES]; /* hash of its content, and key of the file record */
-        UnitScope scope : 4;
+        UnitScope scope : 3;
         UnitEdit edit : 4;
+        bool is_claimed : 1; /* `by` is only what the client has said */
         bool starts_once;    /* it is loaded, but the last request starts it; until the verdict */
         bool is_judged;      /* the record was last written by that verdict, not by a request */
         JobState desired;    /* what the user asked for */
@@ -79,7 +82,7 @@ uint64_t unit_record_restart_on(const UnitRecord *record, const char *machine);
 /* Returns the largest generation of any request for this unit. */
 uint64_t unit_record_last_generation(const UnitRecord *record);
 
-/* Are the two records equal, apart from who wrote them, when and why (`by`, `at_s`, `edit`,
+/* Are the two records equal, apart from who wrote them, when and why (`by`, `is_claimed`, `at_s`, `edit`,
  * `is_judged`)? */
 bool unit_record_same_request(const UnitRecord *a, const UnitRecord *b);
 

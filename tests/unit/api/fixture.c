@@ -247,3 +247,12 @@ char *get(Fixture *f, const char *key) {
                 return NULL;
         return strndup(value.data, value.n_bytes);
 }
+
+char *get_request(Fixture *f, const char *key) {
+        char *value = get(f, key);
+        const char *desired = value ? strstr(value, "\"desired\":") : NULL;
+
+        if (desired)
+                memmove(value + 1, desired, strlen(desired) + 1);
+        return value;
+}

@@ -70,3 +70,5 @@ void expect(Fixture *fixture, const char *method, const char *path, const char *
 void put(Fixture *fixture, const char *key, const char *value);
 /* A record's value, owned by the caller; NULL when there is none. */
 char *get(Fixture *fixture, const char *key);
+/* The same for a unit, without the members before "desired": who has asked, when, and for what change. */
+char *get_request(Fixture *fixture, const char *key);

@@ -80,7 +80,7 @@ START_TEST(test_put) {
                                row->message ? row->message : "");
                 expect(f, "PUT", "/fleet/v1/units/a.service", row->body, row->status,
                        row->message ? expected : "");
-                value = get(f, "/fleet/unit/a.service");
+                value = get_request(f, "/fleet/unit/a.service");
                 if (row->after || row->before)
                         ck_assert_str_eq(value, row->after ? row->after : row->before);
                 else
@@ -98,7 +98,7 @@ START_TEST(test_restart_with_other_content) {
 
         put(f, "/fleet/unit/a.service", STORED("loaded", "3"));
         expect(f, "PUT", "/fleet/v1/units/a.service", "{\"restart\":true," OPTIONS "}", 201, "");
-        value = get(f, "/fleet/unit/a.service");
+        value = get_request(f, "/fleet/unit/a.service");
         ck_assert_ptr_nonnull(strstr(value, "\"desired\":\"launched\""));
         ck_assert_ptr_nonnull(strstr(value, "\"generation\":4,\"global\":false,\"restart\":4}"));
         ck_assert_ptr_null(strstr(value, HASH));
@@ -120,12 +120,12 @@ START_TEST(test_restart_batch) {
                409,
                "{\"error\":{\"code\":409,\"message\":\"b.service: unable to restart a unit in "
                "state inactive\"}}");
-        value = get(f, "/fleet/unit/a.service");
+        value = get_request(f, "/fleet/unit/a.service");
         ck_assert_str_eq(value, STORED("launched", "3"));
         free(value);
         expect(f, "POST", "/fleet/v1/units",
                "{\"units\":[{\"name\":\"a.service\",\"restart\":true}]}", 204, "");
-        value = get(f, "/fleet/unit/a.service");
+        value = get_request(f, "/fleet/unit/a.service");
         ck_assert_str_eq(value, STORED("launched", "4,\"restart\":4"));
         free(value);
         fixture_free(f);
@@ -145,9 +145,29 @@ START_TEST(test_restart_lost_reply) {
         client_send_unseen(f, &client, text);
         ck_assert_msg(strncmp(client.text, "HTTP/1.1 204 ", 13) == 0, "%s", client.text);
         client_close(&client);
-        value = get(f, "/fleet/unit/a.service");
+        value = get_request(f, "/fleet/unit/a.service");
         ck_assert_str_eq(value, STORED("launched", "3,\"restarts\":{\"m1\":4}"));
         free(value);
+        fixture_free(f);
+}
+END_TEST
+
+/* Without access.conf, the record has what the client claims. */
+START_TEST(test_author_and_time) {
+        _cleanup_(freep) char *value = NULL;
+        Fixture *f = fixture_new(100);
+        Reply reply;
+
+        put(f, "/fleet/unit/a.service", STORED("launched", "3"));
+        reply = request(f, "PUT", "/fleet/v1/units/a.service",
+                        "Content-Type: application/json\r\nFleet-Author: anna@laptop\r\n",
+                        "{\"restart\":true}");
+        ck_assert_int_eq(reply.status, 204);
+        reply_free(&reply);
+        value = get(f, "/fleet/unit/a.service");
+        ck_assert_msg(
+                begins_with(value, "{\"at\":1767225600,\"by\":\"anna@laptop\",\"claimed\":true,"),
+                "%s", value);
         fixture_free(f);
 }
 END_TEST
@@ -158,6 +178,7 @@ int main(void) {
                 test_restart_with_other_content,
                 test_restart_batch,
                 test_restart_lost_reply,
+                test_author_and_time,
         };
 
         return tests_run("api restart", tests, ELEMENTSOF(tests));

@@ -133,7 +133,7 @@ START_TEST(test_changes_of_content) {
                                row->message ? row->message : "");
                 expect(f, "PUT", "/fleet/v1/units/g.service", row->body, row->status,
                        row->message ? expected : "");
-                value = get(f, "/fleet/unit/g.service");
+                value = get_request(f, "/fleet/unit/g.service");
                 if (row->after || row->before)
                         ck_assert_str_eq(value, row->after ? row->after : row->before);
                 else
@@ -171,7 +171,7 @@ START_TEST(test_full_list_of_restarts) {
         put(f, "/fleet/unit/g.service", record);
         expect(f, "PUT", "/fleet/v1/units/g.service", "{" FORMER(OLD) ",\"upto\":\"m71\"}", 204,
                "");
-        value = get(f, "/fleet/unit/g.service");
+        value = get_request(f, "/fleet/unit/g.service");
         ck_assert_ptr_nonnull(strstr(value, "\"m63\":163,\"m71\":164},\"upto\":\"m71\"}"));
         free(value);
         fixture_free(f);

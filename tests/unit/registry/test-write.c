@@ -179,7 +179,7 @@ START_TEST(test_removals) {
                 set_up(&f);
                 rig_set(&f.rig, "unit/a.service", "x"); /* revision 2 */
                 registry_write_begin(&f.write, f.registry);
-                registry_write_delete_unit(&f.write, "a.service");
+                registry_write_delete_unit(&f.write, "a.service", &(RemovedRecord){ 0 });
                 commit(&f); /* revision 3 */
                 ck_assert_int_eq(f.status, 0);
                 ck_assert(!rig_has(&f.rig, "unit/a.service"));

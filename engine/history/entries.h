@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Turns the changes of the store into entries of the history: decides which are worth keeping, and adds
+ * times, host names and authors. No I/O. */
+
+#include "engine/history/repeats.h"
+
+/* The history in memory. Zero it before the first use. */
+typedef struct Entries {
+        HistoryHeadRecord head; /* for the next write; `revision` is set by the caller */
+        int64_t late_until;     /* changes up to this revision have happened some time ago */
+        int64_t fence;          /* the revision at which this leader was elected */
+        HashMap machines;       /* members, and some former ones */
+        Batches batches;
+        Repeats repeats;
+        Event pause;            /* the gap that has not ended, or EVENT_UNKNOWN */
+        bool has_pause_changed; /* since the last write */
+        RemovedRecord removal;  /* the last one seen... */
+        int64_t removal_at;     /* ...and its revision */
+} Entries;
+
+/* The kinds of records that entries_add() needs, as bits. */
+#define ENTRIES_KIND(kind) (UINT64_C(1) << RECORD_##kind)
+#define ENTRIES_KINDS                                                               \
+        (ENTRIES_KIND(CLUSTER) | ENTRIES_KIND(PAUSE) | ENTRIES_KIND(LEADER) |       \
+         ENTRIES_KIND(EVICT) | ENTRIES_KIND(JOB) | ENTRIES_KIND(MACHINE) |          \
+         ENTRIES_KIND(OPERATION) | ENTRIES_KIND(PLACEMENT) | ENTRIES_KIND(REBOOT) | \
+         ENTRIES_KIND(REMOVED) | ENTRIES_KIND(STATE) | ENTRIES_KIND(UNIT) |         \
+         ENTRIES_KIND(VERSIONS))
+
+/* Free everything; zeroed afterwards. */
+void entries_done(Entries *entries);
+
+/* Take an index or the open batch, as stored. Returns 0 or -ENOMEM. */
+int entries_load(Entries *entries, const Record *record);
+
+/* Before the machines are listed: none is a member. */
+void entries_forget_members(Entries *entries);
+
+/* Take a listed machine. With `is_ahead`, this record is yet to come as a change. Returns 0 or
+ * -ENOMEM. */
+int entries_list_machine(Entries *entries, const Record *record, bool is_ahead);
+
+/* Take a change. Returns 0 or -ENOMEM. */
+int entries_add(Entries *entries, const Record *record, uint64_t now_ms);
+
+/* Mark that these revisions, and the time since the last entry, are missing. Returns 0 or -ENOMEM. */
+int entries_add_gap(Entries *entries, int64_t first, int64_t last, const char *why,
+                    uint64_t now_ms);
+
+/* Is there a gap that has not ended? Changes are then dropped. */
+static inline bool entries_are_paused(const Entries *entries) {
+        return entries->pause.kind == EVENT_GAP;
+}
+
+/* Begin that gap after this revision, or end it with this one. Return 0 or -ENOMEM. */
+int entries_pause(Entries *entries, int64_t revision, const char *why, uint64_t now_ms);
+int entries_resume(Entries *entries, int64_t revision, uint64_t now_ms);
+
+/* How long the next write may wait; UINT64_MAX if there is nothing to write. */
+uint64_t entries_delay_ms(const Entries *entries);
+
+/* Put what is unwritten, except the head; more may remain than one transaction holds. Assumes that the
+ * write will succeed. Returns 0 or -ENOMEM. */
+int entries_fill(Entries *entries, RegistryWrite *write, uint64_t now_ms);

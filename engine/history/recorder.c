@@ -1,0 +1,535 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/*   STOPPED -> LOADING -> LISTING -> WATCHING <-> BEHIND
+ *                 ^          |         |   ^
+ *                 |          v         v   |
+ *                 +------ WAITING     CHECKING
+ *
+ * LOADING reads the head, the indexes and the open batch. LISTING reads the machines as they were at the
+ * head's revision, from where the watch begins. BEHIND, it is stopped until the queue is written: the
+ * rest stays in the store. After any trouble, WAITING leads to a new start from what is stored.
+ *
+ * If the next revision is compacted, that need not be a gap: the revisions may have been those of doctor
+ * runs, or of other users of etcd. CHECKING lists the records at the oldest revision that remains, and
+ * marks a gap if one has changed since, or a machine is missing.
+ *
+ * A write compares the fence and the head. So it can be repeated until there is an answer, and only one
+ * copy is carried out. The history's own records make no entries, and old batches are deleted only along
+ * with new entries, so an idle cluster writes nothing. */
+
+#include "engine/history/recorder.h"
+
+#include <errno.h>
+#include <syslog.h>
+
+#include "engine/history/entries.h"
+#include "lib/base/backoff.h"
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/registry/changes.h"
+#include "lib/store/space.h"
+
+enum {
+        GATHER_US = 200 * US_PER_MS, /* from an event to its write */
+        PACE_US = US_PER_S,          /* between writes... */
+        HURRY_BYTES = 256 * 1024,    /* ...unless this much is queued */
+        BEHIND_BYTES = 768 * 1024,
+        LATE_US = 2 * US_PER_S,  /* a change that is read after this time needs a time of its own */
+        SPACE_US = 5 * US_PER_S, /* greatest age of the store's size */
+        RETRY_MAX_US = 30 * US_PER_S,
+        QUOTA_PERCENT = 80,
+        PAGE_KEYS = 2000,
+};
+
+typedef enum RecorderState {
+        RECORDER_STOPPED,
+        RECORDER_WAITING,
+        RECORDER_LOADING,
+        RECORDER_LISTING,
+        RECORDER_CHECKING,
+        RECORDER_WATCHING,
+        RECORDER_BEHIND,
+} RecorderState;
+
+struct Recorder {
+        Registry *registry; /* borrowed */
+        Loop *loop;         /* borrowed */
+        RecorderState state;
+        int64_t fence;
+        Entries entries;
+        HistoryHeadRecord head; /* as stored, or being written */
+        int64_t head_at;        /* its modification revision; 0 = there is none */
+        int64_t revision;       /* the entries reach up to this one */
+        RecordKind kind;        /* being read... */
+        int64_t read_at;        /* ...at this revision... */
+        char *after;            /* ...after this key; owned, or NULL */
+        uint64_t n_machines;    /* CHECKING: members at `revision` */
+        uint64_t prompt_us;     /* until then, it is not late for what it has yet to read */
+        uint64_t written_us;    /* when the last write was filled */
+        uint64_t due_us;        /* of `timer`, while it waits for more entries */
+        uint64_t n_connections; /* the store's count when the watch began */
+        unsigned n_failures;    /* in a row */
+        bool is_writing;        /* `write` is filled, and has had no answer that decides */
+        bool has_missed;        /* CHECKING: a record has changed after `revision` */
+        RegistryChanges changes;
+        RegistryRead read;
+        RegistryWrite write;
+        LoopTimer timer;
+};
+
+static Store *store_of(const Recorder *recorder) {
+        return registry_store(recorder->registry);
+}
+
+static uint64_t wall_ms(const Recorder *recorder) {
+        return env_wall_us(loop_env(recorder->loop)) / US_PER_MS;
+}
+
+static void recorder_stop(Recorder *recorder) {
+        recorder->state = RECORDER_STOPPED;
+        recorder->is_writing = false;
+        registry_changes_stop(&recorder->changes);
+        registry_read_cancel(&recorder->read);
+        registry_write_cancel(&recorder->write);
+        timer_clear(&recorder->timer);
+        free(TAKE(recorder->after));
+        entries_done(&recorder->entries);
+}
+
+static void retry_later(Recorder *recorder) {
+        recorder->due_us = 0;
+        timer_set_in(recorder->loop, &recorder->timer,
+                     backoff_next_us(&recorder->n_failures, loop_env(recorder->loop), GATHER_US,
+                                     RETRY_MAX_US));
+}
+
+static void start_over(Recorder *recorder) {
+        recorder->prompt_us = 0;
+        recorder_stop(recorder);
+        recorder->state = RECORDER_WAITING;
+        retry_later(recorder);
+}
+
+/* Writing */
+
+/* Sets the timer for what is unwritten, or to see whether a pause is over. */
+static void schedule(Recorder *recorder) {
+        const uint64_t delay_ms = entries_delay_ms(&recorder->entries);
+        const uint64_t now_us = loop_now_us(recorder->loop);
+        uint64_t due_us = now_us + SPACE_US;
+
+        if (recorder->is_writing ||
+            (delay_ms == UINT64_MAX && !entries_are_paused(&recorder->entries)))
+                return;
+        if (delay_ms != UINT64_MAX && !store_space(store_of(recorder)).is_full) {
+                due_us = now_us + GATHER_US + delay_ms * US_PER_MS;
+                if (due_us < recorder->written_us + PACE_US)
+                        due_us = recorder->written_us + PACE_US;
+                if (recorder->entries.batches.n_unwritten_bytes >= HURRY_BYTES)
+                        due_us = now_us;
+        }
+        if (timer_is_set(&recorder->timer) && recorder->due_us <= due_us)
+                return;
+
+        store_space_refresh(store_of(recorder), SPACE_US / 2);
+        recorder->due_us = due_us;
+        timer_set_in(recorder->loop, &recorder->timer, due_us - now_us);
+}
+
+static void watch(Recorder *recorder);
+
+static void on_written(RegistryWrite *write, int status, int64_t revision) {
+        Recorder *recorder = container_of(write, Recorder, write);
+
+        if (!recorder->is_writing) {
+                registry_write_clear(write);
+        } else if (status == 0) {
+                registry_write_clear(write);
+                recorder->is_writing = false;
+                recorder->n_failures = 0;
+                recorder->head_at = revision;
+                if (recorder->state == RECORDER_BEHIND &&
+                    recorder->entries.batches.n_unwritten_bytes < BEHIND_BYTES) {
+                        if (loop_now_us(recorder->loop) >= recorder->prompt_us)
+                                recorder->entries.late_until = revision;
+                        watch(recorder);
+                } else if (recorder->state >= RECORDER_WATCHING) {
+                        schedule(recorder);
+                }
+        } else if (status == REGISTRY_E_CONFLICT || status == -ECANCELED) {
+                start_over(recorder);
+        } else {
+                log_line(LOG_DEBUG, "Cannot write the history: %s",
+                         registry_outcome_to_string(status));
+                retry_later(recorder);
+        }
+}
+
+static int follow_space(Recorder *recorder) {
+        const StoreSpace space = store_space(store_of(recorder));
+        const bool is_short = space.quota_bytes > 0 &&
+                              space.size_bytes >= space.quota_bytes / 100 * QUOTA_PERCENT;
+
+        if (is_short == entries_are_paused(&recorder->entries))
+                return 0;
+        if (!is_short) {
+                log_line(LOG_NOTICE, "The store has room again: events are recorded again");
+                return entries_resume(&recorder->entries, recorder->revision, wall_ms(recorder));
+        }
+        log_line(LOG_WARNING,
+                 "The store has reached %d %% of its quota, so events are no longer recorded; see: "
+                 "fleetctl doctor",
+                 QUOTA_PERCENT);
+        return entries_pause(&recorder->entries, recorder->revision,
+                             "the store had reached 80 % of its quota", wall_ms(recorder));
+}
+
+static int fill(Recorder *recorder) {
+        RegistryWrite *write = &recorder->write;
+        Entries *entries = &recorder->entries;
+        int r;
+
+        registry_write_begin(write, recorder->registry);
+        registry_write_if_created_at(write, (RecordKey){ .kind = RECORD_LEADER }, recorder->fence);
+        registry_write_if_modified_at(write, (RecordKey){ .kind = RECORD_HEAD }, recorder->head_at);
+        r = entries_fill(entries, write, wall_ms(recorder));
+        if (entries->batches.n_unwritten_bytes == 0) {
+                recorder->head = entries->head;
+                recorder->head.revision = (uint64_t)(registry_base(recorder->registry) +
+                                                     recorder->revision);
+                recorder->head.epoch = registry_epoch(recorder->registry);
+        }
+        registry_write_put(write, &(Record){ { .kind = RECORD_HEAD }, .head = recorder->head });
+        recorder->written_us = loop_now_us(recorder->loop);
+        recorder->is_writing = true;
+        return r;
+}
+
+static void flush(Recorder *recorder) {
+        int r = 0;
+
+        if (store_space(store_of(recorder)).is_full) {
+                store_space_refresh(store_of(recorder), SPACE_US / 2);
+                recorder->due_us = 0;
+                timer_set_in(recorder->loop, &recorder->timer, SPACE_US);
+                return;
+        }
+
+        if (!recorder->is_writing) {
+                r = follow_space(recorder);
+                if (r == 0 && entries_delay_ms(&recorder->entries) == UINT64_MAX) {
+                        schedule(recorder);
+                        return;
+                }
+                r = r ?: fill(recorder);
+        }
+        if (r < 0 || registry_write_commit(&recorder->write, on_written) < 0)
+                start_over(recorder);
+}
+
+/* Watching */
+
+static void on_record(RegistryChanges *changes, const Record *record) {
+        Recorder *recorder = container_of(changes, Recorder, changes);
+
+        if (entries_add(&recorder->entries, record, wall_ms(recorder)) < 0)
+                recorder->state = RECORDER_WAITING;
+}
+
+static void on_commit(RegistryChanges *changes, int64_t revision) {
+        Recorder *recorder = container_of(changes, Recorder, changes);
+
+        if (recorder->state == RECORDER_WAITING) {
+                start_over(recorder);
+                return;
+        }
+
+        recorder->revision = revision;
+        if (recorder->entries.batches.n_unwritten_bytes >= BEHIND_BYTES) {
+                registry_changes_stop(changes);
+                recorder->state = RECORDER_BEHIND;
+                recorder->prompt_us = loop_now_us(recorder->loop) + LATE_US;
+        }
+        schedule(recorder);
+}
+
+static void read_kind(Recorder *recorder, RecordKind kind);
+
+static void on_end(RegistryChanges *changes) {
+        Recorder *recorder = container_of(changes, Recorder, changes);
+
+        if (changes->compacted <= recorder->revision || recorder->state != RECORDER_WATCHING) {
+                start_over(recorder);
+                return;
+        }
+
+        recorder->state = RECORDER_CHECKING;
+        recorder->read_at = changes->compacted;
+        recorder->has_missed = false;
+        if (recorder->entries.late_until < changes->compacted)
+                recorder->entries.late_until = changes->compacted;
+        recorder->n_machines = recorder->entries.head.n_machines;
+        entries_forget_members(&recorder->entries);
+        read_kind(recorder, RECORD_CLUSTER);
+}
+
+static void watch(Recorder *recorder) {
+        static const RegistryChangesFns fns = { on_record, on_commit, on_end, ENTRIES_KINDS };
+
+        recorder->state = RECORDER_WATCHING;
+        recorder->n_connections = store_stats(store_of(recorder)).n_connections;
+        if (registry_changes_start(recorder->registry, &recorder->changes, recorder->revision,
+                                   &fns) < 0)
+                start_over(recorder);
+        else
+                schedule(recorder);
+}
+
+/* Reading */
+
+/* Decides where to begin, once the stored history is loaded. */
+static int find_start(Recorder *recorder) {
+        const int64_t base = registry_base(recorder->registry);
+        const bool is_prompt = loop_now_us(recorder->loop) < recorder->prompt_us;
+        const HistoryHeadRecord *head = &recorder->head;
+        Entries *entries = &recorder->entries;
+        const char *why = NULL;
+
+        entries->head = *head;
+        entries->head.since_ms = head->since_ms ?: wall_ms(recorder);
+        entries->fence = recorder->fence;
+        entries->late_until = is_prompt ? recorder->fence - 1 : recorder->read_at;
+        recorder->revision = (int64_t)head->revision - base;
+        if (head->revision > 0 && (head->epoch != registry_epoch(recorder->registry) ||
+                                   recorder->revision > recorder->read_at))
+                why = "the store was restored from a backup";
+        else if (head->revision > 0 && recorder->revision <= 0)
+                why = "the records were copied from another store";
+        if (why || head->revision == 0)
+                recorder->revision = recorder->fence > 1 ? recorder->fence - 1 : 1;
+        entries_forget_members(entries);
+        if (!why)
+                return 0;
+        return entries_add_gap(entries, recorder->revision, recorder->revision, why,
+                               wall_ms(recorder));
+}
+
+/* The oldest revision that remains can still be watched, unless that is what has just failed. */
+static int64_t resume_after(const Recorder *recorder) {
+        return recorder->read_at - (recorder->read_at > recorder->revision + 1);
+}
+
+static int end_check(Recorder *recorder) {
+        const int64_t first = recorder->revision + 1, last = recorder->read_at;
+
+        recorder->revision = resume_after(recorder);
+        if (!recorder->has_missed && recorder->entries.head.n_machines == recorder->n_machines)
+                return 0;
+        return entries_add_gap(&recorder->entries, first, last,
+                               "the store was compacted before a leader had recorded them",
+                               wall_ms(recorder));
+}
+
+static int take(Recorder *recorder, const Record *record) {
+        const bool is_ahead = record->mod_revision > recorder->revision;
+
+        if (record->key.kind == RECORD_HEAD) {
+                recorder->head = record->head;
+                recorder->head_at = record->mod_revision;
+                return 0;
+        }
+        if (recorder->state == RECORDER_LOADING)
+                return entries_load(&recorder->entries, record);
+
+        /* A crash loop is written late on purpose, and its latest state has the count. */
+        if (is_ahead && record->key.kind == RECORD_STATE &&
+            repeats_have(&recorder->entries.repeats, record->key.machine, record->key.unit))
+                return record->mod_revision <= resume_after(recorder)
+                               ? entries_add(&recorder->entries, record, wall_ms(recorder))
+                               : 0;
+
+        recorder->has_missed |= is_ahead;
+        if (record->key.kind != RECORD_MACHINE)
+                return 0;
+        return entries_list_machine(&recorder->entries, record, is_ahead);
+}
+
+/* Takes the next step after all records of a kind are read. Returns 0 or -ENOMEM. */
+static int advance(Recorder *recorder) {
+        RecordKind kind = recorder->kind;
+        int r = 0;
+
+        if (recorder->state == RECORDER_LOADING && kind != RECORD_BATCH) {
+                read_kind(recorder, kind == RECORD_HEAD ? RECORD_INDEX : RECORD_BATCH);
+                return 0;
+        }
+        if (recorder->state == RECORDER_LOADING) {
+                r = find_start(recorder);
+                recorder->state = RECORDER_LISTING;
+                recorder->read_at = recorder->revision;
+                if (r == 0)
+                        read_kind(recorder, RECORD_MACHINE);
+                return r;
+        }
+
+        if (recorder->state == RECORDER_CHECKING) {
+                while (++kind < _RECORD_KIND_MAX)
+                        if (ENTRIES_KINDS >> kind & 1 &&
+                            (!recorder->has_missed || kind == RECORD_MACHINE)) {
+                                read_kind(recorder, kind);
+                                return 0;
+                        }
+                r = end_check(recorder);
+        }
+        if (r == 0)
+                watch(recorder);
+        return r;
+}
+
+/* A watch can begin at the revision that the store was compacted to, which is one more than a read of
+ * the revision before it can. If that is gone, too, the watch fails and says what remains. */
+static void on_list_compacted(Recorder *recorder) {
+        entries_forget_members(&recorder->entries);
+        if (recorder->read_at++ == recorder->revision) {
+                read_kind(recorder, RECORD_MACHINE);
+                return;
+        }
+        recorder->entries.head.n_machines = recorder->head.n_machines;
+        watch(recorder);
+}
+
+static void read_page(Recorder *recorder);
+
+static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
+        Recorder *recorder = container_of(read, Recorder, read);
+
+        if (recorder->state <= RECORDER_WAITING)
+                return;
+        if (status == REGISTRY_E_COMPACTED && recorder->state == RECORDER_LISTING) {
+                on_list_compacted(recorder);
+                return;
+        }
+
+        for (size_t i = 0; status == 0 && i < page->n_records; i++)
+                status = take(recorder, &page->records[i]);
+        if (status == 0 && recorder->read_at == 0)
+                recorder->read_at = page->revision;
+        if (status == 0 && page->more) {
+                const RecordKey *last = &page->records[page->n_records - 1].key;
+
+                free(recorder->after);
+                recorder->after = text_format("%s%s%s", last->machine ?: "",
+                                              last->machine && last->unit ? "/" : "",
+                                              last->unit ?: "");
+                if (recorder->after) {
+                        read_page(recorder);
+                        return;
+                }
+                status = -ENOMEM;
+        }
+        if (status != 0 || advance(recorder) < 0)
+                start_over(recorder);
+}
+
+static void read_page(Recorder *recorder) {
+        const bool needs_values = recorder->kind == RECORD_MACHINE ||
+                                  (recorder->kind == RECORD_STATE &&
+                                   recorder->entries.repeats.all.n_nodes > 0);
+        char open[HISTORY_NUMBER_BYTES];
+        const RegistryRange range = {
+                .key = { .kind = recorder->kind,
+                         .unit = recorder->kind == RECORD_BATCH ? open : NULL },
+                .after = recorder->after,
+                .revision = recorder->read_at,
+                .limit = PAGE_KEYS,
+                .keys_only = recorder->state == RECORDER_CHECKING && !needs_values,
+        };
+
+        history_number_print(HISTORY_OPEN_BATCH, open);
+        if (registry_read(recorder->registry, &recorder->read, &range, on_page) < 0)
+                start_over(recorder);
+}
+
+static void read_kind(Recorder *recorder, RecordKind kind) {
+        recorder->kind = kind;
+        free(TAKE(recorder->after));
+        read_page(recorder);
+}
+
+static void load(Recorder *recorder) {
+        if (registry_polling_us(recorder->registry) > 0)
+                return;
+        if (registry_read_is_pending(&recorder->read) ||
+            registry_write_is_pending(&recorder->write)) {
+                retry_later(recorder);
+                return;
+        }
+
+        registry_write_clear(&recorder->write);
+        recorder->state = RECORDER_LOADING;
+        recorder->head = (HistoryHeadRecord){ 0 };
+        recorder->head_at = recorder->read_at = 0;
+        read_kind(recorder, RECORD_HEAD);
+}
+
+static void on_timer(LoopTimer *timer) {
+        Recorder *recorder = container_of(timer, Recorder, timer);
+
+        if (recorder->state == RECORDER_WAITING)
+                load(recorder);
+        else if (recorder->state >= RECORDER_WATCHING || recorder->is_writing)
+                flush(recorder);
+}
+
+/* Public */
+
+Recorder *recorder_new(Registry *registry, StoreScope *scope) {
+        Recorder *recorder = malloc(sizeof(*recorder));
+
+        if (!recorder)
+                return NULL;
+        *recorder = (Recorder){ .registry = registry,
+                                .loop = registry_loop(registry),
+                                .timer.fn = on_timer };
+        store_scope_bind(scope, &recorder->read.request);
+        store_scope_bind(scope, &recorder->write.request);
+        return recorder;
+}
+
+Recorder *recorder_free(Recorder *recorder) {
+        if (recorder) {
+                recorder_stop(recorder);
+                registry_write_clear(&recorder->write);
+        }
+        free(recorder);
+        return NULL;
+}
+
+void recorder_set_fence(Recorder *recorder, int64_t fence, bool is_elected_now) {
+        if (fence == recorder->fence)
+                return;
+
+        recorder_stop(recorder);
+        recorder->fence = fence;
+        if (fence == 0)
+                return;
+        recorder->state = RECORDER_WAITING;
+        recorder->n_failures = 0;
+        recorder->prompt_us = is_elected_now ? loop_now_us(recorder->loop) + LATE_US : 0;
+        timer_set_in(recorder->loop, &recorder->timer, 0);
+}
+
+void recorder_on_synced(Recorder *recorder) {
+        const bool polls = registry_polling_us(recorder->registry) > 0;
+
+        if (recorder->state > RECORDER_WAITING && polls) {
+                start_over(recorder);
+        } else if (recorder->state == RECORDER_WAITING && !polls) {
+                timer_set_in(recorder->loop, &recorder->timer, 0);
+        } else if (recorder->state == RECORDER_WATCHING &&
+                   recorder->n_connections != store_stats(store_of(recorder)).n_connections) {
+                /* A watch that was resumed may stay silent (REGISTRY_REFRESH_US). */
+                registry_changes_stop(&recorder->changes);
+                watch(recorder);
+        }
+}
