@@ -122,6 +122,7 @@ static const struct {
         { "exitStatus", offsetof(UnitFacts, exit_status) },
         { "lastRun", offsetof(UnitFacts, last_run_s) },
         { "nextRun", offsetof(UnitFacts, next_run_s) },
+        { "pullMs", offsetof(UnitFacts, pull_ms) },
         { "restarts", offsetof(UnitFacts, n_restarts) },
         { "restartsSince", offsetof(UnitFacts, restarts_since_s) },
         { "runMs", offsetof(UnitFacts, run_ms) },

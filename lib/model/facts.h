@@ -30,10 +30,10 @@ typedef enum UnitResult {
 typedef struct UnitFacts {
         uint32_t since_s; /* "since": the last change of its state */
 
-        uint32_t n_restarts;       /* "restarts": automatic ones since the last request */
+        uint32_t n_restarts;       /* "restarts": automatic ones since a request started it */
         uint32_t restarts_since_s; /* "restartsSince": the end that led to the first of them */
 
-        /* The last run that ended by itself since the last request, even if it runs again now. */
+        /* The last run that ended by itself since then, even if it runs again now. */
         UnitResult result;    /* "result" */
         uint32_t exit_status; /* "exitStatus" of its main process, or... */
         uint32_t signal;      /* ..."signal": the number of the signal that killed it */
@@ -43,8 +43,13 @@ typedef struct UnitFacts {
         /* Of a timer. The result and duration of a run are facts of the unit that it activates. */
         uint32_t next_run_s; /* "nextRun" */
         uint32_t last_run_s; /* "lastRun" */
+
+        /* "pullMs": how long it took to generate a Quadlet unit's service and to pull its images for
+         * the last request, with all tries; at least 1 if that was done. */
+        uint32_t pull_ms;
 } UnitFacts;
 
+/* Room for the texts below, with the NUL. */
 enum {
         UNIT_FACTS_TEXT_BYTES = 128,
         SPAN_TEXT_BYTES = 24,

@@ -37,10 +37,10 @@ static const struct {
           "{\"options\":{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":"
           "{\"name\":" TEXT ",\"section\":" TEXT ",\"value\":" TEXT "}}}}" },
         { "role", "{\"role\":" TEXT "}" },
-        { "since",
-          "{\"ended\":" NUMBER ",\"exitStatus\":" NUMBER ",\"lastRun\":" NUMBER
-          ",\"nextRun\":" NUMBER ",\"restarts\":" NUMBER ",\"restartsSince\":" NUMBER
-          ",\"result\":" TEXT ",\"runMs\":" NUMBER ",\"signal\":" NUMBER ",\"since\":" NUMBER "}" },
+        { "since", "{\"ended\":" NUMBER ",\"exitStatus\":" NUMBER ",\"lastRun\":" NUMBER
+                   ",\"nextRun\":" NUMBER ",\"pullMs\":" NUMBER ",\"restarts\":" NUMBER
+                   ",\"restartsSince\":" NUMBER ",\"result\":" TEXT ",\"runMs\":" NUMBER
+                   ",\"signal\":" NUMBER ",\"since\":" NUMBER "}" },
         { "stage", "{\"stage\":" TEXT "}" },
         { "state", "{\"state\":" TEXT "}" },
         { "states", "{\"states\":{\"type\":\"array\",\"items\":"
