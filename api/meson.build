@@ -33,6 +33,7 @@ api = static_library('api', [
     'keys/table.c',
     'keys/tokens.c',
     'logs/logs.c',
+    'logs/previous.c',
     'logs/redact.c',
     'logs/wire.c',
     'maintenance/backup.c',

@@ -25,6 +25,7 @@ const Command *const commands[] = {
         &cmd_secret,
         &cmd_secrets_key,
         &cmd_verify,
+        &cmd_why,
         &cmd_status,
         &cmd_journal,
         &cmd_ssh,

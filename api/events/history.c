@@ -310,6 +310,8 @@ static void on_head(ApiCall *call, const RegistryPage *page) {
         HistoryCall *history = history_of(call);
 
         history->revision = page->revision;
+        if (page->n_records > 0)
+                history->page.first_ms = page->records->head.since_ms;
         if (recorded > base && recorded - base <= (uint64_t)page->revision)
                 history->page.recorded = recorded - base;
         api_call_read(call,

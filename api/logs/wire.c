@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/http/server.h"
+#include "lib/model/entity/event.h"
 #include "lib/unit/unit-name.h"
 #include "lib/unit/utf8.h"
 
@@ -37,6 +38,34 @@ static int parse_units(LogsQuery *query, const char *text, Diag *diag) {
         return 0;
 }
 
+static int parse_time(const char *text, const char *name, uint64_t *at_ms, Diag *diag) {
+        _cleanup_(freep) char *value = http_query_parameter(text, name, 0);
+        int64_t number;
+
+        if (!value)
+                return 0;
+        if (events_number_parse(value, &number) < 0)
+                return diag_set(diag, -EINVAL, "%s must be milliseconds since the epoch", name);
+        *at_ms = (uint64_t)number;
+        return 0;
+}
+
+/* Nothing else may tell journalctl where to begin or end. */
+static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
+        _cleanup_(freep) char *previous = http_query_parameter(text, "previous", 0);
+        LogsRequest *logs = &query->logs;
+
+        query->is_previous = streq_optional(previous, "true");
+        if (!query->is_previous)
+                return 0;
+        if (query->units.n_items > 1 || logs->since || logs->after || logs->follows)
+                return diag_set(diag, -EINVAL,
+                                "previous=true takes one unit, and not since, after or follow");
+        logs->to_ms = UINT64_MAX;
+        return parse_time(text, "from", &logs->from_ms, diag)
+                       ?: parse_time(text, "to", &logs->to_ms, diag);
+}
+
 /* The values are left for journalctl to validate. */
 int logs_query_parse(LogsQuery *query, const char *text, Diag *diag) {
         _cleanup_(freep) char *follow = http_query_parameter(text, "follow", 0);
@@ -62,7 +91,7 @@ int logs_query_parse(LogsQuery *query, const char *text, Diag *diag) {
         if (!logs_is_text(logs))
                 return diag_set(diag, -EINVAL, "the output %s is not text: ask for json",
                                 logs->output);
-        return parse_units(query, text, diag);
+        return parse_units(query, text, diag) ?: parse_previous(query, text, diag);
 }
 
 char *logs_text(LogsCarry *carry, const char *bytes, size_t n_bytes) {

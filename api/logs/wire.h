@@ -10,6 +10,7 @@ typedef struct LogsQuery {
         LogsRequest logs;
         StrList units;
         const char *machine; /* the machine that the client means to ask, or NULL */
+        bool is_previous;    /* the times in `logs` are what it asks for, and not yet a stay */
 } LogsQuery;
 
 /* Free the members. */

@@ -7,6 +7,7 @@
 #include "fleetctl/client/logs.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -69,6 +70,9 @@ static int make_path(const Fetch *fetch, Buf *path) {
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(parameters); i++)
                 if (parameters[i][1])
                         r = api_append_parameter(path, parameters[i][0], parameters[i][1]);
+        if (r == 0 && logs->to_ms > 0)
+                r = buf_printf(path, "&previous=true&from=%" PRIu64 "&to=%" PRIu64, logs->from_ms,
+                               logs->to_ms);
         return r;
 }
 

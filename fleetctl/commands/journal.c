@@ -55,7 +55,11 @@ static const Flag rows[] = {
           .offset = offsetof(Options, output),
           .kind = FLAG_STRING,
           .letter = 'o' },
-        MACHINE_FLAG("MACHINE", "Only the journal of this machine"),
+        MACHINE_FLAG("MACHINE", "Only the journal of this machine, also if the unit has left it"),
+        { .name = "previous",
+          .help = "Read the machines that the unit was on before",
+          .offset = offsetof(Options, previous),
+          .kind = FLAG_BOOL },
         LOCAL_FLAG,
         SSH_PORT_FLAG,
 };
@@ -64,7 +68,7 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_journal = {
         .name = "journal",
         .usage = "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] "
-                 "[--local] [--ssh-port=PORT] UNIT",
+                 "[--previous] [--local] [--ssh-port=PORT] UNIT",
         .summary = "Show the journal of a unit, wherever it runs",
         .description = "Runs 'journalctl' on the machine of the unit: through that\n"
                        "machine's API if it has api_listen and you have a certificate, and\n"
@@ -76,6 +80,10 @@ const Command cmd_journal = {
                        "short-iso-precise, cat and json. The journals of one global unit\n"
                        "are shown machine by machine, or merged with -f. Units are read\n"
                        "where they are when the command starts.\n"
+                       "\n"
+                       "With --previous, or --machine for a machine that the unit has left,\n"
+                       "it shows what was logged while fleet had the unit there, as far as\n"
+                       "the history reaches. The unit may have been destroyed.\n"
                        "\n"
                        "While the store is away, only the units of the machine that\n"
                        "answers are found, as with --local.\n"

@@ -83,7 +83,7 @@ static int on_err(Fan *fan, size_t job, const Buf *line) {
         const Round *round = container_of(fan, Round, fan);
         _cleanup_(buf_done) Buf label = buf_make(LABEL_MAX_BYTES);
         const Place place = place_of(round, job);
-        int r = places_append_label(&round->places, &place, &label);
+        int r = place_append_label(&place, &label);
 
         return r < 0 ? r : fan_print(stderr, label.data, line);
 }

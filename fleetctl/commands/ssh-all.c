@@ -76,7 +76,7 @@ static int choose_targets(All *all, Diag *diag) {
                 target = &all->targets[all->fan.n_jobs++];
                 target->place = places_get(&all->places, machines->machines[i].id);
                 target->label = buf_make(LABEL_MAX_BYTES);
-                if (places_append_label(&all->places, &target->place, &target->label) < 0)
+                if (place_append_label(&target->place, &target->label) < 0)
                         return -ENOMEM;
         }
         qsort(all->targets, all->fan.n_jobs, sizeof(Target), compare_targets);

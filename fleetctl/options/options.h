@@ -87,6 +87,7 @@ typedef struct Options {
         bool all;           /* run the command on all machines */
         bool follow;        /* keep printing new lines */
         bool local;         /* only the machine that answers, without the store; list-units, too */
+        bool previous;      /* read the machines that a unit has left */
         bool sudo;          /* read the journal as root */
         const char *output; /* one of journalctl's output formats */
 

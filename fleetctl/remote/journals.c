@@ -29,7 +29,9 @@ typedef struct Source {
         char *machine; /* owned: its ID */
         Buf label;
         StrList units;
-        const char *cursor; /* owned: of its last entry, or NULL */
+        const char *cursor;   /* owned: of its last entry, or NULL */
+        const Former *former; /* borrowed: the only time to read, or NULL */
+        MergeQueue reversed;  /* its lines while they arrive newest first */
         int code;
 } Source;
 
@@ -52,6 +54,7 @@ static void journals_done(Journals *journals) {
                 buf_done(&journals->sources[i].label);
                 strlist_done(&journals->sources[i].units);
                 free_text(journals->sources[i].cursor);
+                merge_queue_done(&journals->sources[i].reversed);
                 merge_queue_done(&journals->queues[i]);
         }
 }
@@ -63,12 +66,14 @@ static void widen(int *width, size_t n_bytes) {
                 *width = (int)n_bytes;
 }
 
-static int add_unit(Journals *journals, const char *unit, const Place *place, Diag *diag) {
+static int add_unit(Journals *journals, const char *unit, const Place *place, const Former *former,
+                    Diag *diag) {
         Source *source = journals->sources;
 
         widen(&journals->unit_width, strlen(unit));
         for (; source < journals->sources + journals->fan.n_jobs; source++)
-                if (streq(source->machine, place->id) && source->units.n_items < LOGS_UNITS_MAX)
+                if (!former && streq(source->machine, place->id) &&
+                    source->units.n_items < LOGS_UNITS_MAX)
                         return strlist_add(&source->units, unit);
         if (journals->fan.n_jobs == FAN_PARALLEL_MAX)
                 return diag_set(
@@ -77,8 +82,10 @@ static int add_unit(Journals *journals, const char *unit, const Place *place, Di
                         FAN_PARALLEL_MAX);
 
         journals->fan.n_jobs++;
-        *source = (Source){ .machine = strdup(place->id), .label = buf_make(HEADING_MAX_BYTES) };
-        if (!source->machine || places_append_label(journals->places, place, &source->label) < 0)
+        *source = (Source){ .machine = strdup(place->id),
+                            .label = buf_make(HEADING_MAX_BYTES),
+                            .former = former };
+        if (!source->machine || place_append_label(place, &source->label) < 0)
                 return -ENOMEM;
         widen(&journals->label_width, source->label.n_bytes);
         return strlist_add(&source->units, unit);
@@ -94,9 +101,20 @@ static int add_units(Journals *journals, const Unit *units, size_t n_units, Plac
                 r = places_of_unit(journals->cli, &units[i], places);
                 journals->has_copies |= places->n_items > 1;
                 for (size_t k = 0; r == 0 && k < places->n_items; k++)
-                        r = add_unit(journals, units[i].name, &places->items[k], diag);
+                        r = add_unit(journals, units[i].name, &places->items[k], NULL, diag);
         }
-        journals->is_single = n_units == 1 && !journals->has_copies;
+        journals->is_single = journals->fan.n_jobs > 0
+                                      ? n_units == 1 && places->formers.n_items == 0
+                                      : true;
+        for (size_t i = 0; r == 0 && i < places->formers.n_items; i++) {
+                const Former *former = &places->formers.items[i];
+                const Place place = places_get(places, former->machine);
+
+                journals->is_single &= streq(former->unit, places->formers.items->unit);
+                journals->has_copies |= !streq(former->machine, places->formers.items->machine);
+                r = add_unit(journals, former->unit, &place, former, diag);
+        }
+        journals->is_single &= !journals->has_copies;
         if (r == 0 && journals->fan.n_jobs == 0)
                 return diag_set(diag, -ENOENT, "none of the units is on %s",
                                 journals->cli->options.machine ? "that machine" : "a machine");
@@ -105,20 +123,28 @@ static int add_units(Journals *journals, const Unit *units, size_t n_units, Plac
 
 /* --- a round */
 
-static int run_source(Fan *fan, size_t job) {
-        Journals *journals = container_of(fan, Journals, fan);
-        const Source *source = &journals->sources[job];
-        const Place place = places_get(journals->places, source->machine);
+static LogsRequest request_of(const Journals *journals, const Source *source) {
         LogsRequest logs = journals->logs;
 
-        if (source->code != 0)
-                return source->code;
         logs.units = &source->units;
-        if (source->cursor) {
+        if (source->former) {
+                former_limit(source->former, &logs);
+        } else if (source->cursor) {
                 logs.after = source->cursor;
                 logs.since = NULL;
                 logs.lines = "all";
         }
+        return logs;
+}
+
+static int run_source(Fan *fan, size_t job) {
+        Journals *journals = container_of(fan, Journals, fan);
+        const Source *source = &journals->sources[job];
+        const Place place = places_get(journals->places, source->machine);
+        const LogsRequest logs = request_of(journals, source);
+
+        if (source->code != 0 || (source->former && journals->logs.follows))
+                return source->code;
         return way_read(journals->cli, &place, &logs);
 }
 
@@ -142,6 +168,7 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         uint64_t due_us = journals->logs.follows ? env_now_us(env_system()) + TIMEOUT_US
                                                  : UINT64_MAX;
         Source *source = &journals->sources[job];
+        const LogsRequest logs = request_of(journals, source);
         int r;
 
         r = journal_entry_decode(line->data, line->n_bytes, &source->units, &entry, NULL);
@@ -153,12 +180,14 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                                source->label.data, line->n_bytes);
                 return 0;
         }
-        if (r < 0)
+        /* A daemon that does not know stays sends the present, if the unit is back. */
+        if (r < 0 || (source->former && entry.wall_us / US_PER_MS > logs.to_ms))
                 return r;
 
         free_text(source->cursor);
         source->cursor = TAKE(entry.cursor);
-        return merge_queue_add(&journals->queues[job], text.data, entry.wall_us, due_us);
+        return merge_queue_add(logs_is_reversed(&logs) ? &source->reversed : &journals->queues[job],
+                               text.data, entry.wall_us, due_us);
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
@@ -169,6 +198,7 @@ static void on_end(Fan *fan, size_t job, int code) {
         Journals *journals = container_of(fan, Journals, fan);
 
         journals->sources[job].code = code;
+        merge_queue_add_reversed(&journals->queues[job], &journals->sources[job].reversed);
         journals->queues[job].is_open = false;
 }
 

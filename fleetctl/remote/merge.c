@@ -34,6 +34,17 @@ int merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, ui
         return 0;
 }
 
+void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from) {
+        while (!list_is_empty(&from->lines)) {
+                ListNode *node = from->lines.head.prev;
+
+                list_remove(node);
+                list_append(&to->lines, node);
+        }
+        to->n_bytes += from->n_bytes;
+        from->n_bytes = 0;
+}
+
 /* Once any line is due, the earlier ones go first without waiting. Otherwise a busy machine whose
  * clock is behind would hold back all others. */
 MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us) {

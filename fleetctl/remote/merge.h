@@ -31,6 +31,9 @@ void merge_queue_done(MergeQueue *queue);
 /* Append a copy of `text`. Returns 0 or -ENOMEM. */
 int merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
 
+/* Move all lines of `from` to the end of `to`, the last one first. */
+void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from);
+
 /* Take the earliest line, if no earlier one can still arrive or if any is due. Otherwise returns NULL.
  * The caller frees it. */
 MergeLine *merge_take(MergeQueue *queues, size_t n_queues, uint64_t now_us);

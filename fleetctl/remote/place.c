@@ -12,7 +12,6 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/sort.h"
 #include "fleetctl/print/label.h"
-#include "fleetctl/print/text.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/macro.h"
 
@@ -20,6 +19,7 @@ void places_done(Places *places) {
         page_done(&places->machines);
         page_done(&places->states);
         strlist_done(&places->wanted);
+        formers_done(&places->formers);
         free(places->items);
         *places = (Places){ 0 };
 }
@@ -47,7 +47,11 @@ int places_read(Cli *cli, Places *places) {
 }
 
 static Place place_of(const Places *places, const Machine *machine) {
-        Place place = { .id = machine->id, .name = machine_hostname(machine), .api = machine->api };
+        Place place = { .id = machine->id,
+                        .name = machine_hostname(machine),
+                        .api = machine->api,
+                        .label = machine_name_among(places->machines.machines,
+                                                    places->machines.n_machines, machine->id) };
 
         if (!machine->primary_ip || machine->primary_ip[0] == '\0')
                 return place;
@@ -66,7 +70,7 @@ int place_check(const Place *place, Diag *diag) {
         if (!place->address)
                 return diag_set(diag, -EHOSTUNREACH,
                                 "the machine %s is not in the cluster now, or reports no address",
-                                place->id);
+                                place->label.text);
         if (place->n_others == 0)
                 return 0;
         return diag_set(
@@ -74,7 +78,7 @@ int place_check(const Place *place, Diag *diag) {
                 "the machine %s has the address %s, and so has %s: there is no telling which "
                 "of them SSH would reach. Set public_ip in /etc/fleet/fleet.conf of each to "
                 "an address of its own; 'fleetctl doctor' names them",
-                place->id, place->address,
+                place->label.text, place->address,
                 place->n_others == 1 ? "another one" : "more than one other");
 }
 
@@ -107,17 +111,12 @@ Place places_get(const Places *places, const char *id) {
                 if (machine->id && streq(machine->id, id))
                         return place_of(places, machine);
         }
-        return (Place){ .id = id };
+        return (Place){ .id = id, .label = machine_name(id, NULL, false) };
 }
 
-int places_append_label(const Places *places, const Place *place, Buf *out) {
-        size_t n_named = 0;
-
-        for (size_t i = 0; place->name && i < places->machines.n_machines; i++)
-                n_named += streq_optional(machine_hostname(&places->machines.machines[i]),
-                                          place->name);
-        return n_named == 1 ? text_append(out, place->name, strlen(place->name), "")
-                            : label_append_id(out, place->id, false);
+int place_append_label(const Place *place, Buf *out) {
+        return place->name ? buf_append_string(out, place->label.text)
+                           : label_append_id(out, place->id, false);
 }
 
 static void places_add(Places *places, const char *id) {

@@ -6,7 +6,9 @@
 #include <stddef.h>
 
 #include "fleetctl/cli.h"
+#include "fleetctl/remote/former.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/machine-name.h"
 
 /* A machine. Strings borrowed. */
 typedef struct Place {
@@ -14,6 +16,7 @@ typedef struct Place {
         const char *address; /* NULL if it has left the cluster or reports no address */
         const char *name;    /* host name, or NULL */
         const char *api;     /* URL of its API, or NULL */
+        MachineName label;   /* for messages */
         size_t n_others;     /* other machines that report the same address */
 } Place;
 
@@ -24,6 +27,7 @@ typedef struct Places {
         StrList wanted; /* what --machine means */
         Place *items;   /* owned array; for a global unit sorted by ID */
         size_t n_items;
+        Formers formers; /* where units were before, if the command has looked */
 } Places;
 
 /* Free everything and zero the struct. */
@@ -40,9 +44,9 @@ int places_read(Cli *cli, Places *places);
 /* The place of a machine, which borrows `id`. One that has left the cluster has nothing but that. */
 Place places_get(const Places *places, const char *id);
 
-/* Append a short label for lines of output: the host name if no other machine has it, else the
- * shortened ID. Errors as buf_append(). */
-int places_append_label(const Places *places, const Place *place, Buf *out);
+/* Append a short label for lines of output: its name, or without a host name the shortened ID.
+ * Errors as buf_append(). */
+int place_append_label(const Place *place, Buf *out);
 
 /* Find the machine that `word` names (client/machines.h). Returns 0, -ENOENT if there is none,
  * -ENOTUNIQ if there are several, or -ENOMEM. */

@@ -8,11 +8,14 @@
 
 #include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/options/time.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
+#include "fleetctl/units/args.h"
 #include "fleetctl/units/found.h"
+#include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -143,6 +146,111 @@ static bool is_merged(const LogsRequest *logs, size_t n_units) {
                (logs->follows || entry_format_find(logs->output));
 }
 
+/* --- machines that the units have left */
+
+/* Only entries can be put back into their order, so other formats show each stay whole. */
+static int print_formers(Cli *cli, const LogsRequest *logs, const Places *places) {
+        int code = 0;
+
+        if (cli->options.lines.is_given)
+                return cli_fail("For a machine that the unit has left, --lines works only with %s.",
+                                entry_format_names);
+        for (size_t i = 0; i < places->formers.n_items; i++) {
+                Former *former = &places->formers.items[i];
+                const Place place = places_get(places, former->machine);
+                LogsRequest own = *logs;
+                int r;
+
+                own.units = &(StrList){ &former->unit, 1 };
+                own.lines = "all";
+                former_limit(former, &own);
+                if (places->formers.n_items > 1)
+                        print_heading(&place, i == 0);
+                (void)fflush(stdout);
+                r = way_read(cli, &place, &own);
+                code = code ? code : r;
+        }
+        return code;
+}
+
+/* Patterns go to the history as they are, since they also mean units that were destroyed. */
+static int read_formers(Cli *cli, Places *places, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        const char *since = cli->options.since;
+        uint64_t since_ms = 0;
+        int r = unit_args_read(&cli->args, &names, NULL, diag);
+
+        /* As in resolve_words(), a pattern also stands for itself with ".service". */
+        for (size_t i = names.n_items; r == 0 && i-- > 0;) {
+                _cleanup_(freep) char *service = NULL;
+
+                r = unit_name_mangle(names.items[i], &service) ?: strlist_add_once(&names, service);
+        }
+        if (r == 0 && since &&
+            time_parse(since, env_wall_us(env_system()) / US_PER_MS, &since_ms) < 0)
+                return diag_set(diag, -EINVAL, "--since=%s is not a time such as -10m or 12:30",
+                                since);
+        return r < 0 ? r
+                     : formers_read(cli->client, &names, &places->wanted, since_ms,
+                                    &places->formers, diag);
+}
+
+/* With --machine alone, a unit that is there is read as ever, which includes its former stays. */
+static int find_present(Cli *cli, const Resolved *resolved, Places *places, StrList *present) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < resolved->names.n_items; i++) {
+                if (!resolved->units[i].name)
+                        continue;
+                r = places_of_unit(cli, &resolved->units[i], places);
+                if (r == 0 && places->n_items > 0)
+                        r = strlist_add(present, resolved->units[i].name);
+        }
+        return r;
+}
+
+static int run_previous(Cli *cli, const LogsRequest *logs) {
+        _cleanup_(places_done) Places places = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (logs->follows || cli->options.local) {
+                (void)cli_fail("--previous cannot be combined with --follow or --local.");
+                return EXIT_USAGE;
+        }
+        if (places_read(cli, &places) < 0)
+                return EXIT_FAILED;
+        r = read_formers(cli, &places, &diag);
+        if (r < 0)
+                return cli_fail_because("Error finding the former machines", r, &diag);
+        if (places.formers.n_items == 0)
+                return cli_fail("The history does not show that %s has left %s%s.",
+                                cli->args.items[0], cli->options.machine ?: "a machine",
+                                logs->since ? " since then" : "");
+        return entry_format_find(logs->output) ? journals_print(cli, logs, NULL, 0, &places)
+                                               : print_formers(cli, logs, &places);
+}
+
+/* Returns the exit code, or -ENOENT if none of the units is known to have left that machine. */
+static int run_left(Cli *cli, const LogsRequest *logs, const Resolved *resolved) {
+        _cleanup_(places_done) Places places = { 0 };
+        _cleanup_(strlist_done) StrList present = { 0 };
+
+        if (places_read(cli, &places) < 0 || find_present(cli, resolved, &places, &present) < 0)
+                return EXIT_FAILED;
+        if ((present.n_items == 1 && resolved->names.n_items == 1 && !resolved->is_match[0]) ||
+            read_formers(cli, &places, &(Diag){ 0 }) < 0)
+                return -ENOENT;
+        formers_drop(&places.formers, &present);
+        if (places.formers.n_items == 0)
+                return -ENOENT;
+        if (entry_format_find(logs->output))
+                return journals_print(cli, logs, resolved->units, resolved->names.n_items, &places);
+        return present.n_items > 0 ? -ENOENT : print_formers(cli, logs, &places);
+}
+
+/* --- the units that the arguments mean */
+
 /* 'web@*' means the instances. If there are none, the template stays, to be reported as not there. */
 static void drop_templates(Resolved *resolved) {
         for (size_t i = 0; i < resolved->names.n_items; i++)
@@ -161,12 +269,8 @@ static int read_units(Cli *cli, bool wants_templates, Resolved *ret_resolved, Di
 }
 
 static void report_local(const Machine *machine, const Diag *cause) {
-        _cleanup_(buf_done) Buf label = buf_make(1024);
-
-        if (label_append(&label, machine->id, machine->primary_ip, false) == 0)
-                (void)cli_fail(
-                        "Looking only at the machine %s, since the cluster cannot be read: %s",
-                        label.data, cause->message);
+        (void)cli_fail("Looking only at the machine %s, since the cluster cannot be read: %s",
+                       machine_name_among(machine, 1, machine->id).text, cause->message);
 }
 
 int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
@@ -196,8 +300,16 @@ int remote_run_all(Cli *cli, const LogsRequest *logs) {
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r, code;
 
+        if (cli->options.previous)
+                return run_previous(cli, logs);
         if (remote_resolve(cli, false, &resolved) < 0)
                 return EXIT_FAILED;
+        if (logs->kind == LOGS_JOURNAL && cli->options.machine && *cli->options.machine &&
+            !cli->options.local) {
+                code = run_left(cli, logs, &resolved);
+                if (code >= 0)
+                        return code;
+        }
 
         code = is_merged(logs, resolved.names.n_items)
                        ? merge_units(cli, logs, &resolved, resolved.units)

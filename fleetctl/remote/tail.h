@@ -8,7 +8,11 @@
 enum { TAIL_TIMEOUT_S = 20 }; /* enough to try the API and then SSH */
 
 /* Append the last entries of a unit on the machine with this ID, as `fleetctl journal` prints them:
- * they may hold any byte. Blocks for up to TAIL_TIMEOUT_S. Returns 0, or a negative errno with a
+ * they may hold any byte. The unit may have left the machine. Blocks for up to TAIL_TIMEOUT_S. Returns 0, or a negative errno with a
  * message. */
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag);
+
+/* The same with another limit. The time that the user takes to answer ssh does not count. */
+int tail_read_within(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
+                     uint64_t timeout_ms, Buf *out, Diag *diag);

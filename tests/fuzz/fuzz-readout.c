@@ -12,9 +12,10 @@
 enum { MAX_BYTES = 64 * 1024 * 1024 };
 
 static bool is_harmless(const char *word) {
-        static const char *const flags[] = { "--no-pager",      "--lines=",  "--since=",
-                                             "--after-cursor=", "--output=", "--output-fields=",
-                                             "--all",           "--follow" };
+        static const char *const flags[] = {
+                "--no-pager",       "--lines=", "--since=", "--after-cursor=", "--output=",
+                "--output-fields=", "--all",    "--follow", "--until=",        "--reverse"
+        };
 
         for (size_t i = 0; i < ELEMENTSOF(flags); i++)
                 if (begins_with(word, flags[i]))

@@ -3,6 +3,7 @@
 #include "lib/model/entity/logs.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "lib/model/json/fields.h"
@@ -17,13 +18,27 @@ static int add_flag(StrList *words, const char *flag, const char *value) {
         return buf_printf(&word, "%s%s", flag, value) < 0 ? -ENOMEM : strlist_add(words, word.data);
 }
 
+enum { STAMP_BYTES = 32 };
+
+static const char *stamp(uint64_t at_ms, char text[static STAMP_BYTES]) {
+        (void)snprintf(text, STAMP_BYTES, "@%" PRIu64 ".%03" PRIu64, at_ms / 1000, at_ms % 1000);
+        return text;
+}
+
+bool logs_is_reversed(const LogsRequest *logs) {
+        return logs->to_ms > 0 && logs->lines && !streq(logs->lines, "all");
+}
+
 static int journal_words(const LogsRequest *logs, StrList *words) {
+        char from[STAMP_BYTES], to[STAMP_BYTES];
         const char *const flags[][2] = {
                 /* `systemctl status` also shows the journal that LogNamespace= names. */
                 { "--namespace=", "*" },
                 { "--no-pager", "" },
                 { "--lines=", logs->lines },
-                { "--since=", logs->since },
+                { "--since=", logs->to_ms > 0 ? stamp(logs->from_ms, from) : logs->since },
+                { "--until=", logs->to_ms > 0 ? stamp(logs->to_ms, to) : NULL },
+                { "--reverse", logs_is_reversed(logs) ? "" : NULL },
                 { "--after-cursor=", logs->after },
                 { "--output=", logs->output },
                 { "--output-fields=", logs->fields },

@@ -33,6 +33,9 @@ typedef struct LogsRequest {
         const char *output; /* a format of journalctl */
         const char *fields; /* for formats that show fields: only these, however long */
         bool follows;
+        /* Unless `to_ms` is 0: only this time of a stay (lib/model/stays.h), without `since`, `after` and
+         * `follows`. Inclusive, since the epoch. */
+        uint64_t from_ms, to_ms;
         /* The machine's ID, to follow its journal whatever the boot. In a container, a sandboxed
          * service may see the boot ID of the host, which no entry has. */
         const char *any_boot_of;
@@ -40,6 +43,10 @@ typedef struct LogsRequest {
 
 /* Append the command line. No value can become a flag. Returns 0 or -ENOMEM. */
 int logs_words(const LogsRequest *logs, StrList *words);
+
+/* Do the entries come newest first? They do for the last lines of a stay, because given --since,
+ * journalctl of systemd 252 would print the first ones. */
+bool logs_is_reversed(const LogsRequest *logs);
 
 /* Can the API carry this output? It carries text only. */
 bool logs_is_text(const LogsRequest *logs);

@@ -46,6 +46,7 @@ class Cluster:
 
     def __init__(self):
         self.endpoints = None  # as a server without the route
+        self.history = None  # likewise; or a function from the query to the events
         self.lock = threading.Lock()
         self.units = {}
         self.former = {}  # options by name
@@ -262,6 +263,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.reply(204) if status == 204 else self.fail(status, message)
         if path == "/fleet/v1/endpoints" and cluster.endpoints is not None:
             return self.reply(200, {"endpoints": cluster.endpoints})
+        if path == "/fleet/v1/history" and cluster.history:
+            return self.reply(200, {"events": cluster.history(query)})
         if path.startswith("/fleet/v1/secrets"):
             return self.secret(cluster.secrets, parts[-1], body)
         if path.startswith("/fleet/v1/versions/"):

@@ -11,7 +11,7 @@ import test_commands
 ID = "ab" * 16
 LOCAL = "GET", "/fleet/v1/local/units"
 ROWS = [("db.service", "inactive", "dead", "inactive", "waits for the store"), ("web@1.service", "active", "running", "launched", None)]
-NOTE = ("Looking only at the machine abababab.../10.0.0.7, since the cluster cannot be read: "
+NOTE = ("Looking only at the machine node7, since the cluster cannot be read: "
         "googleapi: Error 503: fleet server unable to communicate with etcd; see: fleetctl doctor\n")
 
 

@@ -219,14 +219,14 @@ class Status(RemoteTest):
 
     def test_no_address(self):
         self.place("a.service", M3)
-        self.check("status a", code=255, err="Unable to SSH to remote host: the machine %s is not in the cluster now, or reports no address\n" % M3)
+        self.check("status a", code=255, err="Unable to SSH to remote host: the machine %s is not in the cluster now, or reports no address\n" % M3[:8])
 
     def test_shared_address(self):
         """It is unclear which machine such an address reaches, so fleetctl does not connect."""
         self.cluster.machines[1]["primaryIP"] = "10.77.0.11"
         self.place("a.service", M1)
         why = ("the machine %s has the address 10.77.0.11, and so has another one: there is no telling which of them SSH would reach. "
-               "Set public_ip in /etc/fleet/fleet.conf of each to an address of its own; 'fleetctl doctor' names them\n" % M1)
+               "Set public_ip in /etc/fleet/fleet.conf of each to an address of its own; 'fleetctl doctor' names them\n" % M1[:8])
         self.check("status a", code=255, err="Unable to SSH to remote host: " + why)
         self.check("journal a", code=255, err="Unable to SSH to remote host: " + why)
         self.check("ssh a", code=1, err="Unable to establish SSH connection: " + why)

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* why: explains the state of a unit or a machine (docs/history.md). */
+
+#include "fleetctl/why/why.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/client/machines.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/remote/place.h"
+#include "fleetctl/remote/remote.h"
+#include "fleetctl/remote/tail.h"
+#include "lib/unit/unit-name.h"
+
+enum { LINES_DEFAULT = 5, LINES_MAX = 1000, JOURNAL_MAX_BYTES = 64 * 1024 * 1024 };
+
+static void print_block(const char *text) {
+        const char *label = "Journal:";
+
+        for (size_t n; *text; text += n + (text[n] == '\n'), label = "") {
+                _cleanup_(buf_done) Buf line = buf_make(4 * (size_t)JOURNAL_MAX_BYTES);
+
+                n = strcspn(text, "\n");
+                if (text_append(&line, text, n, "\t") == 0)
+                        (void)printf("%*s %s\n", WHY_LABEL_WIDTH, label, line.data ?: "");
+        }
+}
+
+/* It comes last and cannot fail the command, since its machine may be the problem. */
+static void print_journal(Cli *cli, const Why *why) {
+        _cleanup_(buf_done) Buf text = buf_make(JOURNAL_MAX_BYTES);
+        const uint64_t n_lines = cli->options.lines.is_given ? cli->options.lines.value
+                                                             : LINES_DEFAULT;
+        Diag diag = { 0 };
+
+        if (!why->journal_unit || n_lines == 0)
+                return;
+        cli->options.machine = NULL;
+        if (tail_read_within(cli, why->journal_unit, why->journal_machine,
+                             n_lines < LINES_MAX ? (unsigned)n_lines : LINES_MAX,
+                             cli->options.request_timeout_ms, &text, &diag) < 0)
+                print_block(diag.message);
+        else
+                print_block(text.data ?: "");
+}
+
+static int explain_copy(Cli *cli, const char *name, Why *why, Diag *diag) {
+        _cleanup_(places_done) Places places = { 0 };
+        Place place;
+        int r = machines_read_all(cli->client, &places.machines, diag);
+
+        if (r < 0)
+                return r;
+        r = places_find(&places, cli->options.machine, &place);
+        if (r < 0)
+                return diag_set(
+                        diag, r,
+                        "%.100s does not name exactly one machine; see: fleetctl list-machines",
+                        cli->options.machine);
+        return why_unit(cli, name, place.id, why, diag);
+}
+
+/* A unit goes before a machine with the same name. */
+static int explain(Cli *cli, Why *why, Diag *diag) {
+        const char *machine = cli->options.machine, *word;
+        _cleanup_(freep) char *name = NULL;
+        int r;
+
+        if (cli->args.n_items == 0)
+                return why_machine(cli, machine, why, diag);
+        word = cli->args.items[0];
+        r = unit_name_mangle(word, &name);
+        if (r < 0)
+                return r;
+        if (machine && *machine)
+                return explain_copy(cli, name, why, diag);
+
+        r = unit_name_check(name, NULL) < 0 ? -ENOENT : why_unit(cli, name, NULL, why, diag);
+        if (r == -ENOENT && !strchr(word, '@'))
+                r = why_machine(cli, word, why, diag);
+        if (r == -ENOENT && strpbrk(word, "*?[{"))
+                return diag_set(
+                        diag, r,
+                        "name one unit or machine, or a template such as web@ for its instances");
+        if (r == -ENOENT)
+                return diag_set(
+                        diag, r,
+                        "neither the cluster nor its history has a unit or a machine %.300s", word);
+        return r;
+}
+
+static int run(Cli *cli) {
+        _cleanup_(why_done) Why why = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (cli->args.n_items == 0 && !(cli->options.machine && *cli->options.machine))
+                return cli_fail("%s", cmd_why.args_message);
+        if (cli_connect(cli) < 0)
+                return EXIT_FAILED;
+        r = explain(cli, &why, &diag);
+        if (r < 0)
+                return cli_fail_because("Error", r, &diag);
+
+        for (size_t i = 0; i < why.lines.n_items; i++)
+                (void)puts(why.lines.items[i]);
+        (void)fflush(stdout);
+        print_journal(cli, &why);
+        return EXIT_OK;
+}
+
+static const Flag rows[] = {
+        { .name = "lines",
+          .metavar = "N",
+          .help = "Number of lines from the journal, up to 1000; by default 5",
+          .offset = offsetof(Options, lines),
+          .kind = FLAG_COUNT,
+          .letter = 'n' },
+        MACHINE_FLAG("MACHINE", "Explain this machine, or a global unit's copy on it"),
+        SSH_PORT_FLAG,
+};
+static const FlagTable flags = { rows, ELEMENTSOF(rows) };
+
+const Command cmd_why = {
+        .name = "why",
+        .usage = "[-n N] [--machine=MACHINE] [--ssh-port=PORT] [UNIT|MACHINE]",
+        .summary = "Explain the state of a unit or a machine",
+        .description = "Shows the state and since when, who asked for it, why the unit is on\n"
+                       "its machine or on none, what it waits for, its last failures, what to\n"
+                       "try, and the last lines of its journal. A template stands for its\n"
+                       "instances. A destroyed unit or a missing machine is explained as long\n"
+                       "as the history has it.\n"
+                       "\n"
+                       "The journal comes last, and is waited for no longer than\n"
+                       "--request-timeout. The output is for people, and may change.\n",
+        .flags = &flags,
+        .args = COMMAND_ARGS_PLACES,
+        .max_args = 1,
+        .args_message = "Name one unit or machine: fleetctl why UNIT",
+        .args_exit = EXIT_FAILED,
+        .run = run,
+};

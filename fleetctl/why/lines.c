@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/why/lines.h"
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/live/news.h"
+#include "fleetctl/print/text.h"
+#include "lib/base/text.h"
+#include "lib/model/machine-name.h"
+#include "lib/model/readiness.h"
+
+enum { WORDS_MAX = 16 };
+
+/* --- text */
+
+int lines_end(Lines *lines) {
+        strlist_done(&lines->scratch);
+        return lines->error;
+}
+
+__attribute__((format(printf, 2, 0))) static const char *keep(Lines *lines, const char *format,
+                                                              va_list arguments) {
+        _cleanup_(freep) char *text = text_vformat(format, arguments);
+
+        if (text && strlist_add(&lines->scratch, text) == 0)
+                return lines->scratch.items[lines->scratch.n_items - 1];
+        lines->error = -ENOMEM;
+        return "";
+}
+
+const char *lines_format(Lines *lines, const char *format, ...) {
+        va_list arguments;
+        const char *text;
+
+        va_start(arguments, format);
+        text = keep(lines, format, arguments);
+        va_end(arguments);
+        return text;
+}
+
+void lines_add(Lines *lines, const char *label, const char *format, ...) {
+        _cleanup_(buf_done) Buf line = buf_make(SIZE_MAX / 2);
+        va_list arguments;
+        const char *text;
+        int r = 0;
+
+        va_start(arguments, format);
+        text = keep(lines, format, arguments);
+        va_end(arguments);
+
+        if (label && streq_optional(label, lines->label))
+                r = buf_printf(&line, "%*s ", WHY_LABEL_WIDTH, "");
+        else if (label)
+                r = buf_printf(&line, "%*s: ", WHY_LABEL_WIDTH - 1, label);
+        lines->label = label;
+        if (r < 0 || text_append(&line, text, strlen(text), "") < 0 ||
+            strlist_add(&lines->why->lines, line.data ?: "") < 0)
+                lines->error = -ENOMEM;
+}
+
+const char *lines_time(Lines *lines, uint64_t at_ms) {
+        char text[NEWS_TIME_BYTES];
+
+        return lines_format(lines, "%s", news_time(at_ms, text));
+}
+
+const char *lines_since(Lines *lines, uint64_t at_ms) {
+        const uint64_t now_ms = lines->evidence->now_ms;
+        char span[SPAN_TEXT_BYTES];
+
+        if (at_ms == 0)
+                return "";
+        if (now_ms < at_ms + 1000)
+                return lines_format(lines, " since %s", lines_time(lines, at_ms));
+        return lines_format(lines, " since %s (%s ago)", lines_time(lines, at_ms),
+                            span_format(now_ms - at_ms, span));
+}
+
+const char *lines_machine(Lines *lines, const char *id) {
+        const HistoryPage *history = &lines->evidence->history;
+        const Machine *machine = evidence_machine(lines->evidence, id);
+        const Page *known = &lines->evidence->machines;
+        const char *name = NULL;
+
+        if (machine && machine_hostname(machine))
+                return lines_format(
+                        lines, "%s",
+                        machine_name_among(known->machines, known->n_machines, id).text);
+        for (size_t i = history->n_events; !name && i-- > 0;)
+                if (streq_optional(history->events[i].machine, id))
+                        name = history->events[i].hostname;
+        return lines_format(lines, "%s", machine_name(id, name, false).text);
+}
+
+const char *lines_machine_and_id(Lines *lines, const char *id) {
+        const char *name = lines_machine(lines, id), *short_id = lines_format(lines, "%.8s", id);
+
+        return strstr(name, short_id) ? name : lines_format(lines, "%s (%s)", name, short_id);
+}
+
+const char *lines_event(Lines *lines, const Event *event) {
+        _cleanup_(news_done) News news = { 0 };
+
+        if (news_of_history(event, &news) < 0)
+                lines->error = -ENOMEM;
+        return lines_format(lines, "%s %s", lines_time(lines, event->at_ms), news.text ?: "");
+}
+
+/* --- states */
+
+/* The API has one member for why a request has failed and for what it waits for. */
+static bool is_wait(const char *reason) {
+        return reason && (begins_with(reason, "waits ") || wait_for_is_reason(reason) ||
+                          health_reason_is_differs(reason));
+}
+
+static Verdict judge_health(const UnitState *state, Expectation expectation) {
+        const StateRecord record = { .active = state->active,
+                                     .sub = state->sub,
+                                     .waits = is_wait(state->why) ? state->why : NULL,
+                                     .why = is_wait(state->why) ? NULL : state->why,
+                                     .fell = state->fell };
+        const HealthVerdict health = health_judge(&record, expectation);
+        const char *up = streq_optional(state->sub, "running")     ? "running"
+                         : streq_optional(state->sub, "listening") ? "listening"
+                                                                   : state->active;
+
+        switch (health.health) {
+        case HEALTH_FAILED:
+                return (Verdict){ GROUP_FAILING, "failed", health.why };
+        case HEALTH_RESTARTING:
+                return (Verdict){ GROUP_FAILING, "restarting", health.why };
+        case HEALTH_WAITING:
+                return (Verdict){ GROUP_UNSETTLED, "waiting", health.why };
+        case HEALTH_IDLE:
+                return (Verdict){ GROUP_INACTIVE, "stopped" };
+        case HEALTH_FINISHED:
+                return (Verdict){ GROUP_INACTIVE, "finished" };
+        case HEALTH_ENDED:
+                return (Verdict){ GROUP_UNSETTLED, "ended", health.why };
+        case HEALTH_RECOVERED:
+                return (Verdict){ GROUP_UNSETTLED, up, health.why };
+        case HEALTH_PROVISIONAL:
+        case HEALTH_UP:
+                return (Verdict){ GROUP_ACTIVE, up };
+        case HEALTH_STARTING:
+        case HEALTH_STOPPING:
+                break;
+        }
+        return (Verdict){ GROUP_UNSETTLED,
+                          state->active && *state->active ? state->active : "pending" };
+}
+
+Verdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation) {
+        Verdict verdict = judge_health(state, expectation);
+        char facts[UNIT_FACTS_TEXT_BYTES];
+
+        if (state->is_differing && verdict.health != GROUP_FAILING)
+                return (Verdict){ GROUP_FAILING, "differs", health_why_differs };
+        if (verdict.health == GROUP_FAILING && !state->why &&
+            *unit_facts_describe(&state->facts, facts))
+                verdict.why = lines_format(lines, "it %s", facts);
+        return verdict;
+}
+
+const char *lines_count(Lines *lines, const Page *states, Expectation expectation) {
+        const char *words[WORDS_MAX], *text = "";
+        size_t counts[WORDS_MAX] = { 0 }, n_words = 0;
+
+        for (size_t i = 0; i < states->n_states; i++) {
+                const char *word = judge_health(&states->states[i], expectation).word;
+                size_t k = 0;
+
+                while (k < n_words && !streq(words[k], word))
+                        k++;
+                if (k == WORDS_MAX)
+                        continue;
+                n_words += k == n_words;
+                words[k] = word;
+                counts[k]++;
+        }
+        for (size_t k = 0; k < n_words; k++)
+                text = lines_format(lines, "%s%s%zu %s", text, k > 0 ? ", " : "", counts[k],
+                                    words[k]);
+        return text;
+}
+
+const UnitState *lines_add_worst(Lines *lines, const Page *states, Expectation expectation) {
+        const UnitState *worst = NULL;
+        size_t n_found = 0;
+
+        for (HealthGroup group = GROUP_FAILING; group < GROUP_ACTIVE; group++)
+                for (size_t i = 0; i < states->n_states; i++) {
+                        const UnitState *state = &states->states[i];
+                        const Verdict verdict = lines_judge(lines, state, expectation);
+
+                        if (verdict.health != group || !state->name || !state->machine_id ||
+                            n_found++ >= WHY_ITEMS_MAX)
+                                continue;
+                        worst = worst ?: state;
+                        lines_add(lines, "Trouble", "%s%s%s on %s%s%s%s",
+                                  streq(state->name, lines->evidence->name) ? "" : state->name,
+                                  streq(state->name, lines->evidence->name) ? "" : ": ",
+                                  verdict.word, lines_machine(lines, state->machine_id),
+                                  lines_since(lines, (uint64_t)state->facts.since_s * 1000),
+                                  verdict.why ? ": " : "", verdict.why ?: "");
+                }
+        if (n_found > WHY_ITEMS_MAX)
+                lines_add(lines, "Trouble", "and %zu more", n_found - WHY_ITEMS_MAX);
+        return worst;
+}
+
+/* --- the history */
+
+/* The states after a failure keep its facts until the next run ends. */
+static bool is_same_failure(const Event *a, const Event *b) {
+        if (!streq_optional(a->unit, b->unit) || !streq(a->machine, b->machine))
+                return false;
+        if (a->facts.ended_s > 0 && b->facts.ended_s > 0)
+                return a->facts.ended_s == b->facts.ended_s;
+        return a->generation == b->generation && streq_optional(a->why, b->why) &&
+               streq_optional(a->fell, b->fell);
+}
+
+static void add_failure(Lines *lines, const Event *event) {
+        const bool is_own = streq_optional(event->unit, lines->evidence->name);
+        const char *cause = event->why, *repeats = "";
+        UnitFacts facts = event->facts;
+        char text[UNIT_FACTS_TEXT_BYTES];
+
+        facts.n_restarts = 0;
+        if (!cause && *unit_facts_describe(&facts, text))
+                cause = text;
+        if (event->count > 1)
+                repeats = lines_format(lines, " (%" PRIu32 " times until %s)", event->count,
+                                       lines_time(lines, event->last_ms));
+        lines_add(lines, "Failures", "%s %s%son %s: %s%s",
+                  lines_time(lines, event->count <= 1 && !event->why && facts.ended_s > 0
+                                            ? (uint64_t)facts.ended_s * 1000
+                                            : event->at_ms),
+                  is_own ? "" : event->unit, is_own ? "" : " ", lines_machine(lines, event->machine),
+                  cause ?: event->fell ?: "it has ended", repeats);
+}
+
+const Event *lines_add_failures(Lines *lines) {
+        const HistoryPage *history = &lines->evidence->history;
+        const Event *found[WHY_ITEMS_MAX];
+        size_t n_found = 0;
+
+        for (size_t i = history->n_events; i-- > 0;) {
+                const Event *event = &history->events[i];
+                size_t k = 0;
+
+                if (!event_is_failure(event))
+                        continue;
+                while (k < n_found && !is_same_failure(found[k], event))
+                        k++;
+                /* The earliest report of a failure has its time and its count. */
+                if (k < n_found ? event->count >= found[k]->count : k < WHY_ITEMS_MAX)
+                        found[k] = event;
+                n_found += k == n_found && k < WHY_ITEMS_MAX;
+        }
+        for (size_t k = n_found; k-- > 0;)
+                add_failure(lines, found[k]);
+        return n_found > 0 ? found[0] : NULL;
+}
+
+void lines_add_gaps(Lines *lines) {
+        const Evidence *evidence = lines->evidence;
+        const Event *gap = evidence_last(evidence, HISTORY_KIND(EVENT_GAP), NULL);
+
+        if (*evidence->unread.message)
+                lines_add(lines, "History", "none: %s", evidence->unread.message);
+        if (evidence->history.warning)
+                lines_add(lines, "History", "%s", evidence->history.warning);
+        if (gap)
+                lines_add(lines, "History", "%s", lines_event(lines, gap));
+}

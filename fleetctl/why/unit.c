@@ -1,0 +1,453 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The answer for a unit. The present comes from the cluster, the past from the history; whatever is
+ * unknown is left out. */
+
+#include <errno.h>
+
+#include "fleetctl/why/lines.h"
+#include "lib/model/readiness.h"
+#include "lib/unit/once.h"
+#include "lib/unit/unit-name.h"
+#include "lib/unit/wait-for.h"
+
+#define REQUEST_KINDS (HISTORY_KIND(EVENT_REQUESTED) | HISTORY_KIND(EVENT_DESTROYED))
+
+typedef enum Standing {
+        STANDING_DESTROYED,
+        STANDING_DAMAGED,
+        STANDING_TEMPLATE,
+        STANDING_INACTIVE,
+        STANDING_UNPLACED,
+        STANDING_COPIES, /* a global unit */
+        STANDING_STRANDED,
+        STANDING_PENDING, /* its machine has not reported it */
+        STANDING_REPORTED,
+} Standing;
+
+/* What the lines so far have found out. Borrows from the evidence and the lines. */
+typedef struct Story {
+        Lines lines;
+        const Evidence *evidence;
+        const char *name;
+        Standing standing;
+        Expectation expectation;
+        const char *machine;    /* the ID of its one machine, or NULL */
+        const UnitState *state; /* there; of several, the worst or NULL */
+        Verdict verdict;        /* of STANDING_REPORTED */
+        const Event *failure;   /* the last */
+} Story;
+
+static const UnitState *state_on(const Page *states, const char *machine) {
+        for (size_t i = 0; machine && i < states->n_states; i++)
+                if (streq_optional(states->states[i].machine_id, machine))
+                        return &states->states[i];
+        return NULL;
+}
+
+static Standing standing_of(const Story *story) {
+        const Evidence *evidence = story->evidence;
+        const Unit *unit = &evidence->unit;
+        const Machine *machine = evidence_machine(evidence, story->machine);
+
+        if (unit_name_is_template(story->name) && (unit->name || evidence->instances.n_units > 0))
+                return STANDING_TEMPLATE;
+        if (!unit->name)
+                return STANDING_DESTROYED;
+        if (!unit->options)
+                return STANDING_DAMAGED;
+        if (streq_optional(unit->desired_state, "inactive"))
+                return STANDING_INACTIVE;
+        if (!story->machine)
+                return evidence->is_global && !unit->why ? STANDING_COPIES : STANDING_UNPLACED;
+        if (story->state)
+                return STANDING_REPORTED;
+        return machine && machine->missing_since_s == 0 ? STANDING_PENDING : STANDING_STRANDED;
+}
+
+static Expectation expectation_of(const Evidence *evidence) {
+        const Unit *unit = &evidence->unit;
+
+        if (!unit_name_is_template(evidence->name) &&
+            !streq_optional(unit->desired_state, "launched"))
+                return EXPECT_NOTHING;
+        return unit->options && unit_runs_once(unit->options) ? EXPECT_FINISH : EXPECT_START;
+}
+
+static uint64_t last_ms(const Story *story, uint32_t kinds) {
+        const Event *event = evidence_last(story->evidence, kinds, story->name);
+
+        return event ? event->at_ms : 0;
+}
+
+/* --- the present */
+
+static void add_reported(Story *story) {
+        const UnitState *state = story->state;
+        Lines *lines = &story->lines;
+        Verdict *verdict = &story->verdict;
+
+        *verdict = lines_judge(lines, state, story->expectation);
+        if (verdict->health == GROUP_INACTIVE && story->evidence->activator)
+                verdict->word = "idle";
+        lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
+                  lines_machine(lines, story->machine),
+                  lines_since(lines, (uint64_t)state->facts.since_s * 1000));
+        if (verdict->why && !streq(verdict->word, "waiting"))
+                lines_add(lines, "Cause", "%s", verdict->why);
+        if (state->is_stale)
+                lines_add(lines, "Cause",
+                          "systemd there does not answer, so this is the last known state");
+}
+
+static void add_several(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const bool is_template = story->standing == STANDING_TEMPLATE;
+        const size_t n = is_template ? evidence->instances.n_units : evidence->states.n_states;
+        Lines *lines = &story->lines;
+        size_t n_unplaced = 0;
+
+        lines_add(lines, NULL, "%s: %s %s%zu %s%s%s%s", story->name,
+                  is_template ? "template with" : "global, on",
+                  evidence->has_more ? "more than " : "", n, is_template ? "instance" : "machine",
+                  n == 1 ? "" : "s",
+                  evidence->states.n_states == 0 ? ""
+                  : evidence->has_more           ? "; of the first ones, "
+                                                 : ": ",
+                  lines_count(lines, &evidence->states, story->expectation));
+        story->state = lines_add_worst(lines, &evidence->states, story->expectation);
+        for (size_t i = 0; i < evidence->instances.n_units; i++) {
+                const Unit *unit = &evidence->instances.units[i];
+
+                if (!unit->machine_id && unit->why && n_unplaced++ < WHY_ITEMS_MAX)
+                        lines_add(lines, "Unplaced", "%s: %s", unit->name, unit->why);
+        }
+        if (n_unplaced > WHY_ITEMS_MAX)
+                lines_add(lines, "Unplaced", "and %zu more", n_unplaced - WHY_ITEMS_MAX);
+}
+
+static void add_present(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const Machine *machine = evidence_machine(evidence, story->machine);
+        Lines *lines = &story->lines;
+        const char *where = story->machine ? lines_machine(lines, story->machine) : "";
+
+        switch (story->standing) {
+        case STANDING_DESTROYED:
+        case STANDING_INACTIVE:
+                lines_add(lines, NULL, "%s: %s%s", story->name,
+                          evidence->unit.name ? "inactive" : "destroyed",
+                          lines_since(lines, last_ms(story, REQUEST_KINDS)));
+                for (size_t i = 0; i < evidence->states.n_states && i < WHY_ITEMS_MAX; i++)
+                        lines_add(lines, "Waits", "for %s to stop it",
+                                  lines_machine(lines, evidence->states.states[i].machine_id));
+                break;
+        case STANDING_DAMAGED:
+                lines_add(lines, NULL, "%s: its record in the store is damaged", story->name);
+                break;
+        case STANDING_TEMPLATE:
+        case STANDING_COPIES:
+                add_several(story);
+                break;
+        case STANDING_UNPLACED:
+                lines_add(lines, NULL, "%s: on no machine%s", story->name,
+                          lines_since(lines, last_ms(story, HISTORY_KIND(EVENT_UNPLACED))));
+                lines_add(lines, "Cause", "%s",
+                          evidence->unit.why ?: "the leader has not placed it yet");
+                break;
+        case STANDING_STRANDED:
+                lines_add(lines, NULL, "%s: stranded on %s, which is missing%s", story->name, where,
+                          lines_since(lines, machine ? machine->missing_since_s * 1000 : 0));
+                if (evidence->unit.why)
+                        lines_add(lines, "Cause", "%s", evidence->unit.why);
+                break;
+        case STANDING_PENDING:
+                lines_add(lines, NULL, "%s: %s %s%s", story->name,
+                          evidence->only ? "not on" : "pending on", where,
+                          lines_since(lines, last_ms(story, HISTORY_KIND(EVENT_PLACED))));
+                lines_add(lines, "Cause", "%s",
+                          evidence->unit.why
+                                  ?: evidence->only
+                                     ? "that machine does not fit, or has not reported it yet"
+                                     : "its machine has not reported it yet");
+                break;
+        case STANDING_REPORTED:
+                add_reported(story);
+                break;
+        }
+}
+
+static void add_waits(Story *story) {
+        const char *why = story->standing == STANDING_REPORTED ? story->state->why : NULL;
+        const char *activator = story->evidence->activator;
+
+        if (why && (streq(story->verdict.word, "waiting") || why != story->verdict.why) &&
+            !story->state->is_differing)
+                lines_add(&story->lines, "Waits", "%s",
+                          begins_with(why, "waits ") ? why + strlen("waits ") : why);
+        else if (activator && story->standing == STANDING_REPORTED &&
+                 streq(story->verdict.word, "idle"))
+                lines_add(&story->lines, "Waits", "for %s to start it", activator);
+}
+
+/* "succeeded after 3 s"; empty if no run has ended. */
+static const char *describe_run(Lines *lines, const UnitFacts *facts) {
+        char cause[UNIT_FACTS_TEXT_BYTES], span[SPAN_TEXT_BYTES];
+
+        if (facts->result == UNIT_RESULT_NONE)
+                return "";
+        return lines_format(lines, "%s%s%s",
+                            unit_result_is_failure(facts->result)
+                                    ? unit_facts_describe(facts, cause)
+                                    : "succeeded",
+                            facts->run_ms > 0 ? " after " : "",
+                            facts->run_ms > 0 ? span_format(facts->run_ms, span) : "");
+}
+
+/* Of a job, and of a timer or socket and what it starts. */
+static void add_runs(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const UnitState *other = state_on(&evidence->activated_states, story->machine);
+        const UnitFacts *facts = story->standing == STANDING_REPORTED ? &story->state->facts : NULL;
+        Lines *lines = &story->lines;
+        char span[SPAN_TEXT_BYTES];
+
+        if (!facts)
+                return;
+        if (evidence->activated)
+                lines_add(lines, "Starts", "%s%s", evidence->activated,
+                          !other ? ""
+                          : streq_optional(other->active, "inactive")
+                                  ? ", which is idle"
+                                  : lines_format(lines, ", which is %s",
+                                                 lines_judge(lines, other, EXPECT_FINISH).word));
+        if (other && facts->last_run_s > other->facts.ended_s)
+                lines_add(lines, "Last run", "%s",
+                          lines_time(lines, (uint64_t)facts->last_run_s * 1000));
+        else if (other && other->facts.ended_s > 0)
+                lines_add(lines, "Last run", "%s %s",
+                          lines_time(lines, (uint64_t)other->facts.ended_s * 1000),
+                          describe_run(lines, &other->facts));
+        else if (facts->ended_s > 0 && unit_runs_once(evidence->unit.options))
+                lines_add(lines, "Last run", "%s %s",
+                          lines_time(lines, (uint64_t)facts->ended_s * 1000),
+                          describe_run(lines, facts));
+        if ((uint64_t)facts->next_run_s * 1000 > evidence->now_ms)
+                lines_add(lines, "Next run", "%s (in %s)",
+                          lines_time(lines, (uint64_t)facts->next_run_s * 1000),
+                          span_format((uint64_t)facts->next_run_s * 1000 - evidence->now_ms, span));
+}
+
+/* --- the past */
+
+/* An update that was reverted needs its request, its verdict and the revert to be understood. */
+static void add_requests(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const UnitVersions *versions = &evidence->versions;
+        const Event *found[WHY_ITEMS_MAX];
+        Lines *lines = &story->lines;
+        size_t n = 0;
+
+        for (size_t i = evidence->history.n_events; n < WHY_ITEMS_MAX && i-- > 0;) {
+                const Event *event = &evidence->history.events[i];
+
+                if (((HISTORY_KIND(event->kind) & REQUEST_KINDS) ||
+                     (event->kind == EVENT_VERDICT && event->has_failed)) &&
+                    (streq_optional(event->unit, story->name) ||
+                     story->standing == STANDING_TEMPLATE))
+                        found[n++] = event;
+        }
+        if (n == 0 && versions->asked_by && versions->asked_for)
+                lines_add(lines, "Requests", "to be %s, by %s", versions->asked_for,
+                          versions->asked_by);
+        while (n-- > 0)
+                lines_add(lines, "Requests", "%s%s", lines_event(lines, found[n]),
+                          streq_optional(found[n]->unit, story->name)
+                                  ? ""
+                                  : lines_format(lines, " (%s)", found[n]->unit ?: ""));
+}
+
+static void add_content(Story *story) {
+        const UnitVersions *versions = &story->evidence->versions;
+        const UnitVersion *version = versions->versions;
+        Lines *lines = &story->lines;
+
+        if (versions->n_versions == 0)
+                return;
+        lines_add(lines, "Content", "%.*s%s%s%s%s%s%s%s%s", UNIT_HASH_SHORT, version->hash,
+                  version->at_s > 0 ? " of " : "",
+                  version->at_s > 0 ? lines_time(lines, version->at_s * 1000) : "",
+                  version->by ? " by " : "", version->by ?: "",
+                  versions->set ? ", in the set " : "", versions->set ?: "",
+                  version->has_failed ? "; the update to it has failed" : "",
+                  story->evidence->unit.former ? "; some machines have the former one" : "");
+}
+
+static const char *machine_trouble(Lines *lines, const Machine *machine) {
+        if (!machine)
+                return "";
+        if (machine->unhealthy)
+                return lines_format(lines, ", is unhealthy: %s", machine->unhealthy);
+        return machine->is_leaving ? ", is leaving" : machine->is_drained ? ", is drained" : "";
+}
+
+static void add_placement(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const Event *placed = evidence_last(evidence, HISTORY_KIND(EVENT_PLACED), story->name);
+        Lines *lines = &story->lines;
+
+        if (story->machine)
+                lines_add(lines, "Machine", "%s%s", lines_machine_and_id(lines, story->machine),
+                          machine_trouble(lines, evidence_machine(evidence, story->machine)));
+        if (evidence->is_global && story->standing != STANDING_INACTIVE)
+                lines_add(lines, "Machine", "a global unit is on every machine that fits");
+        else if (placed && (!story->machine || streq_optional(placed->machine, story->machine)))
+                lines_add(lines, story->machine ? "Machine" : "Before", "%s",
+                          lines_event(lines, placed));
+        if (evidence->is_exclusive && story->standing != STANDING_INACTIVE &&
+            story->verdict.health != GROUP_ACTIVE)
+                lines_add(lines, "Exclusive",
+                          "it starts only when no other machine can still run it");
+}
+
+/* --- what to try */
+
+static const char *advice_on(const UnitFacts *facts) {
+        switch (facts->result) {
+        case UNIT_RESULT_OOM_KILL:
+                return "raise its MemoryMax=, or reserve memory with Memory= in [X-Fleet]";
+        case UNIT_RESULT_WATCHDOG:
+                return "find out where it hangs, or raise WatchdogSec=";
+        case UNIT_RESULT_TIMEOUT:
+                return "find out where it hangs, or raise TimeoutStartSec=";
+        case UNIT_RESULT_HEALTH_CHECK:
+                return "run its HealthCheck= by hand on that machine";
+        default:
+                return facts->exit_status == 203 /* EXIT_EXEC of systemd.exec(5) */
+                               ? "check that the program exists on that machine, and may be run"
+                               : NULL;
+        }
+}
+
+static void advise_waiting(Story *story) {
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        const char *why = story->state->why;
+
+        if (wait_for_read(story->evidence->unit.options, story->name, &awaited) < 0)
+                story->lines.error = -ENOMEM;
+        for (size_t i = 0; why && i < awaited.n_items; i++)
+                if (strstr(why, lines_format(&story->lines, " %s", awaited.items[i])))
+                        lines_add(&story->lines, "Try", "fleetctl why %s", awaited.items[i]);
+        if (!wait_for_is_reason(why))
+                lines_add(&story->lines, "Try", "fleetctl doctor, if it goes on waiting");
+}
+
+static void advise_reported(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const UnitState *other = state_on(&evidence->activated_states, story->machine);
+        const char *advice = advice_on(&story->state->facts), *word = story->verdict.word;
+        Lines *lines = &story->lines;
+
+        if (other && unit_result_is_failure(other->facts.result))
+                lines_add(lines, "Try", "fleetctl why %s", evidence->activated);
+        if (streq(word, "waiting"))
+                advise_waiting(story);
+        else if (streq(word, "stopped"))
+                lines_add(lines, "Try", "fleetctl start %s", story->name);
+        else if (story->state->is_differing || story->state->is_stale)
+                lines_add(lines, "Try", "fleetctl doctor");
+        else if (story->verdict.why) {
+                if (advice)
+                        lines_add(lines, "Try", "%s", advice);
+                lines_add(lines, "Try", "fleetctl journal -n 100 %s%s",
+                          evidence->only ? lines_format(lines, "--machine=%.8s ", evidence->only)
+                                         : "",
+                          story->name);
+                if (evidence->versions.n_versions > 1 && !evidence->versions.versions[1].has_failed)
+                        lines_add(lines, "Try",
+                                  "fleetctl rollback %s, if the last change is the cause",
+                                  story->name);
+                if (streq(word, "failed") || streq(word, "ended"))
+                        lines_add(lines, "Try", "fleetctl restart %s", story->name);
+        }
+}
+
+static void add_advice(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const Machine *machine = evidence_machine(evidence, story->machine);
+        Lines *lines = &story->lines;
+
+        if (story->standing == STANDING_REPORTED)
+                advise_reported(story);
+        else if (story->standing == STANDING_INACTIVE)
+                lines_add(lines, "Try", "fleetctl start %s", story->name);
+        else if (story->standing == STANDING_DAMAGED)
+                lines_add(lines, "Try", "fleetctl start --replace %s, with its file", story->name);
+        else if (story->standing == STANDING_UNPLACED && evidence->unit.why)
+                lines_add(lines, "Try", "compare fleetctl cat %s with fleetctl list-machines",
+                          story->name);
+        else if (story->standing == STANDING_UNPLACED || story->standing == STANDING_PENDING)
+                lines_add(lines, "Try", "fleetctl doctor, if it stays so");
+        else if (story->standing == STANDING_TEMPLATE && story->state)
+                lines_add(lines, "Try", "fleetctl why %s", story->state->name);
+        else if (story->standing == STANDING_COPIES && story->state)
+                lines_add(lines, "Try", "fleetctl why --machine=%.8s %s", story->state->machine_id,
+                          story->name);
+
+        if (story->standing == STANDING_STRANDED || (machine && machine->unhealthy))
+                lines_add(lines, "Try", "fleetctl why --machine=%.8s", story->machine);
+        if (story->standing == STANDING_DESTROYED ||
+            (story->failure && !streq_optional(story->failure->machine, story->machine) &&
+             story->standing != STANDING_COPIES && story->standing != STANDING_TEMPLATE))
+                lines_add(lines, "Try", "fleetctl journal --previous %s",
+                          story->failure && !evidence->activated ? story->failure->unit
+                                                                 : story->name);
+}
+
+/* --- all of it */
+
+/* A timer logs nothing of interest itself. A missing machine would only be waited for. */
+static void choose_journal(Story *story) {
+        const Evidence *evidence = story->evidence;
+        const Event *last = evidence_last(
+                evidence, HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED), story->name);
+        const char *unit = story->name, *id = NULL;
+        const Machine *machine;
+        Why *why = story->lines.why;
+
+        if (story->state) {
+                id = story->state->machine_id;
+                unit = state_on(&evidence->activated_states, id) ? evidence->activated
+                                                                 : story->state->name;
+        } else if (last && story->standing != STANDING_COPIES)
+                id = last->machine;
+        machine = evidence_machine(evidence, id);
+        if (!machine || machine->missing_since_s > 0)
+                return;
+        why->journal_unit = strdup(unit);
+        why->journal_machine = strdup(machine->id);
+        if (!why->journal_unit || !why->journal_machine)
+                story->lines.error = -ENOMEM;
+}
+
+int why_describe_unit(const Evidence *evidence, Why *ret_why) {
+        Story story = { .lines = { evidence, ret_why },
+                        .evidence = evidence,
+                        .name = evidence->name,
+                        .expectation = expectation_of(evidence),
+                        .machine = evidence->only ?: evidence->unit.machine_id };
+
+        story.state = state_on(&evidence->states, story.machine);
+        story.standing = standing_of(&story);
+        add_present(&story);
+        add_waits(&story);
+        add_runs(&story);
+        add_requests(&story);
+        add_content(&story);
+        add_placement(&story);
+        story.failure = lines_add_failures(&story.lines);
+        lines_add_gaps(&story.lines);
+        add_advice(&story);
+        choose_journal(&story);
+        return lines_end(&story.lines);
+}

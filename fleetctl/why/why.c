@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Reads the evidence. The number of requests, and the size of each reply, do not grow with the cluster;
+ * only a host name takes the list of machines to resolve. What merely adds to the answer may fail. */
+
+#include "fleetctl/why/why.h"
+
+#include <errno.h>
+
+#include "fleetctl/client/history.h"
+#include "fleetctl/client/machines.h"
+#include "fleetctl/client/operations.h"
+#include "fleetctl/client/part.h"
+#include "fleetctl/print/label.h"
+#include "fleetctl/why/evidence.h"
+#include "lib/base/array.h"
+#include "lib/base/env.h"
+#include "lib/base/text.h"
+#include "lib/unit/activation.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/unit-name.h"
+
+enum {
+        STATES_MAX = 200, /* the latest events of states that are searched for failures */
+        OTHERS_MAX = 20,  /* the latest other events */
+        MACHINES_MAX = 8, /* that are read by their IDs */
+        MACHINE_ID_DIGITS = 32,
+};
+
+void why_done(Why *why) {
+        strlist_done(&why->lines);
+        free(why->journal_unit);
+        free(why->journal_machine);
+        *why = (Why){ 0 };
+}
+
+/* --- the history */
+
+static int compare_events(const void *left, const void *right) {
+        const Event *a = left, *b = right;
+
+        if (a->at_ms != b->at_ms)
+                return a->at_ms < b->at_ms ? -1 : 1;
+        return (a->revision > b->revision) - (a->revision < b->revision);
+}
+
+/* Adds to the events that were read before. A failure becomes a line of the answer. */
+static int read_history(Client *client, const HistoryQuery *query, Evidence *evidence) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        HistoryPage *all = &evidence->history;
+
+        if (*evidence->unread.message ||
+            client_history(client, query, &page, &evidence->unread) < 0)
+                return 0;
+        if (!all->warning)
+                all->warning = TAKE(page.warning);
+        if (page.n_events == 0)
+                return 0;
+        if (ARRAY_RESERVE(all->events, all->n_events + page.n_events) < 0)
+                return -ENOMEM;
+        memcpy(all->events + all->n_events, page.events, page.n_events * sizeof(Event));
+        all->n_events += page.n_events;
+        page.n_events = 0;
+        qsort(all->events, all->n_events, sizeof(Event), compare_events);
+        return 0;
+}
+
+/* Two queries, lest the many states push out the last request. */
+static int read_unit_history(Client *client, Evidence *evidence) {
+        _cleanup_(strlist_done) StrList units = { 0 };
+        const char *name = evidence->name, *at = strchr(name, '@');
+        HistoryQuery query = { .units = &units,
+                               .kinds = HISTORY_KIND(EVENT_REQUESTED) |
+                                        HISTORY_KIND(EVENT_DESTROYED) |
+                                        HISTORY_KIND(EVENT_VERDICT) | HISTORY_KIND(EVENT_PLACED) |
+                                        HISTORY_KIND(EVENT_UNPLACED),
+                               .limit = OTHERS_MAX };
+        int r = unit_name_is_template(name)
+                        ? strlist_addf(&units, "%.*s@*%s", (int)(at - name), name, at + 1)
+                        : strlist_add(&units, name);
+
+        if (r == 0)
+                r = read_history(client, &query, evidence);
+        if (r == 0 && evidence->activated)
+                r = strlist_add(&units, evidence->activated);
+        query.machines = evidence->only ? &(StrList){ &evidence->only, 1 } : NULL;
+        query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED);
+        query.limit = STATES_MAX;
+        return r < 0 ? r : read_history(client, &query, evidence);
+}
+
+/* --- a unit */
+
+/* A service that is only loaded may be waiting for a unit with the same name. */
+static int read_activator(Client *client, Evidence *evidence) {
+        static const char *const suffixes[] = { "timer", "socket", "path" };
+        _cleanup_(strlist_done) StrList names = { 0 };
+        Unit units[ELEMENTSOF(suffixes)] = { 0 };
+        QuadletName room;
+        const char *service = quadlet_service(evidence->name, &room), *dot = strrchr(service, '.');
+        int r = 0;
+
+        if (!dot || !streq(dot, ".service"))
+                return 0;
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(suffixes); i++)
+                r = strlist_addf(&names, "%.*s.%s", (int)(dot - service), service, suffixes[i]);
+        if (r == 0)
+                (void)client_get_units(client, &names, units, &(Diag){ 0 });
+        for (size_t i = 0; i < ELEMENTSOF(units); i++) {
+                if (r == 0 && !evidence->activator &&
+                    streq_optional(units[i].desired_state, "launched"))
+                        evidence->activator = (char *)TAKE(units[i].name);
+                unit_done(&units[i]);
+        }
+        return r;
+}
+
+static int read_file(Client *client, const char *machine, Evidence *evidence) {
+        _cleanup_(requirements_freep) Requirements *requirements = NULL;
+        const Unit *unit = &evidence->unit;
+        int r = requirements_new(&requirements, unit->options, evidence->name);
+
+        if (r < 0)
+                return r;
+        evidence->is_global = requirements->global;
+        evidence->is_exclusive = requirements->exclusive;
+        (void)client_get_versions(client, evidence->name, &evidence->versions, &(Diag){ 0 });
+        if (unit_name_is_template(evidence->name))
+                return 0;
+        if (machine && evidence->is_global) {
+                evidence->only = strdup(machine);
+                if (!evidence->only)
+                        return -ENOMEM;
+        }
+        r = unit_activates(unit->options, evidence->name, &evidence->activated);
+        return r == 0 && streq_optional(unit->desired_state, "loaded")
+                       ? read_activator(client, evidence)
+                       : r;
+}
+
+static int read_states(Client *client, Evidence *evidence, Diag *diag) {
+        const char *machine = evidence->only ?: evidence->unit.machine_id;
+        int r;
+
+        if (machine)
+                r = client_get_state_on(client, evidence->name, machine, &evidence->states, diag);
+        else
+                r = client_get_first_states(client, evidence->name, &evidence->states, diag);
+        if (r == 0 && unit_name_is_template(evidence->name))
+                r = client_get_first_instances(client, evidence->name, &evidence->instances, diag);
+        evidence->has_more = evidence->states.next_page_token ||
+                             evidence->instances.next_page_token;
+        if (r == 0 && machine && evidence->activated && !unit_name_is_template(evidence->activated))
+                r = client_get_state_on(client, evidence->activated, machine,
+                                        &evidence->activated_states, diag);
+        return r;
+}
+
+static int want_machine(StrList *ids, const char *id) {
+        return id && ids->n_items < MACHINES_MAX ? strlist_add_once(ids, id) : 0;
+}
+
+/* Those that the answer is likely to name, or to read a journal on. */
+static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
+        const Event *last = evidence_last(
+                evidence, HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED), evidence->name);
+        const char *own = evidence->only ?: evidence->unit.machine_id;
+        _cleanup_(strlist_done) StrList ids = { 0 };
+        int r = want_machine(&ids, own) ?: want_machine(&ids, last ? last->machine : NULL);
+
+        for (size_t i = 0; r == 0 && i < evidence->states.n_states; i++) {
+                const UnitState *state = &evidence->states.states[i];
+
+                if (state->why || state->fell || !streq_optional(state->active, "active"))
+                        r = want_machine(&ids, state->machine_id);
+        }
+        if (r == 0 && ids.n_items > 0)
+                r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ .machines = &ids },
+                                &evidence->machines, diag);
+        return r == 0 && own && !evidence_machine(evidence, own)
+                       ? machines_add_missing(client, &evidence->machines, diag)
+                       : r;
+}
+
+int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why, Diag *diag) {
+        _cleanup_(evidence_done)
+                Evidence evidence = { .now_ms = env_wall_us(env_system()) / US_PER_MS,
+                                      .name = strdup(name) };
+        Client *client = cli->client;
+        int r = evidence.name ? unit_name_check(name, diag) : -ENOMEM;
+
+        if (r == 0)
+                r = client_get_unit(client, name, &evidence.unit, diag);
+        if (r == -ENODATA)
+                r = 0;
+        if (r == 0 && evidence.unit.options)
+                r = read_file(client, machine, &evidence);
+        if (r == 0)
+                r = read_states(client, &evidence, diag);
+        if (r == 0)
+                r = read_unit_history(client, &evidence);
+        if (r < 0)
+                return r;
+        if (!evidence.unit.name && evidence.states.n_states + evidence.instances.n_units == 0 &&
+            !evidence_last(&evidence, ~HISTORY_KIND(EVENT_GAP), NULL))
+                return diag_set(diag, -ENOENT, "neither the cluster nor its history has a unit %s",
+                                name);
+        return read_machines(client, &evidence, diag) ?: why_describe_unit(&evidence, ret_why);
+}
+
+/* --- a machine */
+
+static int find_listed(Client *client, const char *word, Evidence *evidence, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const size_t n_id_bytes = machine_word_id_bytes(word);
+        const Machine *found = NULL;
+        int r = n_id_bytes == LABEL_ID_SHORT || n_id_bytes == MACHINE_ID_DIGITS
+                        ? strlist_add_bytes(&prefixes, word, n_id_bytes)
+                        : 0;
+
+        if (r == 0)
+                r = client_list(client, LIST_MACHINES_AND_FACTS,
+                                (ListScope){ .machines = &prefixes }, &evidence->machines, diag);
+        if (r == 0)
+                r = machines_add_missing(client, &evidence->machines, diag);
+        if (r == 0)
+                r = machines_resolve(&evidence->machines, word, &prefixes, NULL);
+        for (size_t i = 0; r == 0 && i < evidence->machines.n_machines; i++) {
+                const Machine *machine = &evidence->machines.machines[i];
+
+                if (!machines_include(&prefixes, machine->id))
+                        continue;
+                if (found)
+                        return diag_set(diag, -ENOTUNIQ,
+                                        "%s means several machines, such as %.8s and %.8s; name "
+                                        "one by its ID",
+                                        word, found->id, machine->id);
+                found = machine;
+        }
+        if (found)
+                return text_copy(found->id, (const char **)&evidence->name);
+        return r == -ENXIO ? 0 : r;
+}
+
+static void find_in_history(Client *client, const char *word, Evidence *evidence) {
+        const HistoryQuery query = { .machines = &(StrList){ &(char *){ (char *)word }, 1 },
+                                     .kinds = WHY_MACHINE_KINDS,
+                                     .limit = OTHERS_MAX };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+
+        if (client_history(client, &query, &page, &(Diag){ 0 }) < 0)
+                return;
+        for (size_t i = page.n_events; !evidence->name && i-- > 0;)
+                evidence->name = (char *)TAKE(page.events[i].machine);
+}
+
+/* The 2.0.0 preview lists the states of all machines. */
+static void keep_states_on(Page *page, const char *id) {
+        size_t n_kept = 0;
+
+        for (size_t i = 0; i < page->n_states; i++)
+                if (streq_optional(page->states[i].machine_id, id))
+                        page->states[n_kept++] = page->states[i];
+                else
+                        unit_state_done(&page->states[i]);
+        page->n_states = n_kept;
+}
+
+static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
+        const Machine *machine = evidence_machine(evidence, evidence->name);
+        const StrList ids = { &evidence->name, 1 };
+        HistoryQuery query = { .machines = &ids, .kinds = WHY_MACHINE_KINDS, .limit = OTHERS_MAX };
+        int r = read_history(client, &query, evidence);
+
+        query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_PLACED);
+        query.limit = STATES_MAX;
+        if (r == 0)
+                r = read_history(client, &query, evidence);
+        if (r < 0 || !machine || machine->missing_since_s > 0)
+                return r;
+        if (machine->is_drained)
+                (void)operations_progress(&(OperationsClient){ client, 1 },
+                                          &(OperationSpec){ OPERATION_DRAIN, machine->id },
+                                          &evidence->drain, &(Diag){ 0 });
+        client_want_facts(client);
+        r = client_list(client, LIST_STATES, (ListScope){ .machines = &ids }, &evidence->states,
+                        diag);
+        keep_states_on(&evidence->states, machine->id);
+        return r;
+}
+
+int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {
+        _cleanup_(evidence_done)
+                Evidence evidence = { .now_ms = env_wall_us(env_system()) / US_PER_MS };
+        int r = find_listed(cli->client, word, &evidence, diag);
+
+        if (r == 0 && !evidence.name)
+                find_in_history(cli->client, word, &evidence);
+        if (r < 0)
+                return r;
+        if (!evidence.name)
+                return diag_set(diag, -ENOENT,
+                                "neither the cluster nor its history has a machine %.100s", word);
+        return read_machine(cli->client, &evidence, diag)
+                       ?: why_describe_machine(&evidence, ret_why);
+}

@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A stay begins with the unit's placement or, for a global unit, with its first state. It ends when the
+ * machine no longer reports the unit. A placement elsewhere ends it, too, unless reports follow: the
+ * old copy runs until the new one does. */
+
+#include "lib/model/stays.h"
+
+#include <errno.h>
+
+#include "lib/base/array.h"
+
+typedef enum NoteKind {
+        NOTE_NONE,
+        NOTE_GAP,
+        NOTE_PLACED,
+        NOTE_REPORTED,
+        NOTE_STOPPING, /* reported, and it must have been here before */
+        NOTE_REMOVED,
+        NOTE_MOVED,     /* from here */
+        NOTE_ELSEWHERE, /* placed on another machine, or on none */
+        NOTE_DESTROYED,
+} NoteKind;
+
+typedef struct StayNote {
+        uint64_t at_ms, revision;
+        uint64_t from_ms, to_ms; /* the time that it vouches for */
+        NoteKind kind;
+} StayNote;
+
+typedef enum Presence {
+        PRESENCE_NONE,
+        PRESENCE_HERE,
+        PRESENCE_LEAVING, /* its last stay has ended, unless the machine still reports it */
+} Presence;
+
+void stays_done(Stays *stays) {
+        free(stays->notes);
+        free(stays->items);
+        *stays = (Stays){ 0 };
+}
+
+static NoteKind kind_of(const Event *event, const char *machine) {
+        const bool is_here = streq_optional(event->machine, machine);
+
+        switch (event->kind) {
+        case EVENT_GAP:
+                return NOTE_GAP;
+        case EVENT_PLACED:
+                if (is_here)
+                        return NOTE_PLACED;
+                return streq_optional(event->from, machine) ? NOTE_MOVED : NOTE_ELSEWHERE;
+        case EVENT_UNPLACED:
+                return NOTE_ELSEWHERE;
+        case EVENT_DESTROYED:
+                return NOTE_DESTROYED;
+        case EVENT_STATE:
+                if (!is_here)
+                        return NOTE_NONE;
+                return streq_optional(event->active, "deactivating") ? NOTE_STOPPING
+                                                                     : NOTE_REPORTED;
+        case EVENT_REMOVED:
+                return is_here ? NOTE_REMOVED : NOTE_NONE;
+        default:
+                return NOTE_NONE;
+        }
+}
+
+static uint64_t minus(uint64_t a, uint64_t b) {
+        return a > b ? a - b : 0;
+}
+
+/* A state is reported after what it describes: much later, if the machine was cut off. */
+static uint64_t begin_of(const Event *event) {
+        const UnitFacts *facts = &event->facts;
+        const uint64_t times[] = { (uint64_t)facts->since_s * 1000,
+                                   minus((uint64_t)facts->ended_s * 1000, facts->run_ms) };
+        uint64_t begin_ms = event->at_ms;
+
+        for (size_t i = 0; i < ELEMENTSOF(times); i++)
+                if (times[i] > 0 && times[i] < begin_ms)
+                        begin_ms = times[i];
+        return begin_ms;
+}
+
+int stays_note(Stays *stays, const Event *event, const char *machine) {
+        const NoteKind kind = kind_of(event, machine);
+        StayNote *note;
+
+        if (kind == NOTE_NONE)
+                return 0;
+        note = ARRAY_APPEND(stays->notes, stays->n_notes);
+        if (!note)
+                return -ENOMEM;
+        *note = (StayNote){ .at_ms = event->at_ms,
+                            .revision = event->revision,
+                            .from_ms = begin_of(event),
+                            .to_ms = event->last_ms > event->at_ms ? event->last_ms : event->at_ms,
+                            .kind = kind };
+        return 0;
+}
+
+static int compare_notes(const void *left, const void *right) {
+        const StayNote *a = left, *b = right;
+
+        if (a->at_ms != b->at_ms)
+                return a->at_ms < b->at_ms ? -1 : 1;
+        return (a->revision > b->revision) - (a->revision < b->revision);
+}
+
+/* Does the first note of this machine show a unit whose arrival the history lacks? A unit that is placed
+ * later is not global, so it would have been placed before its first state, too. */
+static bool was_here_before(const Stays *stays, const StayNote *first) {
+        if (first->kind != NOTE_REPORTED)
+                return first->kind != NOTE_PLACED;
+        for (const StayNote *note = stays->notes; note < stays->notes + stays->n_notes; note++)
+                if (note->kind == NOTE_ELSEWHERE || note->kind == NOTE_MOVED)
+                        return note > first;
+        return false;
+}
+
+static int begin_stay(Stays *stays, const StayNote *note, uint64_t first_ms) {
+        const uint64_t free_ms = stays->n_items > 0 ? stays->items[stays->n_items - 1].to_ms + 1
+                                                    : 1;
+        uint64_t from_ms = minus(note->from_ms, STAY_MARGIN_MS);
+        Stay *stay;
+
+        if (stays->n_items == 0 && first_ms > 0 && first_ms < from_ms &&
+            was_here_before(stays, note))
+                from_ms = first_ms;
+        if (from_ms < free_ms)
+                from_ms = free_ms;
+        stay = ARRAY_APPEND(stays->items, stays->n_items);
+        if (!stay)
+                return -ENOMEM;
+        *stay = (Stay){ .from_ms = from_ms, .to_ms = from_ms };
+        return 0;
+}
+
+static bool begins_stay(const Stays *stays, NoteKind kind, Presence presence) {
+        if (kind == NOTE_PLACED)
+                return presence != PRESENCE_HERE;
+        if (kind == NOTE_REPORTED || kind == NOTE_STOPPING)
+                return presence == PRESENCE_NONE;
+        return (kind == NOTE_REMOVED || kind == NOTE_MOVED) && stays->n_items == 0;
+}
+
+static bool is_departure(NoteKind kind) {
+        return kind == NOTE_MOVED || kind == NOTE_ELSEWHERE || kind == NOTE_DESTROYED;
+}
+
+int stays_find(Stays *stays, uint64_t first_ms) {
+        Presence presence = PRESENCE_NONE;
+
+        if (stays->n_notes > 1)
+                qsort(stays->notes, stays->n_notes, sizeof(StayNote), compare_notes);
+        for (size_t i = 0; i < stays->n_notes; i++) {
+                const StayNote *note = &stays->notes[i];
+                Stay *stay;
+
+                if (note->kind == NOTE_GAP) {
+                        first_ms = note->to_ms;
+                        continue;
+                }
+                if (begins_stay(stays, note->kind, presence)) {
+                        if (begin_stay(stays, note, first_ms) < 0)
+                                return -ENOMEM;
+                        presence = PRESENCE_HERE;
+                }
+                if (presence == PRESENCE_NONE ||
+                    (presence == PRESENCE_LEAVING && is_departure(note->kind)))
+                        continue;
+
+                if (note->kind == NOTE_REMOVED)
+                        presence = PRESENCE_NONE;
+                else if (is_departure(note->kind))
+                        presence = PRESENCE_LEAVING;
+                stay = &stays->items[stays->n_items - 1];
+                stay->is_open = presence == PRESENCE_HERE;
+                if (stay->to_ms < note->to_ms + STAY_MARGIN_MS)
+                        stay->to_ms = note->to_ms + STAY_MARGIN_MS;
+        }
+        return 0;
+}
