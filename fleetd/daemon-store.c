@@ -29,7 +29,7 @@ static bool has_records(const State *state) {
 
         if (access(state->store_path, F_OK) < 0 && errno == ENOENT)
                 return false;
-        if (builtin_has_lasting(&options, &has, &diag) < 0)
+        if (builtin_has_lasting(&options, "/" HISTORY_WORD, &has, &diag) < 0)
                 log_line(LOG_WARNING, "Cannot read the built-in store: %s", diag.message);
         return has;
 }

@@ -205,7 +205,8 @@ static void doctor_read(DoctorCall *doctor) {
                 .key = { .kind = kind },
                 .after = doctor->after,
                 .revision = doctor->revision,
-                .limit = kind == RECORD_FILE || kind == RECORD_BLOB || kind == RECORD_SECRET
+                .limit = kind == RECORD_FILE || kind == RECORD_BLOB || kind == RECORD_SECRET ||
+                                         kind == RECORD_BATCH
                                  ? CONTENTS_PAGE_KEYS
                                  : STORE_PAGE_KEYS,
         };

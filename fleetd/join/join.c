@@ -17,6 +17,7 @@
 #include "lib/base/keyring.h"
 #include "lib/base/text.h"
 #include "lib/builtin/builtin.h"
+#include "lib/model/record/history.h"
 #include "lib/pki/files.h"
 
 /* In the state directory: the settings that the authority has sent, with its `host` and `pin`. They are in the second
@@ -106,7 +107,8 @@ static bool has_own_units(void) {
                 return true;
         if (access(state.store_path, F_OK) < 0 && errno == ENOENT)
                 return false;
-        (void)builtin_has_lasting(&(BuiltinOptions){ .path = state.store_path }, &has, &diag);
+        (void)builtin_has_lasting(&(BuiltinOptions){ .path = state.store_path }, "/" HISTORY_WORD,
+                                  &has, &diag);
         return has;
 }
 

@@ -38,8 +38,10 @@ DEFINE_CLEANUP(Builtin, builtin_free)
 int builtin_client_new(Store **ret_store, Builtin *builtin);
 
 /* Check a file that no process uses: does it contain keys without a lease, that is, more than the
- * membership of machines? Returns 0, or a negative errno with a message, as opening the file does. */
-int builtin_has_lasting(const BuiltinOptions *options, bool *ret_has, Diag *diag);
+ * membership of machines? Keys that contain `ignored` do not count. Returns 0, or a negative errno with
+ * a message, as opening the file does. */
+int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
+                        Diag *diag);
 
 /* Drop the history below `revision`, or below the current revision if that is lower. This is done
  * in steps of a few milliseconds alongside other requests. */

@@ -203,7 +203,8 @@ void builtin_shut(Builtin *builtin) {
 
 /* ---- checking a file that no process uses */
 
-int builtin_has_lasting(const BuiltinOptions *options, bool *ret_has, Diag *diag) {
+int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
+                        Diag *diag) {
         const StoreCommand all = { .kind = STORE_COMMAND_RANGE,
                                    .key = { .data = "", .n_bytes = 1 },
                                    .end = { .data = "", .n_bytes = 1 },
@@ -224,7 +225,9 @@ int builtin_has_lasting(const BuiltinOptions *options, bool *ret_has, Diag *diag
         r = engine->command(file, &all, &answer, diag);
         has = answer.more;
         for (size_t i = 0; r == 0 && !has && i < answer.rows.n_kvs; i++)
-                has = answer.rows.kvs[i].lease == 0;
+                has = answer.rows.kvs[i].lease == 0 &&
+                      !memmem(answer.rows.kvs[i].key.data, answer.rows.kvs[i].key.n_bytes, ignored,
+                              strlen(ignored));
         if (r == 0)
                 *ret_has = has;
         store_answer_done(&answer);

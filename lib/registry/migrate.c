@@ -151,6 +151,27 @@ static int machines_range(const MigrateSide *side, Buf *key, Buf *end) {
         return r < 0 ? r : record_key_end(key, end);
 }
 
+/* Any store that has had a leader has a history. That alone does not keep it from being a target. */
+static int history_range(const MigrateSide *side, Buf *key, Buf *end) {
+        int r = buf_printf(key, "%s" HISTORY_WORD, registry_prefix(side->registry));
+
+        return r < 0 ? r : record_key_end(key, end);
+}
+
+static int has_records(MigrateSide *side, bool *ret_has, Diag *diag) {
+        _cleanup_(buf_done) Buf key = buf_make(REGISTRY_KEY_MAX_BYTES),
+                                end = buf_make(REGISTRY_KEY_MAX_BYTES);
+        int r = history_range(side, &key, &end);
+
+        if (r == 0)
+                r = migrate_side_has(side, migrate_bytes(&side->first), migrate_bytes(&key),
+                                     ret_has, diag);
+        if (r == 0 && !*ret_has)
+                r = migrate_side_has(side, migrate_bytes(&end), migrate_bytes(&side->end), ret_has,
+                                     diag);
+        return r;
+}
+
 static int refuse_full(const MigrateSide *to, Diag *diag) {
         if (to->closed_at == 0)
                 return diag_set(diag, -EEXIST,
@@ -172,8 +193,7 @@ static int check_target(Migration *copy, Diag *diag) {
 
         r = migrate_side_read_closed(to, diag);
         if (r == 0)
-                r = migrate_side_has(to, migrate_bytes(&to->first), migrate_bytes(&to->end), &has,
-                                     diag);
+                r = has_records(to, &has, diag);
         if (r == 0 && has && !copy->options->replaces)
                 r = refuse_full(to, diag);
         if (r == 0 && has && to->closed_at == 0) {
@@ -194,13 +214,12 @@ static int check_target(Migration *copy, Diag *diag) {
 static int close_target(Migration *copy, Diag *diag) {
         MigrateSide *to = &copy->to;
         _cleanup_(freep) char *why = NULL;
-        _cleanup_(buf_done) Buf behind = buf_make(REGISTRY_KEY_MAX_BYTES);
-        const StoreCompare compares[] = {
-                { .key = migrate_bytes(&to->first), .end = migrate_bytes(&to->end) },
-                migrate_still_closed(to),
-        };
+        _cleanup_(buf_done) Buf behind = buf_make(REGISTRY_KEY_MAX_BYTES),
+                                history = buf_make(REGISTRY_KEY_MAX_BYTES),
+                                history_end = buf_make(REGISTRY_KEY_MAX_BYTES);
+        StoreCompare compares[2];
         StoreOp ops[3];
-        StoreTxn txn = { .compares = &compares[copy->options->replaces ? 1 : 0], .n_compares = 1 };
+        StoreTxn txn = { .compares = compares };
         int r;
 
         if (asprintf(&why, "records are being copied here from %s, by %s", copy->from.name,
@@ -209,16 +228,31 @@ static int close_target(Migration *copy, Diag *diag) {
         r = buf_append(&behind, to->closed.data, to->closed.n_bytes);
         if (r == 0)
                 r = buf_append(&behind, "", 1);
-        if (r == 0) {
+        if (r == 0)
+                r = history_range(to, &history, &history_end);
+        if (r < 0)
+                return r;
+
+        if (copy->options->replaces) {
+                compares[0] = migrate_still_closed(to);
                 ops[1] = (StoreOp){ .kind = STORE_OP_DELETE,
                                     .key = migrate_bytes(&to->first),
                                     .end = migrate_bytes(&to->closed) };
                 ops[2] = (StoreOp){ .kind = STORE_OP_DELETE,
                                     .key = migrate_bytes(&behind),
                                     .end = migrate_bytes(&to->end) };
-                txn.n_ops = copy->options->replaces ? ELEMENTSOF(ops) : 1;
-                r = migrate_side_close(to, &txn, ops, why, diag);
+        } else {
+                compares[0] = (StoreCompare){ .key = migrate_bytes(&to->first),
+                                              .end = migrate_bytes(&history) };
+                compares[1] = (StoreCompare){ .key = migrate_bytes(&history_end),
+                                              .end = migrate_bytes(&to->end) };
+                ops[1] = (StoreOp){ .kind = STORE_OP_DELETE,
+                                    .key = migrate_bytes(&history),
+                                    .end = migrate_bytes(&history_end) };
         }
+        txn.n_compares = copy->options->replaces ? 1 : 2;
+        txn.n_ops = copy->options->replaces ? 3 : 2;
+        r = migrate_side_close(to, &txn, ops, why, diag);
         if (r == -EAGAIN)
                 r = diag_set(diag, -EBUSY, "somebody else is changing the records in %s", to->name);
         return r;

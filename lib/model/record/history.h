@@ -15,6 +15,9 @@
 
 struct Event;
 
+/* How all its keys begin after the prefix. */
+#define HISTORY_WORD "history/"
+
 enum {
         HISTORY_MAX_BYTES = 16 * 1000 * 1000, /* of all batches and indexes */
         HISTORY_MAX_S = 7 * 24 * 3600,

@@ -514,12 +514,25 @@ START_TEST(test_source_out_of_reach) {
 }
 END_TEST
 
+START_TEST(test_history_is_replaced) {
+        Fixture f;
+
+        set_up(&f);
+        put(&f, 0, "/fleet/history/head", "ours", 0);
+        put(&f, 1, "/fleet/history/batch/000000001", "theirs", 0);
+        ck_assert_int_eq(copy(&f, 0, false, false), 0);
+        ck_assert(has(&f, 1, "/fleet/history/head", "ours"));
+        ck_assert(!has(&f, 1, "/fleet/history/batch/000000001", NULL));
+        tear_down(&f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = {
                 test_registry_copy,  test_copy_to_move,           test_copy_is_refused,
                 test_breaking_off,   test_changes_meanwhile,      test_short_outage,
                 test_copy_many,      test_no_lease_in_the_middle, test_others_write,
-                test_several_leases, test_source_out_of_reach,
+                test_several_leases, test_source_out_of_reach,    test_history_is_replaced,
         };
 
         return tests_run("copy", tests, ELEMENTSOF(tests));
