@@ -1,4 +1,4 @@
-ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js'], output: 'ui-page.c',
+ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js', 'ui/parts.js', 'ui/timeline.js'], output: 'ui-page.c',
   command: [find_program('ui/embed'), '@INPUT@'], capture: true)
 
 # verify makes services with the code of fleet-quadlet, also where the daemon is not built.
@@ -37,7 +37,7 @@ fleetctl_parts = static_library('fleetctl-parts',
   'maintenance/maintenance.c', 'maintenance/moves.c', 'maintenance/quorum.c', 'maintenance/reboot.c', 'maintenance/healthy.c',
   'client/usage.c', 'live/feed.c', 'live/groups.c', 'live/live.c', 'live/meter.c', 'live/news.c', 'live/overview.c', 'live/picture.c', 'live/verdict.c',
   'top/frame.c', 'top/terminal.c', 'top/view.c',
-  'ui/data.c', 'ui/gate.c', 'ui/site.c', ui_page,
+  'ui/data.c', 'ui/gate.c', 'ui/site.c', 'ui/timeline.c', ui_page,
   'why/evidence.c', 'why/lines.c', 'why/machine.c', 'why/unit.c', 'why/why.c', 'commands/why.c',
   'commands/drain.c', 'commands/rebalance.c', 'commands/reboot.c', 'commands/undrain.c',
   'commands/apply.c', 'commands/bring-up.c', 'commands/cat.c', 'commands/destroy.c', 'commands/doctor.c', 'commands/evict.c', 'commands/fd-forward.c', 'commands/help.c',

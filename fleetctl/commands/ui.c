@@ -9,15 +9,17 @@
 
 typedef struct Ui {
         Live live;
+        Client *client; /* borrowed */
         Site *site;
         bool has_printed_url;
 } Ui;
 
 static int on_tick(Feed *feed) {
         Ui *ui = container_of(feed, Ui, live.feed);
+        int r = live_tick(&ui->live, ui->client);
 
-        if (feed->state == FEED_STARTING)
-                return 0;
+        if (r != 0 || feed->state == FEED_STARTING)
+                return r;
         if (!ui->has_printed_url) {
                 ui->has_printed_url = true;
                 (void)fputs(
@@ -40,6 +42,8 @@ static int run(Cli *cli) {
         if (r < 0)
                 return cli_fail_because("Error serving the page", r, &diag);
 
+        client_want_facts(cli->client);
+        ui.client = cli->client;
         live_init(&ui.live, on_tick);
         r = feed_run(&ui.live.feed, cli->client);
         site_free(ui.site);
@@ -61,9 +65,10 @@ const Command cmd_ui = {
         .usage = "[--port=PORT]",
         .summary = "Watch machines, units and events in a browser",
         .description = "Serves one page on this computer, and prints its address. The page shows\n"
-                       "failures first, then the machines with their units. A click on a unit\n"
-                       "shows reasons, history and journal. It uses fleetctl's own connection\n"
-                       "to the cluster, and changes nothing.\n"
+                       "failures first, then a timeline, the units with their memory and CPU use,\n"
+                       "and the machines. A click on a unit shows what 'fleetctl why' says, its\n"
+                       "journal and its events. The page uses fleetctl's own connection to the\n"
+                       "cluster, and changes nothing.\n"
                        "\n"
                        "The address contains a secret: on this computer, whoever has it can\n"
                        "read unit files and journals as you can, until fleetctl ends.\n",

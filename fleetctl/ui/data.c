@@ -30,13 +30,28 @@ static void put_verdict(JsonOut *json, const Verdict *verdict) {
         put_text(json, "word", verdict->word);
 }
 
+/* What is unknown is left out. */
+static void put_use(JsonOut *json, const Use *use) {
+        json_out_key(json, "use");
+        json_out_open(json, '{');
+        if (use->has_cpu)
+                json_out_number(json, "cpuPermille", use->cpu_permille);
+        if (use->memory_mib > 0)
+                json_out_number(json, "memoryMiB", use->memory_mib);
+        if (use->total_mib > 0)
+                json_out_number(json, "totalMiB", use->total_mib);
+        json_out_close(json, '}');
+}
+
 static void put_unit(JsonOut *json, const void *units, size_t i) {
         const OverviewUnit *unit = (const OverviewUnit *)units + i;
 
         put_text(json, "machine", unit->machine);
         put_text(json, "machineName", unit->machine_name);
         put_text(json, "name", unit->name);
+        json_out_number(json, "restarts", unit->n_restarts);
         json_out_number(json, "sinceMs", unit->since_ms);
+        put_use(json, &unit->use);
         put_verdict(json, &unit->verdict);
 }
 
@@ -47,7 +62,36 @@ static void put_machine(JsonOut *json, const void *machines, size_t i) {
         put_counts(json, machine->n_units);
         put_text(json, "id", machine->id);
         put_text(json, "name", machine->name);
+        put_use(json, &machine->use);
         put_verdict(json, &machine->verdict);
+}
+
+/* `units` has positions in the overview's units, as far as the page gets those. */
+static void put_group(JsonOut *json, const void *overview, size_t i) {
+        const Overview *all = overview;
+        const OverviewGroup *group = &all->groups[i];
+
+        json_out_number(json, "all", group->n_all);
+        put_counts(json, group->counts);
+        json_out_string(json, "health", health_group_to_string(group->units[0]->verdict.health));
+        put_text(json, "label", group->label);
+        json_out_number(json, "matching", group->n_units);
+        put_text(json, "name", group->name);
+        json_out_number(json, "outdated", group->n_outdated);
+        json_out_number(json, "restarts", group->n_restarts);
+        json_out_key(json, "units");
+        json_out_open(json, '[');
+        for (size_t k = 0; k < group->n_units; k++) {
+                const size_t position = (size_t)(group->units[k] - all->units);
+
+                if (position >= DATA_UNITS_MAX)
+                        break;
+                json_out_open(json, '{');
+                json_out_number(json, "at", position);
+                json_out_close(json, '}');
+        }
+        json_out_close(json, ']');
+        put_use(json, &group->use);
 }
 
 static void put_news(JsonOut *json, const void *all, size_t i) {
@@ -56,8 +100,35 @@ static void put_news(JsonOut *json, const void *all, size_t i) {
         json_out_number(json, "atMs", news->at_ms);
         json_out_string(json, "health", health_group_to_string(news->health));
         json_out_true(json, "isOfUnit", news->is_of_unit);
+        json_out_number(json, "revision", news->revision);
         put_text(json, "subject", news->subject);
         put_text(json, "text", news->text);
+}
+
+static void put_event(JsonOut *json, const Event *event, const char *match) {
+        _cleanup_(news_done) News news = { 0 };
+
+        if (json->error == 0)
+                json->error = news_of_history(event, &news);
+        if (!news.text || (event->kind != EVENT_GAP && !overview_matches_news(&news, match)))
+                return;
+        json_out_open(json, '{');
+        put_news(json, &(const News *){ &news }, 0);
+        json_out_number(json, "lastMs", event->last_ms);
+        json_out_string(json, "row", timeline_row(event, &news));
+        json_out_close(json, '}');
+}
+
+static void put_why_line(JsonOut *json, const void *lines, size_t i) {
+        const char *line = ((char *const *)lines)[i];
+        char label[WHY_LABEL_WIDTH + 1] = "";
+
+        if (i > 0 && strlen(line) > WHY_LABEL_WIDTH) {
+                memcpy(label, line, WHY_LABEL_WIDTH);
+                line += WHY_LABEL_WIDTH + 1;
+        }
+        put_text(json, "label", label + strspn(label, " "));
+        put_text(json, "text", line);
 }
 
 static void put_version(JsonOut *json, const void *versions, size_t i) {
@@ -103,17 +174,60 @@ int data_append_overview(Buf *out, const Live *live, const char *match) {
         put_text(&json, "alarm", all.alarm.message);
         put_counts(&json, all.totals);
         json_out_number(&json, "edition", data_edition(live));
-        json_out_bool(&json, "isCurrent", live->feed.state == FEED_CURRENT);
+        put_objects(&json, "groups", &all,
+                    all.n_groups < DATA_UNITS_MAX ? all.n_groups : DATA_UNITS_MAX, put_group);
+        json_out_number(&json, "heardMs", live->feed.heard_ms);
+        json_out_bool(&json, "isCurrent", live->feed.state == FEED_CURRENT && !all.is_stale);
         json_out_number(&json, "lostMachines", all.n_lost);
         put_objects(&json, "machines", all.machines,
                     all.n_machines < DATA_MACHINES_MAX ? all.n_machines : DATA_MACHINES_MAX,
                     put_machine);
         json_out_number(&json, "matchingMachines", all.n_machines);
         json_out_number(&json, "matchingUnits", all.n_units);
+        json_out_number(&json, "measuredMs", all.measured_ms);
+        put_text(&json, "meterTrouble", live->meter.trouble.message);
         put_objects(&json, "news", all.news, all.n_news, put_news);
+        json_out_number(&json, "newsEver", live->n_news);
         json_out_number(&json, "paceUs", live_pace_us(live));
         put_objects(&json, "units", all.units,
                     all.n_units < DATA_UNITS_MAX ? all.n_units : DATA_UNITS_MAX, put_unit);
+        json_out_close(&json, '}');
+        return json_out_end(&json);
+}
+
+int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const char *match) {
+        uint64_t recorded = page->recorded, cut_ms = INT64_MAX;
+        JsonOut json = json_out_begin(out);
+
+        json_out_open(&json, '{');
+        json_out_key(&json, "events");
+        json_out_open(&json, '[');
+        for (size_t i = page->n_events; i-- > 0;) {
+                const Event *event = &page->events[i];
+
+                put_event(&json, event, match);
+                if (cut_ms > history_event_end_ms(event))
+                        cut_ms = history_event_end_ms(event);
+                if (recorded < (event->last_revision ?: event->revision))
+                        recorded = event->last_revision ?: event->revision;
+        }
+        json_out_close(&json, ']');
+        json_out_number(&json, "firstMs", page->first_ms);
+        json_out_number(&json, "read", page->n_events);
+        json_out_number(&json, "readBackToMs", page->n_events < limit ? 0 : cut_ms);
+        json_out_number(&json, "recorded", recorded);
+        put_text(&json, "warning", page->warning);
+        json_out_close(&json, '}');
+        return json_out_end(&json);
+}
+
+int data_append_why(Buf *out, const Why *why) {
+        JsonOut json = json_out_begin(out);
+
+        json_out_open(&json, '{');
+        put_text(&json, "journalMachine", why->journal_machine);
+        put_text(&json, "journalUnit", why->journal_unit);
+        put_objects(&json, "lines", why->lines.items, why->lines.n_items, put_why_line);
         json_out_close(&json, '}');
         return json_out_end(&json);
 }

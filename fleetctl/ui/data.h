@@ -5,6 +5,8 @@
  * as buf_append(). */
 
 #include "fleetctl/live/live.h"
+#include "fleetctl/ui/timeline.h"
+#include "fleetctl/why/why.h"
 
 enum {
         DATA_UNITS_MAX = 3000, /* of an overview, worst first: a browser renders this many easily */
@@ -16,6 +18,13 @@ uint64_t data_edition(const Live *live);
 
 /* Append the overview of what matches (overview.h). */
 int data_append_overview(Buf *out, const Live *live, const char *match);
+
+/* Append the events of a page that match, and all its gaps, latest first. `limit` is that of its
+ * query. */
+int data_append_timeline(Buf *out, const HistoryPage *page, size_t limit, const char *match);
+
+/* Append the lines of `why`, each split into its label and its text. */
+int data_append_why(Buf *out, const Why *why);
 
 /* Append a unit's description and its latest contents. */
 int data_append_unit(Buf *out, const UnitVersions *versions);

@@ -1,70 +1,92 @@
 // SPDX-License-Identifier: Apache-2.0
-// Draws what fleetctl has judged and sorted (data.c). Text enters the page only as text nodes and attribute values.
+// Draws what fleetctl has judged and sorted (data.c).
 
-const HEALTHS = ["failing", "unsettled", "active", "inactive"];
+import { $, HEALTHS, ROWS_MAX, clock, element, fill, get, note, number, plural, time } from "./parts.js";
+import { eventList, updateTimeline, withNews } from "./timeline.js";
+
 const NAMED_UNITS_MAX = 24; // on a machine; more are drawn as dots
 const NAMED_MACHINES_MAX = 16; // with more, all units are dots
-const ROWS_MAX = 100;
+const PROBLEMS_OF_GROUP_MAX = 3;
 const RETRY_MS = 1000;
 const LATE_MS = 5000;
+const EXPLAIN_MS = 2000; // between two explanations of a unit that keeps changing
 
-const $ = id => document.getElementById(id);
-const plural = (n, word) => `${n.toLocaleString("en")} ${word}${n === 1 ? "" : "s"}`;
 const sum = counts => HEALTHS.reduce((n, health) => n + counts[health], 0);
 
 let shown = null; // the overview on the page, with its filter
 let opened = null; // the unit in the dialog: name, machine, and the edition that it shows
-
-function element(tag, attributes, ...children) {
-  const node = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value ?? "");
-  node.append(...children.filter(Boolean));
-  return node;
-}
-
-// Leaves nodes alone that have not changed, so that focus, selection and a click under way survive.
-function fill(parent, children) {
-  const nodes = children.filter(Boolean).map(child => (child instanceof Node ? child : new Text(child)));
-  nodes.forEach((node, i) => {
-    const old = parent.childNodes[i];
-    if (!old) parent.append(node);
-    else if (old.cloneNode().isEqualNode(node.cloneNode())) fill(old, [...node.childNodes]);
-    else old.replaceWith(node);
-  });
-  while (parent.childNodes.length > nodes.length) parent.lastChild.remove();
-}
-
-async function get(path, parameters) {
-  const headers = { "Fleet-Token": location.hash.slice(1) };
-  const reply = await fetch(`${path}?${new URLSearchParams(parameters)}`, { headers }).catch(() => {
-    throw new Error("fleetctl ui does not answer. Start it again, and open the address that it prints.");
-  });
-  const text = await reply.text();
-  if (!reply.ok) throw new Error(text);
-  return text;
-}
+let answeredMs = 0; // when fleetctl last answered
+let nGroupRows = ROWS_MAX;
+const openGroups = new Set();
 
 // Parts
 
-const note = (text, tag = "p") => element(tag, { class: "note" }, text);
-const more = n => n > 0 && note(`and ${n.toLocaleString("en")} more`);
+const more = n => n > 0 && note(`and ${number(n)} more`);
 const place = unit => (unit.machine ? ` on ${unit.machineName}` : "");
 const opens = unit => ({ "data-unit": unit.name, "data-machine": unit.machine });
 
-function time(ms, otherwise) {
-  if (!ms) return element("time", {}, otherwise);
-  const date = new Date(ms);
-  const isToday = date.toDateString() === new Date().toDateString();
-  return element("time", { title: date.toLocaleString() }, isToday ? date.toTimeString().slice(0, 8) : date.toLocaleDateString());
+const memory = mib => (mib < 1024 ? `${mib} MiB` : `${(mib / 1024).toFixed(1)} GiB`);
+const cpu = permille => `${permille < 100 ? (permille / 10).toFixed(1) : number(Math.round(permille / 10))} %`;
+const figure = text => element("span", { class: "figure" }, text);
+
+function figures({ use, restarts }) {
+  return [figure(use.memoryMiB && memory(use.memoryMiB)), figure("cpuPermille" in use && cpu(use.cpuPermille)), figure(restarts && number(restarts))];
 }
 
-function unitRows(units, current) {
-  const row = unit => element("button", { class: `row ${unit.health}`, "aria-current": unit === current, ...opens(unit) },
+function unitRow(unit, current) {
+  return element("button", { class: `row ${unit.health}`, "aria-current": unit === current, ...opens(unit) },
     element("span", { class: "name mark" }, unit.name),
     element("span", {}, element("span", { class: "word" }, unit.word), place(unit)),
     element("span", { class: "why" }, unit.why),
     time(unit.sinceMs));
-  return [...units.slice(0, ROWS_MAX).map(row), more(units.length - ROWS_MAX)];
+}
+
+// A template whose instances all fail must not hide the other failures.
+function problemRows(units) {
+  const counts = new Map();
+  const rows = [];
+  for (const { group } of units) counts.set(group, { all: (counts.get(group)?.all ?? 0) + 1, seen: 0 });
+  for (const unit of units) {
+    const count = counts.get(unit.group);
+    const position = ++count.seen;
+    if (!unit.group || position < PROBLEMS_OF_GROUP_MAX || count.all <= PROBLEMS_OF_GROUP_MAX) rows.push(() => unitRow(unit));
+    else if (position === PROBLEMS_OF_GROUP_MAX)
+      rows.push(() => element("button", { class: `row rest ${unit.health}`, "data-reveal": unit.group.name }, `and ${number(count.all - position + 1)} more of ${unit.group.name}`));
+  }
+  return [...rows.slice(0, ROWS_MAX).map(row => row()), more(rows.length - ROWS_MAX)];
+}
+
+function memberRow(unit, isMember) {
+  return element("button", { class: `row ${unit.health} ${isMember ? "member" : ""}`, title: unit.why, ...opens(unit) },
+    element("span", { class: "name mark" }, unit.name),
+    element("span", {}, element("span", { class: "word" }, unit.word), place(unit)),
+    ...figures(unit),
+    time(unit.sinceMs));
+}
+
+function groupRows(group) {
+  const { name, all, counts, outdated, members } = group;
+  const isOpen = openGroups.has(name);
+  const listed = isOpen ? members.slice(0, ROWS_MAX) : [];
+  if (all === 1) return members.map(unit => memberRow(unit, false));
+  return [
+    element("button", { class: `row group ${group.health}`, "data-group": name, "aria-expanded": isOpen },
+      element("span", { class: "name mark" }, group.label),
+      element("span", { class: "tally" },
+        ...HEALTHS.filter(health => counts[health]).map(health => element("span", { class: `word ${health}` }, `${number(counts[health])} ${health}`)),
+        outdated && element("span", { class: "rollout" }, element("progress", { max: all, value: all - outdated }), `${number(all - outdated)} of ${number(all)} updated`)),
+      ...figures(group)),
+    ...listed.map(unit => memberRow(unit, true)),
+    isOpen && group.matching > listed.length && note(`and ${number(group.matching - listed.length)} more; the filter finds them`)];
+}
+
+function gauge(label, text, value, max) {
+  return element("p", { class: "gauge faint" }, label, element("meter", { value, max, high: 0.9 * max, optimum: 0, "aria-label": label }), figure(text));
+}
+
+function gauges({ memoryMiB, totalMiB, cpuPermille }) {
+  return [memoryMiB && totalMiB && gauge("Memory", `${memory(memoryMiB)} of ${memory(totalMiB)}`, memoryMiB, totalMiB),
+    cpuPermille !== undefined && gauge("CPU", cpu(cpuPermille), cpuPermille, 1000)];
 }
 
 function unitMark(unit, isNamed) {
@@ -79,28 +101,16 @@ function machineCard(machine, units, isDense) {
       element("button", { class: "name", title: machine.id, "data-match": machine.name }, machine.name),
       element("span", { class: machine.health === "active" ? "faint" : "word" }, machine.word !== "member" && machine.word)),
     element("p", { class: "faint" }, [!isDense && machine.id.slice(0, 8), machine.address, plural(n, "unit")].filter(Boolean).join(" · ")),
+    ...gauges(machine.use),
     element("div", { class: "units" }, ...units.map(unit => unitMark(unit, !isDense && n <= NAMED_UNITS_MAX)),
       n > units.length && element("button", { class: "faint", "data-match": machine.name }, `+${n - units.length}`)));
-}
-
-function newsItem(news) {
-  return element("li", { class: news.health },
-    element("div", { class: "spread" },
-      news.isOfUnit ? element("button", { class: "name mark", "data-unit": news.subject }, news.subject)
-        : element("span", { class: "name mark" }, news.subject),
-      time(news.atMs, "earlier")),
-    element("p", { class: "why", title: news.text }, news.text));
-}
-
-function newsList(news, item) {
-  return news.length ? news.slice(0, ROWS_MAX).map(item) : [note("Nothing lately.", "li")];
 }
 
 // The overview
 
 function headline({ counts, lostMachines, alarm, isCurrent }) {
   const troubles = [counts.failing && `${plural(counts.failing, "unit")} failing`, lostMachines && `${plural(lostMachines, "machine")} lost`];
-  if (!isCurrent) return ["inactive", "No connection"];
+  if (!isCurrent) return ["inactive", "Out of date"];
   if (troubles.some(Boolean)) return [counts.failing ? "failing" : "unsettled", troubles.filter(Boolean).join(", ")];
   if (alarm) return ["failing", "The cluster needs attention"];
   return counts.unsettled ? ["unsettled", `${plural(counts.unsettled, "unit")} unsettled`] : ["active", "All is well"];
@@ -111,6 +121,7 @@ function drawHead(overview) {
   $("headline").className = `mark ${health}`;
   fill($("headline"), [text]);
   fill($("alarm"), [overview.alarm]);
+  fill($("unit-alarm"), [!overview.isCurrent && overview.alarm]);
   document.title = `${text} · fleet`;
   document.body.classList.toggle("stale", !overview.isCurrent);
 }
@@ -122,6 +133,23 @@ function hint({ units, machines, matchingUnits, matchingMachines, match, isCurre
   return match ? `No unit matches “${match}”.` : "No units yet. Start one with “fleetctl start hello.service”, and it appears here.";
 }
 
+function measured({ measuredMs, meterTrouble }) {
+  return [measuredMs && `Memory and CPU as of ${clock(measuredMs)}.`, meterTrouble && `Memory and CPU cannot be measured: ${meterTrouble}`].filter(Boolean).join(" ");
+}
+
+function drawGroups({ groups }) {
+  const listed = groups.filter(group => group.all > 1 || group.members.length);
+  fill($("groups"), [...listed.slice(0, nGroupRows).flatMap(groupRows),
+    listed.length > nGroupRows && element("button", { id: "more-groups", class: "note" }, `and ${number(listed.length - nGroupRows)} more`)]);
+}
+
+// Links the groups and their units.
+function parseOverview(text) {
+  const overview = JSON.parse(text);
+  for (const group of overview.groups) group.members = group.units.map(({ at }) => Object.assign(overview.units[at], { group }));
+  return overview;
+}
+
 function draw(overview) {
   const { units, machines, counts, match } = overview;
   const isDense = machines.length > NAMED_MACHINES_MAX;
@@ -130,14 +158,16 @@ function draw(overview) {
   const nowhere = byMachine.get(undefined);
 
   fill($("counts"), HEALTHS.filter(health => counts[health]).map(health =>
-    element("button", { class: `chip mark ${health}`, "data-match": health, "aria-pressed": match === health }, `${counts[health].toLocaleString("en")} ${health}`)));
-  fill($("problems"), unitRows(units.filter(unit => unit.health === "failing" || (unit.health === "unsettled" && unit.why))));
+    element("button", { class: `chip mark ${health}`, "data-match": health, "aria-pressed": match === health }, `${number(counts[health])} ${health}`)));
+  fill($("problems"), problemRows(units.filter(unit => unit.health === "failing" || (unit.health === "unsettled" && unit.why))));
   fill($("hint"), [hint(overview)]);
   fill($("machines-title"), [plural(overview.matchingMachines, "machine")]);
   $("machines").classList.toggle("dense", isDense);
   fill($("machines"), machines.map(machine => machineCard(machine, byMachine.get(machine.id), isDense)));
   fill($("nowhere"), nowhere.map(unit => unitMark(unit, nowhere.length <= ROWS_MAX)));
-  fill($("news"), newsList(overview.news, newsItem));
+  fill($("groups-title"), [plural(overview.matchingUnits, "unit")]);
+  fill($("measured"), [measured(overview)]);
+  drawGroups(overview);
   document.querySelector("main").hidden = false;
 }
 
@@ -159,10 +189,37 @@ async function readVersions(unit) {
 
 async function readJournal(unit) {
   fill($("journal"), ["Reading…"]);
-  const text = await get("journal", { name: unit.name, machine: unit.machine ?? "" }).catch(error => error.message);
+  const text = await get("journal", unit.former ?? { name: unit.name, machine: unit.machine ?? "" }).catch(error => error.message);
   if (unit !== opened) return;
   fill($("journal"), [text || "No entries."]);
   $("journal").scrollTop = $("journal").scrollHeight;
+}
+
+function drawEvents(unit) {
+  fill($("unit-news"), eventList(withNews(unit.timeline, unit.news), false));
+}
+
+async function explain(unit) {
+  unit.explainedMs = Infinity; // one at a time
+  unit.explained = unit.state;
+  const why = await get("why", { name: unit.name, machine: unit.isGlobal ? unit.machine : "" }).then(JSON.parse, error => error);
+  const timeline = await get("timeline", { name: unit.name }).then(JSON.parse, () => unit.timeline);
+  Object.assign(unit, { timeline, explainedMs: performance.now() });
+  if (unit !== opened) return;
+  fill($("why"), (why.lines ?? [{ text: why.message }]).flatMap((line, i) => [i > 0 && element("dt", {}, line.label), element("dd", {}, line.text)]));
+  drawEvents(unit);
+  if (unit.machine || unit.former || !why.journalMachine) return;
+  unit.former = { name: why.journalUnit, machine: why.journalMachine };
+  fill($("journal-title"), ["Journal on its last machine"]);
+  readJournal(unit);
+}
+
+// The history follows the state by up to a second, so each change is explained once more a little later.
+function explainIfDue(unit) {
+  if (!unit.edition || !shown.isCurrent || performance.now() - unit.explainedMs < EXPLAIN_MS) return;
+  if (unit.explained === unit.state && unit.isSettled) return;
+  unit.isSettled = unit.explained === unit.state;
+  explain(unit);
 }
 
 // Asks for itself, because the overview on the page may be filtered or cut.
@@ -174,17 +231,20 @@ async function updateUnit(unit) {
   const current = copies.find(copy => copy.machine === unit.machine) ?? copies[0];
   const isElsewhere = !unit.edition || unit.machine !== current?.machine;
 
-  Object.assign(unit, { edition, machine: current?.machine });
-  fill($("copies"), current ? unitRows(copies, current) : [note("It is on no machine.")]);
+  Object.assign(unit, { edition, machine: current?.machine, isGlobal: copies.length > 1 && current.machine, news: news.filter(item => item.subject === unit.name) });
+  unit.state = JSON.stringify([unit.machine, current?.word, current?.why, current?.restarts, unit.news[0]?.revision]);
+  fill($("copies"), current ? [...copies.slice(0, ROWS_MAX).map(copy => unitRow(copy, current)), more(copies.length - ROWS_MAX)] : [note("It is on no machine.")]);
+  drawEvents(unit);
+  if (!isElsewhere) return;
+  unit.former = null;
   fill($("journal-title"), ["Journal", current && place(current)]);
-  fill($("unit-news"), newsList(news.filter(item => item.subject === unit.name), item =>
-    element("li", { class: `spread ${item.health}` }, element("span", { class: "mark" }, item.text), time(item.atMs, "earlier"))));
-  if (isElsewhere) readJournal(unit);
+  explainIfDue(unit); // before the journal, which may take long
+  readJournal(unit);
 }
 
 function openUnit(name, machine) {
-  if (name !== opened?.name) for (const id of ["description", "copies", "journal", "unit-news", "versions"]) fill($(id), [$(id).matches(".card") && note("Reading…")]);
-  opened = { name, machine, edition: 0 };
+  if (name !== opened?.name) for (const id of ["description", "copies", "why", "journal", "unit-news", "versions"]) fill($(id), [$(id).matches(".card") && note("Reading…")]);
+  opened = { name, machine, edition: 0, explainedMs: -Infinity };
   fill($("unit-name"), [name]);
   if (!$("unit").open) $("unit").showModal();
   readVersions(opened);
@@ -192,17 +252,23 @@ function openUnit(name, machine) {
 
 // Staying current
 
-const sayLost = alarm => drawHead({ counts: {}, isCurrent: false, alarm });
+function sayLost(reason) {
+  const sinceMs = shown?.isCurrent ? answeredMs : shown?.heardMs;
+  drawHead({ counts: {}, isCurrent: false, alarm: sinceMs ? `Out of date since ${clock(sinceMs)}: ${reason}` : reason });
+}
 
 async function update() {
   const match = $("match").value.trim();
-  const late = setTimeout(sayLost, LATE_MS, "Out of date: fleetctl ui is waiting for an answer. Does its terminal ask something?");
+  const late = setTimeout(sayLost, LATE_MS, "fleetctl ui does not answer. Is it stopped, or does its terminal ask something?");
   let pauseMs = RETRY_MS;
   try {
-    const text = await get("overview", { match, seen: shown?.match === match ? shown.edition : 0 });
-    if (text) draw((shown = { ...JSON.parse(text), match }));
+    const text = await get("overview", { match, seen: shown?.match === match ? shown.edition : 0, visibility: document.visibilityState });
+    answeredMs = Date.now();
+    if (text) draw((shown = { ...parseOverview(text), match }));
     drawHead(shown);
+    updateTimeline(shown);
     if (opened) await updateUnit(opened);
+    if (opened) explainIfDue(opened);
     pauseMs = shown.paceUs / 1000;
   } catch (error) {
     sayLost(error.message);
@@ -211,11 +277,33 @@ async function update() {
   setTimeout(update, pauseMs);
 }
 
+const groupButton = name => [...$("groups").children].find(row => row.dataset.group === name);
+
+function toggleGroup(name) {
+  if (!openGroups.delete(name)) openGroups.add(name);
+  drawGroups(shown);
+  groupButton(name)?.focus({ preventScroll: true });
+}
+
+function revealGroup(name) {
+  openGroups.add(name);
+  drawGroups(shown);
+  groupButton(name)?.scrollIntoView({ block: "center" });
+}
+
+function listMoreGroups() {
+  nGroupRows += ROWS_MAX;
+  drawGroups(shown);
+}
+
 addEventListener("click", ({ target }) => {
-  const { unit, machine, match } = target.closest("button")?.dataset ?? {};
+  const { unit, machine, match, group, reveal } = target.closest("button")?.dataset ?? {};
   if (unit) openUnit(unit, machine);
+  else if (group) toggleGroup(group);
+  else if (reveal) revealGroup(reveal);
+  else if (target.id === "more-groups") listMoreGroups();
   else if (match) $("match").value = $("match").value === match ? "" : match;
-  else if (target === $("refresh")) [readVersions, readJournal].forEach(read => read(opened));
+  else if (target === $("refresh")) [explain, readVersions, readJournal].forEach(read => read(opened));
   else if (target === $("close") || target === $("unit")) $("unit").close();
 });
 addEventListener("keydown", event => {

@@ -13,25 +13,29 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "fleetctl/client/history.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/ui/data.h"
 #include "fleetctl/ui/gate.h"
 #include "lib/base/address.h"
 #include "lib/http/server.h"
+#include "lib/unit/unit-name.h"
 
 enum {
         BODY_MAX_BYTES = 64 * 1024 * 1024,
         JOURNAL_LINES = 100,
+        UNIT_EVENTS_MAX = 100,
+        LOOK_MS = 15000,  /* after a request of a visible page, it is taken to be looked at */
         SERVE_TURNS = 64, /* of the loop at a time; each accepts, reads, or writes 16 KiB */
 };
 
 /* The files beside this one, which the build turns into strings. */
-extern const char page_html[], page_css[], page_js[];
+extern const char page_html[], page_css[], page_js[], parts_js[], timeline_js[];
 
 struct Site {
-        Cli *cli;         /* borrowed */
-        const Live *live; /* borrowed */
+        Cli *cli;   /* borrowed */
+        Live *live; /* borrowed */
         Loop *loop;
         HttpServer *server;
         char token[33];
@@ -42,8 +46,11 @@ struct Site {
 static int get_overview(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
         _cleanup_(freep) char *seen = http_exchange_parameter(exchange, "seen", 0);
+        _cleanup_(freep) char *visibility = http_exchange_parameter(exchange, "visibility", 0);
 
         (void)diag;
+        if (streq_optional(visibility, "visible"))
+                live_look(site->live, LOOK_MS);
         if (seen && strtoull(seen, NULL, 10) == data_edition(site->live))
                 return 0;
         return data_append_overview(body, site->live, match ?: "");
@@ -60,13 +67,68 @@ static int get_unit(Site *site, const HttpExchange *exchange, Buf *body, Diag *d
         return r < 0 ? r : data_append_unit(body, &versions);
 }
 
+/* A request to a silent daemon would hold up the page, which has to say that it is out of date. */
+static int check_current(const Site *site, Diag *diag) {
+        return live_is_stale(site->live) ? diag_set(diag, -EHOSTUNREACH, "fleetd does not answer.")
+                                         : 0;
+}
+
+/* 0 if it is missing. */
+static uint64_t number_of(const HttpExchange *exchange, const char *name) {
+        _cleanup_(freep) char *text = http_exchange_parameter(exchange, name, 0);
+        int64_t number;
+
+        return text && events_number_parse(text, &number) == 0 ? (uint64_t)number : 0;
+}
+
+/* Of the unit `name`, or of what matches. */
+static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+        _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
+        _cleanup_(freep) char *match = http_exchange_parameter(exchange, "match", 0);
+        _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        const HistoryQuery query = { .since_ms = number_of(exchange, "sinceMs"),
+                                     .until_ms = number_of(exchange, "untilMs"),
+                                     .units = &units,
+                                     .machines = &machines,
+                                     .limit = name ? UNIT_EVENTS_MAX : TIMELINE_EVENTS_MAX };
+        int r = check_current(site, diag);
+
+        if (r == 0)
+                r = name ? strlist_add(&units, name)
+                         : timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
+        if (r == 0)
+                r = client_history(site->cli->client, &query, &page, diag);
+        return r < 0 ? r : data_append_timeline(body, &page, query.limit, match ?: "");
+}
+
+static int get_why(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
+        _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
+        _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
+        _cleanup_(why_done) Why why = { 0 };
+        int r = check_current(site, diag);
+
+        if (r == 0)
+                r = unit_name_check(name ?: "", diag);
+        if (r == 0)
+                r = why_unit(site->cli, name, machine && *machine ? machine : NULL, &why, diag);
+        return r < 0 ? r : data_append_why(body, &why);
+}
+
+/* Only of fleet's units: SSH would read any other, too. */
+static bool may_have_journal(const Picture *picture, const char *unit, const char *machine) {
+        return picture_find(picture, PICTURE_STATES, unit, machine) ||
+               (picture_find(picture, PICTURE_UNITS, unit, NULL) &&
+                picture_has_machine(picture, machine));
+}
+
 static int get_journal(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
         _cleanup_(buf_done) Buf lines = buf_make(BODY_MAX_BYTES);
         int r;
 
-        if (!name || !machine || !picture_find(&site->live->picture, PICTURE_STATES, name, machine))
+        if (!name || !machine || !may_have_journal(&site->live->picture, name, machine))
                 return diag_set(diag, -ENOENT,
                                 "No machine has this unit now, so there is no journal to read.");
         r = tail_read(site->cli, name, machine, JOURNAL_LINES, &lines, diag);
@@ -85,6 +147,10 @@ static const Route routes[] = {
         { "/", "text/html; charset=utf-8", page_html },
         { "/page.css", "text/css; charset=utf-8", page_css },
         { "/page.js", "text/javascript; charset=utf-8", page_js },
+        { "/parts.js", "text/javascript; charset=utf-8", parts_js },
+        { "/timeline.js", "text/javascript; charset=utf-8", timeline_js },
+        { "/timeline", "application/json", .get = get_timeline },
+        { "/why", "application/json", .get = get_why },
         { "/overview", "application/json", .get = get_overview },
         { "/unit", "application/json", .get = get_unit },
         { "/journal", text_type, .get = get_journal },
@@ -177,7 +243,7 @@ static int site_listen(Site *site, uint16_t port) {
 
 DEFINE_CLEANUP(Site, site_free)
 
-int site_new(Site **ret_site, Cli *cli, const Live *live, uint16_t port, Diag *diag) {
+int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag) {
         static const HttpLimits limits = { .max_header_bytes = 64 * 1024,
                                            .max_body_bytes = 1024,
                                            .max_connections = 64,

@@ -10,7 +10,7 @@ typedef struct Site Site;
 
 /* Listen on a port of 127.0.0.1; 0 = any free one. `cli`, which must have its client, and `live` are
  * borrowed. Returns 0, -ENOMEM, or another negative errno with a message. */
-int site_new(Site **ret_site, Cli *cli, const Live *live, uint16_t port, Diag *diag);
+int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag);
 
 /* Takes NULL; returns NULL. */
 Site *site_free(Site *site);

@@ -112,15 +112,48 @@ class Overviews(Watching):
         browser.wait_text("#journal", f"said {MARKUP}")
         browser.wait_text("#unit-news", "running on m1")
         browser.wait_text("#versions", f"Description={MARKUP}")
+        browser.wait_text("#why", "asked to start by")
         self.assertEqual(browser.text("#description"), MARKUP + ESCAPE_SHOWN)
         self.assertEqual(browser.evaluate("[document.images.length, document.title]"), [0, "1 unit failing · fleet"])
 
         self.machines[0].end_daemon()
         self.addCleanup(self.machines[0].begin_daemon)
-        browser.wait_text("#alarm", "Out of date")
+        browser.wait_text("#alarm", "Out of date since")
+        browser.wait_text("#unit-alarm", "Out of date since")
         self.machines[0].begin_daemon()
         browser.wait_text("#headline", "1 unit failing")
         self.assertEqual(browser.exceptions, [])
+
+    def test_the_page_groups_instances_and_has_a_timeline(self):
+        home = self.machines[0]
+        browser, _ = self.open_page()
+        self.cluster.put_unit("worker@.service", service())
+        self.cluster.fleetctl("start", "worker@{1..3}").ok()
+        self.crash("worker@2.service")
+        browser.wait_text("#groups", "worker 2/3")
+        self.assertNotIn("worker@1", browser.text("#groups"))
+        browser.click("#groups .group")
+        wait_match(lambda: browser.text("#groups"), r"worker@2.service\s+failed on m1[^@]+worker@1.service\s+running on m1")
+
+        # The chart has only what the history has.
+        browser.evaluate("document.getElementById('match').value = 'worker@2'")
+        browser.wait_text("#groups-title", "1 unit")
+        browser.wait_text("#chart", "Requests")
+        browser.click("#chart > button:nth-of-type(2)")
+        browser.wait_text("#news-title", "Requests")
+        wait_match(lambda: browser.text("#news"), r"\Aworker@2.service\s[^@]+asked to start by \S+\s*\Z")
+        wait_for(lambda: browser.evaluate("document.querySelector('[data-row=failures] button').title").count("worker@2.service: failed on m1"))
+        browser.click("[data-row=failures] button")
+        wait_match(lambda: browser.text("#news"), r"\Aworker@2.service\s[^@]+failed on m1")
+        browser.wait_text("#machines", "Memory")
+
+        home.exec("systemctl", "kill", "--signal=STOP", "ui").ok()
+        try:
+            wait_for(lambda: re.match("Out of date since .*: fleetctl ui does not answer", browser.text("#alarm")), 20)
+        finally:
+            home.exec("systemctl", "kill", "--signal=KILL", "ui").ok()
+        browser.wait_text("#alarm", "fleetctl ui has ended")
+        self.assertEqual([browser.text("#headline"), browser.exceptions], ["Out of date", []])
 
     def test_the_page_serves_no_stranger(self):
         def status(url, *words):
@@ -132,7 +165,7 @@ class Overviews(Watching):
         self.assertEqual(status(f"{PAGE}/overview", *key, "-X", "POST"), "405")
         self.assertEqual(status(f"{PAGE}/fleet/v1/units", *key), "404")
         self.assertEqual(status(f"http://{self.machines[0].address}:8800/"), "000")
-        for path in ("overview", "unit", "journal"):
+        for path in ("overview", "unit", "journal", "timeline", "why"):
             for words in ((), ("-H", "Fleet-Token: " + "0" * 32), (*key, "-H", "Host: 127.0.0.1.example:8800"), (*key, "-H", "Origin: http://127.0.0.1:8801")):
                 self.assertEqual(status(f"{PAGE}/{path}", *words), "403", words)
         with self.assertRaisesRegex(AssertionError, "TrustedHTML"):

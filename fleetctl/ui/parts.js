@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// What all of the page is made of. Text enters it only as text nodes and attribute values.
+
+export const HEALTHS = ["failing", "unsettled", "active", "inactive"];
+export const ROWS_MAX = 100;
+
+export const $ = id => document.getElementById(id);
+export const number = n => n.toLocaleString("en");
+export const plural = (n, word) => `${number(n)} ${word}${n === 1 ? "" : "s"}`;
+
+export function element(tag, attributes, ...children) {
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value === undefined ? "" : value);
+  node.append(...children.filter(Boolean));
+  return node;
+}
+
+// Leaves nodes alone that have not changed, so that focus, selection and a click under way survive.
+export function fill(parent, children) {
+  const nodes = children.filter(Boolean).map(child => (child instanceof Node ? child : new Text(child)));
+  nodes.forEach((node, i) => {
+    const old = parent.childNodes[i];
+    if (!old) parent.append(node);
+    else if (old.cloneNode().isEqualNode(node.cloneNode())) fill(old, [...node.childNodes]);
+    else old.replaceWith(node);
+  });
+  while (parent.childNodes.length > nodes.length) parent.lastChild.remove();
+}
+
+export async function get(path, parameters) {
+  const headers = { "Fleet-Token": location.hash.slice(1) };
+  const reply = await fetch(`${path}?${new URLSearchParams(parameters)}`, { headers }).catch(() => {
+    throw new Error("fleetctl ui has ended. Start it again, and open the address that it prints.");
+  });
+  const text = await reply.text();
+  if (!reply.ok) throw new Error(text);
+  return text;
+}
+
+export const note = (text, tag = "p") => element(tag, { class: "note" }, text);
+
+// With the day, unless it is today.
+export function clock(ms, hasSeconds = true) {
+  const date = new Date(ms);
+  const day = date.toDateString() === new Date().toDateString() ? "" : `${date.toLocaleDateString("en", { month: "short", day: "numeric" })} `;
+  return day + date.toTimeString().slice(0, hasSeconds ? 8 : 5);
+}
+
+export const time = (ms, otherwise) => (ms ? element("time", { title: new Date(ms).toLocaleString() }, clock(ms)) : element("time", {}, otherwise));
