@@ -209,7 +209,6 @@ static void read_batches(ApiCall *call) {
 static int add_index(HistoryCall *history, const Record *record) {
         const bool is_open = history_number_parse(record->key.unit) == HISTORY_OPEN_BATCH;
         HistoryIndexRecord index = record->index;
-        uint64_t *first_ms = &history->page.first_ms;
         Batch *batch;
 
         memcpy(history->after, record->key.unit, sizeof(history->after));
@@ -217,8 +216,6 @@ static int add_index(HistoryCall *history, const Record *record) {
                 index = (HistoryIndexRecord){ .last_ms = UINT64_MAX, .n_bytes = ROUND_BYTES };
         else if (is_open) /* its gap may have no end */
                 index.last_ms = UINT64_MAX;
-        if (!is_open && index.first_ms > 0 && (*first_ms == 0 || index.first_ms < *first_ms))
-                *first_ms = index.first_ms;
         if (!history_request_needs(&history->request, &index) || history->n_batches == BATCHES_MAX)
                 return 0;
 
@@ -310,6 +307,7 @@ static void on_head(ApiCall *call, const RegistryPage *page) {
         HistoryCall *history = history_of(call);
 
         history->revision = page->revision;
+        history->page.first_ms = page->n_records > 0 ? page->records->head.since_ms : 0;
         if (page->n_records > 0)
                 history->page.first_ms = page->records->head.since_ms;
         if (recorded > base && recorded - base <= (uint64_t)page->revision)

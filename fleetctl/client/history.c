@@ -7,9 +7,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <strings.h>
 
 #include "fleetctl/client/api.h"
 #include "lib/base/array.h"
+#include "lib/model/machine-name.h"
 
 enum {
         STATUS_GONE = 410,
@@ -132,4 +134,71 @@ int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_p
                 while (r == 0 && ret_page->next_token && !is_full(query, ret_page));
         }
         return r < 0 || ret_page->n_events < 2 ? r : sort_events(ret_page);
+}
+
+/* A machine with a host name. Borrows. */
+typedef struct Named {
+        const char *hostname, *id;
+} Named;
+
+static int compare_named(const void *a, const void *b) {
+        return strcasecmp(((const Named *)a)->hostname, ((const Named *)b)->hostname);
+}
+
+/* Append the host names that several machines have. */
+static int find_shared(const HistoryPage *page, const Page *known, StrList *shared) {
+        _cleanup_(freep)
+                Named *all = calloc(2 * page->n_events + known->n_machines + 1, sizeof(*all));
+        size_t n = 0;
+        int r = 0;
+
+        if (!all)
+                return -ENOMEM;
+        for (size_t i = 0; i < page->n_events; i++) {
+                const Event *event = &page->events[i];
+
+                if (event->hostname && event->machine)
+                        all[n++] = (Named){ event->hostname, event->machine };
+                if (event->from_hostname && event->from)
+                        all[n++] = (Named){ event->from_hostname, event->from };
+        }
+        for (size_t i = 0; i < known->n_machines; i++)
+                if (machine_hostname(&known->machines[i]))
+                        all[n++] = (Named){ machine_hostname(&known->machines[i]),
+                                            known->machines[i].id };
+
+        qsort(all, n, sizeof(*all), compare_named);
+        for (size_t i = 1; r == 0 && i < n; i++)
+                if (compare_named(&all[i - 1], &all[i]) == 0 && !streq(all[i - 1].id, all[i].id))
+                        r = strlist_add_once(shared, all[i].hostname);
+        return r;
+}
+
+static int name_machine(const StrList *shared, const char *id, const char **hostname) {
+        bool is_shared = false;
+        char *name;
+
+        if (!id)
+                return 0;
+        for (size_t i = 0; i < shared->n_items && !is_shared; i++)
+                is_shared = machine_hostnames_equal(shared->items[i], *hostname);
+        name = strdup(machine_name(id, *hostname, is_shared).text);
+        if (!name)
+                return -ENOMEM;
+        free_text(*hostname);
+        *hostname = name;
+        return 0;
+}
+
+int history_name_machines(HistoryPage *page, const Page *known) {
+        _cleanup_(strlist_done) StrList shared = { 0 };
+        int r = find_shared(page, known, &shared);
+
+        for (size_t i = 0; r == 0 && i < page->n_events; i++) {
+                Event *event = &page->events[i];
+
+                r = name_machine(&shared, event->machine, &event->hostname);
+                r = r ?: name_machine(&shared, event->from, &event->from_hostname);
+        }
+        return r;
 }

@@ -10,3 +10,7 @@
  * lists may have any length. The caller calls history_page_done(), even after an error. Errors as in
  * client.h, and -EOPNOTSUPP with a message if the server is too old. */
 int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
+
+/* For text: replace the host names in the events by those of machine_name(). A name is shared if another
+ * machine has it in these events or in `known`. Returns 0 or -ENOMEM. */
+int history_name_machines(HistoryPage *page, const Page *known);

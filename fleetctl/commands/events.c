@@ -200,19 +200,9 @@ static int add_machine(const Page *known, const char *word, StrList *words) {
         return r;
 }
 
-static int look_up_machines(Printer *printer, Client *client, Diag *diag) {
-        const StrList *words = &printer->filter.machines;
-        _cleanup_(page_done) Page known = { 0 };
-        int r = words->n_items > 0 ? machines_read_all(client, &known, diag) : 0;
-
-        for (size_t i = 0; r == 0 && i < words->n_items; i++)
-                r = add_machine(&known, words->items[i], &printer->machines);
-        return r;
-}
-
-static int print_history(const Printer *printer, const HistoryPage *page) {
+static int print_history(const Printer *printer, HistoryPage *page, const Page *known) {
+        int r = printer->is_json ? 0 : history_name_machines(page, known);
         char when[NEWS_TIME_BYTES];
-        int r = 0;
 
         if (!printer->is_json && page->first_ms > printer->query.since_ms)
                 (void)fprintf(stderr, "-- The history begins at %s --\n",
@@ -221,7 +211,10 @@ static int print_history(const Printer *printer, const HistoryPage *page) {
                 r = print_event(printer, NULL, &page->events[i]);
         (void)fflush(stdout);
         if (!printer->is_json && page->n_events == 0 && !printer->feed.query.follows)
-                (void)fputs("-- No events --\n", stderr);
+                (void)fputs(page->recorded > 0 || page->warning
+                                    ? "-- No events --\n"
+                                    : "-- No history: does the leader have disable_history? --\n",
+                            stderr);
         return r;
 }
 
@@ -255,12 +248,16 @@ static int follow_history(Printer *printer, Client *client, uint64_t after, uint
 static int run_history(Printer *printer, const Cli *cli) {
         const bool wants_past = !cli->options.back.is_given || cli->options.back.value > 0;
         _cleanup_(history_page_done) HistoryPage page = { 0 };
+        const StrList *words = &printer->filter.machines;
+        _cleanup_(page_done) Page known = { 0 };
         Diag *diag = &printer->feed.trouble;
-        int r = look_up_machines(printer, cli->client, diag);
+        int r = machines_read_all(cli->client, &known, diag);
 
+        for (size_t i = 0; r == 0 && i < words->n_items; i++)
+                r = add_machine(&known, words->items[i], &printer->machines);
         if (r == 0 && wants_past) {
                 r = client_history(cli->client, &printer->query, &page, diag);
-                r = r ?: print_history(printer, &page);
+                r = r ?: print_history(printer, &page, &known);
         }
         if (r == 0 && page.warning)
                 r = print_warning(page.warning);

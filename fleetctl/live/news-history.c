@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "fleetctl/live/news.h"
+#include "lib/model/machine-name.h"
 
 enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 
@@ -29,8 +30,10 @@ static void begin(Words *words, HealthGroup health, const char *text) {
         add(words, "", text);
 }
 
-static const char *machine_of(const Event *event) {
-        return event->hostname ?: event->machine;
+/* Adds nothing without an `id`. */
+static void add_machine(Words *words, const char *lead, const char *id, const char *hostname) {
+        if (id)
+                add(words, lead, hostname ?: machine_name(id, NULL, false).text);
 }
 
 static bool is_change(const Event *event, const char *word) {
@@ -69,14 +72,14 @@ static void describe_placement(const Event *event, Words *words) {
                       event->why ? "no machine fits" : "taken off its machine");
         } else if (event->why) {
                 begin(words, GROUP_FAILING, "stranded");
-                add(words, " on ", machine_of(event));
+                add_machine(words, " on ", event->machine, event->hostname);
         } else if (event->from) {
                 begin(words, GROUP_UNSETTLED, "moved");
-                add(words, " from ", event->from_hostname ?: event->from);
-                add(words, " to ", machine_of(event));
+                add_machine(words, " from ", event->from, event->from_hostname);
+                add_machine(words, " to ", event->machine, event->hostname);
         } else {
                 begin(words, GROUP_INACTIVE, "placed");
-                add(words, " on ", machine_of(event));
+                add_machine(words, " on ", event->machine, event->hostname);
         }
         add(words, ": ", event->why ?: event->reason);
 }
@@ -88,14 +91,14 @@ static void describe_repeats(const Event *event, const Verdict *verdict, Words *
         facts.n_restarts = 0;
         (void)snprintf(count, sizeof(count), "failed %u times", (unsigned)event->count);
         begin(words, GROUP_FAILING, count);
-        add(words, " on ", machine_of(event));
+        add_machine(words, " on ", event->machine, event->hostname);
         add(words, ", last at ", news_time(event->last_ms, last));
         add(words, ": ", *unit_facts_describe(&facts, cause) ? cause : verdict->why);
 }
 
 static void describe_state(const Event *event, Words *words) {
         Verdict verdict = verdict_of_state(&empty, event);
-        char span[SPAN_TEXT_BYTES];
+        char span[SPAN_TEXT_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
 
         if (event->count > 1) {
                 describe_repeats(event, &verdict, words);
@@ -103,13 +106,16 @@ static void describe_state(const Event *event, Words *words) {
         }
         if (verdict.health == GROUP_INACTIVE && event->facts.result == UNIT_RESULT_SUCCESS) {
                 begin(words, GROUP_INACTIVE, "finished");
-                add(words, " on ", machine_of(event));
+                add_machine(words, " on ", event->machine, event->hostname);
                 if (event->facts.run_ms > 0)
                         add(words, " after ", span_format(event->facts.run_ms, span));
                 return;
         }
+        if (verdict.health == GROUP_FAILING && !event->why && !event->is_differing &&
+            *unit_facts_describe(&event->facts, cause))
+                verdict.why = cause;
         begin(words, verdict.health, verdict.word);
-        add(words, " on ", machine_of(event));
+        add_machine(words, " on ", event->machine, event->hostname);
         add(words, ": ", verdict.why);
 }
 
@@ -165,7 +171,7 @@ static void describe(const Event *event, Words *words) {
         case EVENT_REMOVED:
                 begin(words, GROUP_INACTIVE,
                       event->kind == EVENT_FINISHED ? "has succeeded on" : "removed from");
-                add(words, " ", machine_of(event));
+                add_machine(words, " ", event->machine, event->hostname);
                 break;
         case EVENT_MEMBER:
         case EVENT_GONE:
@@ -184,6 +190,12 @@ static void describe(const Event *event, Words *words) {
         default:
                 break;
         }
+}
+
+static char *subject_of(const Event *event) {
+        if (event->unit || !event->machine)
+                return strdup(event->unit ?: "cluster");
+        return strdup(event->hostname ?: machine_name(event->machine, NULL, false).text);
 }
 
 int news_of_history(const Event *event, News *ret_news) {
@@ -205,7 +217,7 @@ int news_of_history(const Event *event, News *ret_news) {
                             .at_ms = event->at_ms,
                             .health = words.health,
                             .is_of_unit = event->unit,
-                            .subject = strdup(event->unit ?: machine_of(event) ?: "cluster"),
+                            .subject = subject_of(event),
                             .text = TAKE(words.text.data) };
         if (words.error == 0 && ret_news->subject)
                 return 0;

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #include "lib/model/entity/entity.h"
+#include "lib/model/entity/history.h"
 #include "lib/model/entity/versions.h"
 #include "lib/model/quorum.h"
 #include "lib/model/usage.h"
@@ -104,6 +105,16 @@ static bool recode_verdict(const char *json, size_t n_bytes, Buf *out) {
         return true;
 }
 
+static bool recode_history(const char *json, size_t n_bytes, Buf *out) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        Diag diag = { 0 };
+
+        if (!is_accepted(history_page_decode(json, n_bytes, &page, &diag), &diag))
+                return false;
+        fuzz_require(history_page_encode(&page, out) == 0, "the history can be encoded");
+        return true;
+}
+
 static bool recode_quorum(const char *json, size_t n_bytes, Buf *out) {
         _cleanup_(quorum_done) Quorum quorum = { 0 };
         Diag diag = { 0 };
@@ -147,7 +158,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         static const Recode recodes[] = { recode_unit,        recode_page,    recode_wait_request,
                                           recode_wait_result, recode_usages,  recode_doctor,
                                           recode_versions,    recode_verdict, recode_quorum,
-                                          recode_error };
+                                          recode_history,     recode_error };
 
         for (size_t i = 0; i < ELEMENTSOF(recodes); i++) {
                 _cleanup_(buf_done) Buf text = buf_make(MAX_OUTPUT_BYTES);

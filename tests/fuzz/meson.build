@@ -20,6 +20,7 @@ fuzz_targets = {
   'entity': [model, unit, base],
   'events': [fleetctl_parts, model, unit, base],
   'events-query': api_libraries,
+  'history-query': api_libraries,
   'grpc-frame': [etcd, loop, base],
   'grpc-server': [grpc, loop, base],
   'holder': [tls_holder, unit, base],

@@ -37,11 +37,16 @@ static bool has_machine(const Event *event, const char *word) {
                is_machine(event->from, event->from_hostname, word);
 }
 
-static bool has_author(const Event *event, const char *word) {
+static bool is_author(const char *by, const char *word) {
         const size_t n = strlen(word);
 
-        return event->by && begins_with(event->by, word) &&
-               (event->by[n] == '\0' || event->by[n] == '@' || event->by[n] == ' ');
+        return begins_with(by, word) && (by[n] == '\0' || by[n] == '@' || by[n] == ' ');
+}
+
+static bool has_author(const Event *event, const char *word) {
+        const char *colon = event->by ? strchr(event->by, ':') : NULL;
+
+        return event->by && (is_author(event->by, word) || (colon && is_author(colon + 1, word)));
 }
 
 static bool has_any(const Event *event, const StrList *words,

@@ -6,9 +6,10 @@
 #include "lib/base/strlist.h"
 #include "lib/model/entity/event.h"
 
+/* Limits of one request. */
 enum {
         HISTORY_PAGE_EVENTS_MAX = 1000,
-        HISTORY_QUERY_VALUES_MAX = 64, /* of each list, in one request */
+        HISTORY_QUERY_VALUES_MAX = 64, /* of each list */
 };
 
 /* The bit of a kind in HistoryQuery.kinds. */
@@ -22,7 +23,7 @@ typedef struct HistoryQuery {
         /* IDs or at least their first 8 digits, or host names with or without the domain. A move matches
          * both of its machines. */
         const StrList *machines;
-        const StrList *authors; /* "anna" also matches "anna@laptop" */
+        const StrList *authors; /* "anna" also matches "anna@laptop" and "cert:anna" */
         uint32_t kinds;         /* HISTORY_KIND() of each */
         size_t limit;           /* only this many: those that end last */
 } HistoryQuery;
@@ -38,7 +39,7 @@ typedef struct HistoryPage {
         Event *events;
         size_t n_events;
         const char *next_token; /* NULL unless earlier events may match, too */
-        uint64_t first_ms;      /* the history begins here; 0 = it is empty */
+        uint64_t first_ms;      /* it is complete from here, but for gaps; 0 = it is empty */
         uint64_t recorded;      /* it has all changes up to this revision of the store, or 0 */
         uint64_t revision;      /* of the store, when it was read */
         const char *warning;    /* why nothing is being recorded, for people; or NULL */

@@ -1,4 +1,4 @@
-foreach name : ['ask', 'cli', 'endpoint', 'expand', 'filter', 'flags', 'http-explain', 'live', 'merge', 'plan', 'progress', 'ssh-argv', 'table', 'text', 'unit-args', 'unit-check']
+foreach name : ['ask', 'cli', 'endpoint', 'expand', 'filter', 'flags', 'http-explain', 'live', 'merge', 'plan', 'progress', 'ssh-argv', 'table', 'text', 'time', 'unit-args', 'unit-check']
   test('fleetctl ' + name,
     executable('test-' + name, 'test-' + name + '.c', dependencies: [unit_test, jansson, libcurl],
       link_with: [fleetctl_parts, model, unit, base]),
@@ -16,7 +16,7 @@ endforeach
 
 # The program itself, against an API in Python on a socket of its own.
 python3 = import('python').find_installation('python3')
-foreach name : ['apply', 'commands', 'endpoint', 'export', 'files', 'hints', 'local', 'login', 'plans', 'ports', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'secret', 'trouble', 'versions', 'why']
+foreach name : ['apply', 'commands', 'endpoint', 'events', 'export', 'files', 'hints', 'local', 'login', 'plans', 'ports', 'reach', 'remembered', 'remote', 'requests', 'scale', 'scopes', 'scripts', 'secret', 'trouble', 'versions', 'why']
   test('fleetctl ' + name + ' in use', python3, args: [files('test_' + name + '.py'), fleetctl], depends: fleetctl,
     suite: 'unit', timeout: 120, priority: 1)
 endforeach
