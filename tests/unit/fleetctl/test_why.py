@@ -68,7 +68,8 @@ class Why(WhyTest):
         self.event(-60, "placed", "web@3.service", M2, reason="it has the fewest units")
         self.event(-30, "state", "web@3.service", M1, systemdActiveState="failed", systemdSubState="failed", result="watchdog", ended=NIGHT - 31)
         self.event(-29, "state", "web@3.service", M1, systemdActiveState="active", systemdSubState="running", result="watchdog", ended=NIGHT - 31)
-        self.event(0, "state", "web@3.service", M2, systemdActiveState="activating", systemdSubState="auto-restart", count=15, lastMs=(NIGHT + 120) * 1000, **CRASHES)
+        self.event(0, "state", "web@3.service", M2, systemdActiveState="activating", systemdSubState="auto-restart",
+                   count=15, lastMs=(NIGHT + 120) * 1000, **CRASHES)
         self.state("web@3.service", M2, "activating", "auto-restart", **CRASHES)
         self.assertEqual(self.why("web@3"), """\
 web@3.service: restarting on m2 since Mar 01 03:14:00
@@ -121,7 +122,8 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.cluster.add("b.service", "[Service]\nType=oneshot\nExecStart=/bin/false\n", "loaded")
         self.state("b.timer", M1, "active", "waiting", lastRun=NIGHT, nextRun=4102444800)
         self.state("b.service", M1, "failed", "failed", result="oom-kill", ended=NIGHT + 3, runMs=3000)
-        self.says("b.timer", "Starts: b.service, which is failed", "Last run: Mar 01 03:12:03 was killed by the OOM killer after 3 s", "Try: fleetctl why b.service")
+        self.says("b.timer", "Starts: b.service, which is failed", "Last run: Mar 01 03:12:03 was killed by the OOM killer after 3 s",
+                  "Try: fleetctl why b.service")
         self.assertRegex(self.why("b.timer"), r"(?s)Next run: Jan 01 00:00:00 \(in .*--unit=b.service")
         self.says("b", "Memory= in [X-Fleet]")
         self.cluster.states[1].update(systemdActiveState="inactive", systemdSubState="dead", result="success")
