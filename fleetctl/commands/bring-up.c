@@ -48,6 +48,7 @@ static const Flag start_rows[] = {
                 NULL,
                 "A unit that fails within SECONDS after its start has failed to "
                 "start; by default HealthyFor=, or 2 if running units are replaced, otherwise 0"),
+        TRACE_FLAG,
         SIGN_FLAG,
 };
 

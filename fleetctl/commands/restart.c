@@ -24,6 +24,7 @@ static const Flag restart_rows[] = {
         PARALLEL_FLAG("1", "Restart N units at a time; a global unit, on N machines at a time"),
         HEALTHY_FOR_FLAG("2",
                          "A unit that fails within SECONDS after its start has failed to restart"),
+        TRACE_FLAG,
 };
 static const FlagTable restart_flags = { restart_rows, ELEMENTSOF(restart_rows) };
 

@@ -18,6 +18,7 @@ static const Flag rows[] = {
         HEALTHY_FOR_FLAG(
                 "2", "An instance that fails within SECONDS after its start has failed to start"),
         DEADLINE_FLAG,
+        TRACE_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

@@ -47,6 +47,7 @@ typedef struct Options {
         bool no_block;        /* do not wait for the outcome */
         bool replace;         /* replace units whose local file differs */
         bool strict;          /* an unknown unit is an error */
+        bool trace;           /* export the rollout as a trace */
         bool sign;            /* accepted and ignored, as fleet 1.0 did */
 
         /* plan, apply, rollback */

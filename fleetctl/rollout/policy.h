@@ -85,6 +85,15 @@ int rollout_check_flags(const Options *options, Diag *diag);
                 .offset = offsetof(Options, block_attempts), .kind = FLAG_COUNT                    \
         }
 
+/* The row of --trace. */
+#define TRACE_FLAG                                                                           \
+        {                                                                                    \
+                .name = "trace",                                                             \
+                .help = "Export the rollout as an OpenTelemetry trace, to where the OTEL_* " \
+                        "variables say",                                                     \
+                .offset = offsetof(Options, trace), .kind = FLAG_BOOL                        \
+        }
+
 /* The rows that apply and rollback share. */
 #define UPDATE_FLAGS                                                                               \
         PARALLEL_FLAG("1", "Replace N running instances of a template at a time; overrides "       \
@@ -93,7 +102,7 @@ int rollout_check_flags(const Options *options, Diag *diag);
                                  "A unit that fails within SECONDS after its start has failed to " \
                                  "start; by default HealthyFor=, or 2 if running units are at "    \
                                  "stake, otherwise 0"),                                            \
-                DEADLINE_FLAG,                                                                     \
+                DEADLINE_FLAG, TRACE_FLAG,                                                         \
                 { .name = "no-revert",                                                             \
                   .help = "Leave a unit that fails as it is, for inspection",                      \
                   .offset = offsetof(Options, no_revert),                                          \

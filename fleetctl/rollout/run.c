@@ -9,6 +9,7 @@
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/rollout/summary.h"
+#include "fleetctl/rollout/trace.h"
 #include "fleetctl/units/remove.h"
 
 enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
@@ -256,6 +257,7 @@ static int conclude(Run *run) {
 
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result) {
+        const TraceStart start = trace_begin(cli);
         Run run = { .cli = cli, .snapshot = snapshot };
         int r = rollout_make(changes, policy, &run.rollout), code;
 
@@ -264,6 +266,7 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
                 roll_out(&run);
         }
         code = r == 0 ? conclude(&run) : cli_fail_because("Nothing was changed", r, NULL);
+        trace_export(cli, &start, &run.rollout, code != EXIT_OK);
         if (ret_result)
                 *ret_result = run.result;
         rollout_done(&run.rollout);

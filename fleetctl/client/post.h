@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Sends JSON to a server that is not fleet's. So none of the cluster's certificates is used, and the
+ * usual variables for proxies apply. */
+
+#include <stdint.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/diag.h"
+#include "lib/base/strlist.h"
+
+/* A request. All is borrowed. */
+typedef struct Post {
+        const char *url;                            /* http or https */
+        const StrList *headers;                     /* "NAME: VALUE" */
+        const char *ca_file, *cert_file, *key_file; /* PEM; each may be NULL */
+        uint64_t timeout_ms;                        /* for all of it; 0 = none */
+        const Buf *body;
+} Post;
+
+/* Send it once. Returns 0 if the status is 2xx, -ENOMEM, or -EIO with a message. */
+int post_json(const Post *post, Diag *diag);

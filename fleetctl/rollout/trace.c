@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/rollout/trace.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "fleetctl/client/deadline.h"
+#include "fleetctl/client/history.h"
+#include "fleetctl/client/post.h"
+#include "lib/base/env.h"
+#include "lib/base/text.h"
+#include "lib/http/server.h"
+#include "lib/model/json/out.h"
+
+enum { TRACE_MAX_BYTES = 64 * 1024 * 1024, POLLS_MAX = 25, POLL_MS = 200, TIMEOUT_MS = 10000 };
+
+typedef struct Span {
+        const char *name, *parent;
+        uint64_t begin_ms, end_ms;
+        const char *error;  /* NULL = it has succeeded */
+        const Event *event; /* names its unit and machine; or NULL */
+        char id[17];        /* empty = any */
+} Span;
+
+typedef struct Trace {
+        JsonOut json;
+        char id[33], parent[17]; /* the second is empty without TRACEPARENT */
+        Span root;
+        bool is_revert; /* the spans that are being written */
+} Trace;
+
+static uint64_t now_ms(void) {
+        return env_wall_us(env_system()) / US_PER_MS;
+}
+
+static void make_id(char *id, size_t n_digits) {
+        env_random_bytes(env_system(), id, n_digits);
+        for (size_t i = 0; i < n_digits; i++)
+                id[i] = "0123456789abcdef"[id[i] & 15];
+}
+
+/* An empty variable counts as unset. */
+static const char *variable(const char *name) {
+        const char *value = getenv(name);
+
+        return value && *value ? value : NULL;
+}
+
+#define SETTING(name) \
+        (variable("OTEL_EXPORTER_OTLP_TRACES_" name) ?: variable("OTEL_EXPORTER_OTLP_" name))
+
+/* Take the next KEY=VALUE of a list with commas; the value is percent-encoded. Returns false at the end,
+ * and skips what is malformed. The caller frees both. */
+static bool next_pair(const char **list, char **ret_key, char **ret_value) {
+        while (*list && *(*list += strspn(*list, ", \t"))) {
+                const char *key = *list, *end = *list += strcspn(key, ",");
+                const char *value = memchr(key, '=', (size_t)(end - key));
+
+                if (!value)
+                        continue;
+                value += 1 + strspn(value + 1, " \t");
+                *ret_key = strndup(key, strcspn(key, "= \t"));
+                *ret_value = http_path_decode(value, (size_t)(end - value));
+                if (*ret_key && *ret_value && !strpbrk(*ret_key, "\r\n") &&
+                    !strpbrk(*ret_value, "\r\n"))
+                        return true;
+                free(*ret_key);
+                free(*ret_value);
+        }
+        return false;
+}
+
+/* --- spans --- */
+
+static void write_attribute(JsonOut *json, const char *key, const char *value) {
+        if (!value)
+                return;
+        json_out_open(json, '{');
+        json_out_string(json, "key", key);
+        json_out_key(json, "value");
+        json_out_open(json, '{');
+        json_out_any_string(json, "stringValue", value);
+        json_out_close(json, '}');
+        json_out_close(json, '}');
+}
+
+static void write_time(JsonOut *json, const char *key, uint64_t at_ms) {
+        char text[32];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64 "000000", at_ms);
+        json_out_string(json, key, text);
+}
+
+static void write_span(Trace *trace, Span span) {
+        enum { KIND_INTERNAL = 1, STATUS_ERROR = 2 };
+        JsonOut *json = &trace->json;
+
+        if (!*span.id)
+                make_id(span.id, sizeof(span.id) - 1);
+        json_out_open(json, '{');
+        json_out_key(json, "attributes");
+        json_out_open(json, '[');
+        if (span.event) {
+                write_attribute(json, "fleet.unit", span.event->unit);
+                write_attribute(json, "fleet.change", trace->is_revert ? "revert" : NULL);
+                write_attribute(json, "fleet.reason", span.event->reason);
+                write_attribute(json, "host.id", span.event->machine);
+                write_attribute(json, "host.name", span.event->hostname);
+        }
+        json_out_close(json, ']');
+        write_time(json, "endTimeUnixNano", MAX(span.begin_ms, span.end_ms));
+        json_out_number(json, "kind", KIND_INTERNAL);
+        json_out_string(json, "name", span.name);
+        json_out_string(json, "parentSpanId", span.parent);
+        json_out_string(json, "spanId", span.id);
+        write_time(json, "startTimeUnixNano", span.begin_ms);
+        if (span.error) {
+                json_out_key(json, "status");
+                json_out_open(json, '{');
+                json_out_number(json, "code", STATUS_ERROR);
+                json_out_string(json, "message", span.error);
+                json_out_close(json, '}');
+        }
+        json_out_string(json, "traceId", trace->id);
+        json_out_close(json, '}');
+}
+
+static void write_phase(Trace *trace, Span *unit, Span phase) {
+        phase.parent = unit->id;
+        unit->end_ms = MAX(unit->end_ms, phase.end_ms);
+        unit->error = unit->error ?: phase.error;
+        write_span(trace, phase);
+}
+
+static bool is_same_copy(const Event *state, const Event *other) {
+        return other->kind == EVENT_STATE && streq(state->machine, other->machine) &&
+               state->generation == other->generation;
+}
+
+/* The phases that end with this first answer of a machine to a request, and the healthy period. */
+static void write_copy(Trace *trace, Span *unit, const Step *step, uint64_t begin_ms,
+                       const Event *answer, const Event *end) {
+        const uint64_t pulled_ms = MIN(begin_ms + answer->facts.pull_ms, answer->at_ms);
+        Span health = { "health", .begin_ms = answer->at_ms,
+                        .end_ms = answer->at_ms + step->healthy_ms, .event = answer };
+
+        if (answer->facts.pull_ms > 0)
+                write_phase(trace, unit, (Span){ "pull", NULL, begin_ms, pulled_ms, NULL, answer });
+        write_phase(trace, unit,
+                    (Span){ "start", NULL, pulled_ms, answer->at_ms, answer->why, answer });
+        if (answer->why || step->healthy_ms == 0 || !streq(answer->active, "active"))
+                return;
+
+        for (const Event *later = answer + 1; later < end && later->at_ms < health.end_ms; later++)
+                if (later->kind == EVENT_REQUESTED && !step->change->is_global)
+                        health.end_ms = later->at_ms;
+                else if (is_same_copy(answer, later) &&
+                         (later->fell || !streq(later->active, "active"))) {
+                        health.end_ms = later->at_ms;
+                        health.error = later->fell ?: later->why ?: "it did not keep running";
+                }
+        write_phase(trace, unit, health);
+}
+
+/* The events are those of one unit, in order. */
+static void write_unit(Trace *trace, const Step *step, const Event *first, const Event *end) {
+        Span unit = { first->unit, trace->root.id, first->at_ms, end[-1].at_ms };
+        const Event *request = NULL, *unplaced = NULL;
+        uint64_t generation = UINT64_MAX, begin_ms = 0;
+
+        make_id(unit.id, sizeof(unit.id) - 1);
+        for (const Event *event = first; event < end; event++) {
+                bool is_answer = event->kind == EVENT_STATE && event->generation >= generation;
+
+                for (const Event *earlier = event; is_answer && earlier > first; earlier--)
+                        is_answer = !is_same_copy(event, earlier - 1);
+                if (event->kind == EVENT_REQUESTED) {
+                        request = event;
+                        begin_ms = event->at_ms;
+                        generation = MIN(generation, event->generation);
+                        trace->is_revert |= streq_optional(event->change, "reverted");
+                } else if (event->kind == EVENT_UNPLACED && event->why)
+                        unplaced = event;
+                else if (event->kind == EVENT_PLACED && request) {
+                        write_phase(
+                                trace, &unit,
+                                (Span){ "placement", NULL, begin_ms, event->at_ms, NULL, event });
+                        begin_ms = event->at_ms;
+                        request = unplaced = NULL;
+                } else if (is_answer)
+                        write_copy(trace, &unit, step, begin_ms, event, end);
+        }
+        if (unplaced && request)
+                write_phase(trace, &unit,
+                            (Span){ "placement", NULL, begin_ms, unplaced->at_ms, unplaced->why,
+                                    unplaced });
+
+        if (step->state == STEP_DONE)
+                unit.error = NULL;
+        else if (!unit.error)
+                unit.error = step->was_reverted ? "it was reverted" : "it has not come up";
+        trace->is_revert = false;
+        unit.event = &(Event){ .unit = first->unit };
+        trace->root.begin_ms = MIN(trace->root.begin_ms, unit.begin_ms);
+        trace->root.end_ms = MAX(trace->root.end_ms, unit.end_ms);
+        write_span(trace, unit);
+}
+
+static int compare_events(const void *x, const void *y) {
+        const Event *a = x, *b = y;
+
+        return strcmp(a->unit ?: "", b->unit ?: "")
+                       ?: (a->revision > b->revision) - (a->revision < b->revision);
+}
+
+static void write_units(Trace *trace, const TraceStart *start, const Rollout *rollout,
+                        HistoryPage *page) {
+        const Event *end = page->events + page->n_events;
+
+        qsort(page->events, page->n_events, sizeof(Event), compare_events);
+        for (const Event *first = page->events, *next; first < end; first = next) {
+                HashNode *node = hash_map_get(&rollout->steps_by_name, first->unit ?: "");
+
+                next = first + 1;
+                if (!node || first->revision <= start->revision)
+                        continue;
+                while (next < end && streq(next->unit, first->unit))
+                        next++;
+                write_unit(trace, container_of(node, Step, node), first, next);
+        }
+}
+
+/* --- the request --- */
+
+/* W3C Trace Context: VERSION-TRACE-PARENT-FLAGS. If it is malformed, a new trace begins. */
+static void make_ids(Trace *trace) {
+        const char *text = variable("TRACEPARENT") ?: "";
+        int n = 0;
+
+        make_id(trace->root.id, sizeof(trace->root.id) - 1);
+        if (sscanf(text, "%*2[0-9a-f]-%32[0-9a-f]-%16[0-9a-f]-%*2[0-9a-f]%n", trace->id,
+                   trace->parent, &n) == 2 &&
+            n == 55 && strspn(trace->id, "0") < 32 && strspn(trace->parent, "0") < 16)
+                return;
+        make_id(trace->id, sizeof(trace->id) - 1);
+        *trace->parent = '\0';
+}
+
+static void write_resource(JsonOut *json) {
+        const char *list = variable("OTEL_RESOURCE_ATTRIBUTES");
+        bool is_named = variable("OTEL_SERVICE_NAME");
+
+        json_out_key(json, "resource");
+        json_out_open(json, '{');
+        json_out_key(json, "attributes");
+        json_out_open(json, '[');
+        write_attribute(json, "service.name", variable("OTEL_SERVICE_NAME"));
+        for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value)) {
+                if (!is_named || !streq(key, "service.name"))
+                        write_attribute(json, key, value);
+                is_named |= streq(key, "service.name");
+        }
+        write_attribute(json, "service.name", is_named ? NULL : "fleetctl");
+        json_out_close(json, ']');
+        json_out_close(json, '}');
+}
+
+static int write_trace(Trace *trace, const TraceStart *start, const Rollout *rollout,
+                       HistoryPage *page) {
+        JsonOut *json = &trace->json;
+
+        json_out_open(json, '{');
+        json_out_key(json, "resourceSpans");
+        json_out_open(json, '[');
+        json_out_open(json, '{');
+        write_resource(json);
+        json_out_members(
+                json,
+                "\"scopeSpans\":[{\"scope\":{\"name\":\"fleetctl\",\"version\":\"" FLEET_VERSION
+                "\"}");
+        json_out_key(json, "spans");
+        json_out_open(json, '[');
+        if (page->n_events > 0)
+                write_units(trace, start, rollout, page);
+        write_span(trace, trace->root);
+        for (const char *bracket = "]}]}]}"; *bracket; bracket++)
+                json_out_close(json, *bracket);
+        return json_out_end(json);
+}
+
+static int send_trace(const Buf *body, Diag *diag) {
+        const char *base = variable("OTEL_EXPORTER_OTLP_ENDPOINT") ?: "http://localhost:4318";
+        _cleanup_(freep) char *url = text_format("%s%sv1/traces", base,
+                                                 base[strlen(base) - 1] == '/' ? "" : "/");
+        const char *list = SETTING("HEADERS"), *timeout = SETTING("TIMEOUT");
+        _cleanup_(strlist_done) StrList headers = { 0 };
+        const Post post = { variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") ?: url,
+                            &headers,
+                            SETTING("CERTIFICATE"),
+                            SETTING("CLIENT_CERTIFICATE"),
+                            SETTING("CLIENT_KEY"),
+                            (timeout ? strtoul(timeout, NULL, 10) : 0) ?: TIMEOUT_MS,
+                            body };
+        int r = url ? 0 : -ENOMEM;
+
+        if (streq_optional(SETTING("PROTOCOL"), "grpc"))
+                return diag_set(diag, -EINVAL,
+                                "fleetctl speaks OTLP over HTTP only; set "
+                                "OTEL_EXPORTER_OTLP_PROTOCOL=http/json, and the endpoint for it");
+        for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value))
+                r = r ?: strlist_addf(&headers, "%s: %s", key, value);
+        r = r ?: post_json(&post, diag);
+        return r == -EIO ? diag_wrap(diag, r, "check OTEL_EXPORTER_OTLP_ENDPOINT") : r;
+}
+
+/* The leader writes its history in batches, so the last events may take a moment. */
+static int read_events(const Cli *cli, const TraceStart *start, HistoryPage *page, Diag *diag) {
+        const HistoryQuery query = { .since_ms = start->since_ms };
+        int r = client_history(cli->client, &(HistoryQuery){ .limit = 1 }, page, diag);
+        const uint64_t revision = page->revision;
+
+        /* The revision after `recorded` is that of the batch itself. */
+        for (unsigned i = 0;
+             r == 0 && page->recorded < MIN(revision, page->revision - 1) && i < POLLS_MAX; i++) {
+                sleep_ms(POLL_MS);
+                history_page_done(page);
+                r = client_history(cli->client, &(HistoryQuery){ .limit = 1 }, page, diag);
+        }
+        history_page_done(page);
+        return r ?: client_history(cli->client, &query, page, diag);
+}
+
+TraceStart trace_begin(const Cli *cli) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        Diag diag = { 0 };
+        int r;
+
+        if (!cli->options.trace || strcasecmp(variable("OTEL_SDK_DISABLED") ?: "", "true") == 0)
+                return (TraceStart){ 0 };
+        r = client_history(cli->client, &(HistoryQuery){ .limit = 1 }, &page, &diag);
+        if (r == 0 && page.warning)
+                r = diag_set(&diag, -EOPNOTSUPP, "%s", page.warning);
+        if (r < 0)
+                (void)cli_fail_because("Warning: there will be no trace", r, &diag);
+        return (TraceStart){ r < 0 ? 0 : now_ms(), page.n_events > 0 ? page.events[0].at_ms : 0,
+                             page.revision };
+}
+
+void trace_export(const Cli *cli, const TraceStart *start, const Rollout *rollout,
+                  bool has_failed) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(buf_done) Buf body = buf_make(TRACE_MAX_BYTES);
+        Trace trace = { json_out_begin(&body) };
+        Diag diag = { 0 };
+        char name[64];
+        int r;
+
+        if (start->at_ms == 0)
+                return;
+        (void)snprintf(name, sizeof(name), "fleetctl %s", cli->command->name);
+        trace.root = (Span){ name, trace.parent, start->at_ms, now_ms(),
+                             has_failed ? "the rollout has failed" : NULL };
+        make_ids(&trace);
+        (void)fflush(stdout);
+        r = read_events(cli, start, &page, &diag);
+        r = r ?: write_trace(&trace, start, rollout, &page);
+        r = r ?: send_trace(&body, &diag);
+        if (r < 0)
+                (void)cli_fail_because("Warning: the trace was not exported", r, &diag);
+        else
+                (void)fprintf(stderr, "Exported the trace %s\n", trace.id);
+}
