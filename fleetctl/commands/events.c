@@ -20,6 +20,7 @@
 
 enum {
         LINE_MAX_BYTES = 16 * 1024 * 1024,
+        LOOK_BACK_EVENTS = 100,
         OUTPUT_FAILED = 1, /* ends the feed; main() reports it */
 };
 
@@ -200,6 +201,28 @@ static int add_machine(const Page *known, const char *word, StrList *words) {
         return r;
 }
 
+/* Does it continue the start or stop that the unit's previous event has shown? Those take several steps
+ * that read alike. */
+static bool is_further_step(const Event *events, size_t i) {
+        const Event *event = &events[i];
+
+        if (event->kind != EVENT_STATE || !strstr(event->active, "activating") ||
+            event->count > 1 || begins_with(event->sub, "auto-restart"))
+                return false;
+        for (size_t back = 1; back <= i && back <= LOOK_BACK_EVENTS; back++) {
+                const Event *before = event - back;
+
+                if (streq_optional(before->unit, event->unit) &&
+                    streq_optional(before->machine, event->machine))
+                        return before->kind == EVENT_STATE &&
+                               streq(before->active, event->active) &&
+                               !begins_with(before->sub, "auto-restart") &&
+                               streq_optional(before->why, event->why) &&
+                               streq_optional(before->waits, event->waits);
+        }
+        return false;
+}
+
 static int print_history(const Printer *printer, HistoryPage *page, const Page *known) {
         int r = printer->is_json ? 0 : history_name_machines(page, known);
         char when[NEWS_TIME_BYTES];
@@ -208,7 +231,8 @@ static int print_history(const Printer *printer, HistoryPage *page, const Page *
                 (void)fprintf(stderr, "-- The history begins at %s --\n",
                               news_time(page->first_ms, when));
         for (size_t i = 0; r == 0 && i < page->n_events; i++)
-                r = print_event(printer, NULL, &page->events[i]);
+                if (printer->is_json || !is_further_step(page->events, i))
+                        r = print_event(printer, NULL, &page->events[i]);
         (void)fflush(stdout);
         if (!printer->is_json && page->n_events == 0 && !printer->feed.query.follows)
                 (void)fputs(page->recorded > 0 || page->warning

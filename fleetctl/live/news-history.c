@@ -92,8 +92,10 @@ static void describe_repeats(const Event *event, const Verdict *verdict, Words *
         (void)snprintf(count, sizeof(count), "failed %u times", (unsigned)event->count);
         begin(words, GROUP_FAILING, count);
         add_machine(words, " on ", event->machine, event->hostname);
-        add(words, ", last at ", news_time(event->last_ms, last));
+        add(words, ", last at ", news_time(facts.ended_s * UINT64_C(1000) ?: event->last_ms, last));
         add(words, ": ", *unit_facts_describe(&facts, cause) ? cause : verdict->why);
+        if (streq(event->active, "active"))
+                add(words, "; ", "then it ran again");
 }
 
 static void describe_state(const Event *event, Words *words) {
@@ -111,6 +113,8 @@ static void describe_state(const Event *event, Words *words) {
                         add(words, " after ", span_format(event->facts.run_ms, span));
                 return;
         }
+        if (streq(event->sub, "running") && streq_optional(strrchr(event->unit, '.'), ".timer"))
+                verdict.word = "fired";
         if (verdict.health == GROUP_FAILING && !event->why && !event->is_differing &&
             *unit_facts_describe(&event->facts, cause))
                 verdict.why = cause;
@@ -170,7 +174,7 @@ static void describe(const Event *event, Words *words) {
         case EVENT_FINISHED:
         case EVENT_REMOVED:
                 begin(words, GROUP_INACTIVE,
-                      event->kind == EVENT_FINISHED ? "has succeeded on" : "removed from");
+                      event->kind == EVENT_FINISHED ? "has succeeded on" : "no longer reported by");
                 add_machine(words, " ", event->machine, event->hostname);
                 break;
         case EVENT_MEMBER:

@@ -50,6 +50,13 @@ class History(CommandTest):
 8       Mar 01 03:12:08  cluster                  -- GAP: events are missing from here until now
 """)
 
+    def test_the_steps_of_a_start_are_one_line(self):
+        steps = ("activating", "start-pre"), ("activating", "start"), ("activating", "auto-restart"), ("activating", "start"), ("active", "running")
+        self.serve(*(event(i + 1, "state", name="a.timer", systemdActiveState=active, systemdSubState=sub, **ON_OLD)
+                     for i, (active, sub) in enumerate(steps)))
+        lines = self.run_raw("events", "--since=@1").stdout.splitlines()
+        self.assertEqual([line.split()[5] for line in lines], ["activating", "restarting", "activating", "fired"])
+
     def test_a_reused_host_name_gets_the_id(self):
         events = event(1, "gone", **ON_OLD), event(2, "member", machineID=NEW, hostname="m4")
         self.serve(*events)
