@@ -143,6 +143,35 @@ class Journals(LockedTest):
             for route in ("journal", "status"):
                 self.assert_refused(self.machines[0].api("GET", f"/fleet/v1/{route}?units={units}"), status, message)
 
+    def test_a_viewer_reads_a_former_machine_only_for_the_time_of_fleet(self):
+        def move_to(machine):
+            lines = [f"MachineMetadata=hostname={machine.name}"]
+            self.cluster.put_unit("moved.service", service('/bin/sh -c "seq -f on-%H-%%g 12; exec sleep infinity"', fleet_lines=lines))
+            self.cluster.fleetctl("start", "--replace", "moved").ok()
+            wait_for(lambda: f"on-{machine.name}-12" in machine.journal("moved.service"))
+
+        def read(query):
+            return self.curl_as("vera", "/fleet/v1/journal?units=moved.service&" + query).ok()
+
+        m1, m2 = self.machines
+        move_to(m1)
+        move_to(m2)
+        wait_for(lambda: "removed from m1" in self.cluster.fleetctl("events", "--machine=m1", "moved").ok())
+        let_pass(2.5)  # the margin of a stay
+        m1.exec("systemd-run", "--wait", "--unit=moved", "echo", "private").ok()
+        wait_for(lambda: "]: private" in m1.journal("moved.service"))
+
+        for flag in "--previous", "--machine=m1":
+            done = self.fleetctl_as("vera", "journal", "-n", "8", flag, "moved")
+            self.assertRegex(done.ok(), r"(?s)on-m1-11\n.*on-m1-12\n")
+            self.assertNotRegex(done.out + done.err, r"on-m1-1\n|on-m2|private|SSH")
+        whole = read("previous=true&from=1&to=99999999999999")
+        self.assertIn("on-m1-1", whole)
+        self.assertNotIn("private", whole)
+        for query, code in ("", 404), ("previous=true&to=1000", 404), ("previous=true&since=today", 400), ("previous=true&local=true", 400):
+            self.assertEqual(json.loads(read(query))["error"]["code"], code, query)
+        self.assertRegex(self.fleetctl_as("vera", "why", "moved").ok(), r"(?s)^moved.service: running on m2.*moved from m1 to m2.*Journal: .*on-m2-12")
+
     def test_readers_are_limited_and_leave_nothing(self):
         self.start_talkers("b")
         query, machine = "units=b@m1.service&follow=true", self.machines[0]
