@@ -9,6 +9,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/model/machine-name.h"
+
 enum {
         PAGE_MACHINES = 100,
         NAMED_MAX = 5,
@@ -18,9 +20,10 @@ enum {
 struct LevelCheck {
         LevelNeed need;
         ApiStep then;
-        size_t n_older;          /* machines below the level */
-        size_t n_named;          /* those of them that are in `names` */
-        char names[NAMES_BYTES]; /* "0c1f2a3b (web1), 1d2e3f4a (web2)" */
+        size_t n_older; /* machines below the level */
+        size_t n_named; /* those of them that are in `names` */
+        char names
+                [NAMES_BYTES]; /* "web1 (0c1f2a3b), web2 (1d2e3f4a)": no other names are compared */
 };
 
 static void note_older(LevelCheck *check, const Record *record) {
@@ -29,8 +32,10 @@ static void note_older(LevelCheck *check, const Record *record) {
         check->n_older++;
         if (check->n_named == NAMED_MAX)
                 return;
-        if ((size_t)snprintf(check->names + n_used, n_free, "%s%.8s (%.64s)", n_used ? ", " : "",
-                             record->key.machine, record->machine.hostname ?: "no name") < n_free)
+        if ((size_t)snprintf(
+                    check->names + n_used, n_free, "%s%s", n_used ? ", " : "",
+                    machine_name(record->key.machine, record->machine.hostname, true).text) <
+            n_free)
                 check->n_named++;
         else
                 check->names[n_used] = '\0';

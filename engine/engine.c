@@ -337,15 +337,15 @@ static void on_reset(RegistryFollow *follow) {
 static void engine_note_machine(Engine *engine, const Record *record) {
         LogSubject subject = { .machine = record->key.machine };
         bool was_leaving = cluster_is_leaving(&engine->cluster, record->key.machine);
+        const MachineName name = cluster_name_of(&engine->cluster, record->key.machine);
 
         if (record->is_deleted && was_leaving)
-                log_about(LOG_NOTICE, &subject, "Machine %.8s has left", record->key.machine);
+                log_about(LOG_NOTICE, &subject, "Machine %s has left", name.text);
         else if (record->is_deleted) {
                 engine->stats.n_machines_lost++;
-                log_about(LOG_NOTICE, &subject, "Machine %.8s is lost", record->key.machine);
+                log_about(LOG_NOTICE, &subject, "Machine %s is lost", name.text);
         } else if (!record->is_bad && record->machine.is_leaving && !was_leaving)
-                log_about(LOG_NOTICE, &subject, "Machine %.8s is leaving; its units move",
-                          record->key.machine);
+                log_about(LOG_NOTICE, &subject, "Machine %s is leaving; its units move", name.text);
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {

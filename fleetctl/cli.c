@@ -60,6 +60,28 @@ static void note_origins(Cli *cli, Options *before, Origin origin) {
         *before = *now;
 }
 
+static bool has_fields(const Command *command) {
+        for (size_t i = 0; command && command->flags && i < command->flags->n_flags; i++)
+                if (streq(command->flags->flags[i].name, "fields"))
+                        return true;
+        return false;
+}
+
+/* A mistyped command would otherwise have no effect, and no message. */
+static int take_default_fields(Cli *cli, Diag *diag) {
+        const StrList *names = &cli->settings.commands;
+
+        for (size_t i = 0; i < names->n_items; i++)
+                if (!has_fields(command_find(names->items[i])))
+                        return diag_set(diag, -EINVAL,
+                                        "fleetctl.conf: %.64s.fields: there is no such command "
+                                        "with --fields",
+                                        names->items[i]);
+        cli->options.fields = settings_fields(&cli->settings, cli->command->name)
+                                      ?: cli->options.fields;
+        return 0;
+}
+
 int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag) {
         const FlagTable *tables[2] = { &global_flags };
         FlagParse parse = { tables, 1, words, n_words, true };
@@ -85,6 +107,9 @@ int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag) {
         tables[0] = cli->command->flags ? cli->command->flags : &no_flags;
         tables[1] = &global_flags;
         flags_set_defaults(tables[0], &cli->options);
+        r = take_default_fields(cli, diag);
+        if (r < 0)
+                return r;
         parse = (FlagParse){ tables, 2, words + n_taken + 1, n_words - n_taken - 1, false };
         r = flags_parse(&parse, &cli->options, &cli->args, &n_taken, diag);
         note_origins(cli, &before, ORIGIN_COMMAND_LINE);

@@ -9,6 +9,7 @@
 #include "agent/core/plan.h"
 #include "lib/base/foreach.h"
 #include "lib/loop/cipher.h"
+#include "lib/model/machine-name.h"
 #include "lib/registry/follow.h"
 #include "lib/registry/own-writes.h"
 #include "lib/registry/write.h"
@@ -20,7 +21,7 @@ typedef struct AgentFeature AgentFeature;
 
 enum {
         AGENT_FEATURES_MAX = 27,     /* rows in the table of features */
-        AGENT_WAIT_TEXT_BYTES = 192, /* size of a text that says what a unit waits for */
+        AGENT_WAIT_TEXT_BYTES = 224, /* size of a text that says what a unit waits for */
 };
 
 /* What the schedule says of a unit on this machine. */
@@ -260,6 +261,10 @@ bool agent_unit_is_running(const AgentUnit *unit);
 
 /* Is it on the machine? Its file may have been removed by hand while it runs. */
 bool agent_unit_is_present(const AgentUnit *unit);
+
+/* The name of this machine, for records that other agents will quote; NULL if it has no host name.
+ * `room` holds the text. */
+const char *agent_own_name(const AgentUnit *unit, MachineName *room);
 
 /* Begin a compare-and-swap of the unit's record of this kind, in the agent's scope. It succeeds only
  * if the record still has this revision (0 = none) and, with `is_claim`, the unit's assignment is

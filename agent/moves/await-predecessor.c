@@ -26,15 +26,18 @@ typedef struct After {
 /* Names the machines that have the unit, or all of them while that is unknown. */
 static void after_describe(After *after) {
         const StrList *machines = &after->base.unit->assignment.after;
+        const StrList *known = &after->base.unit->assignment.after_names;
         size_t n = 0, end = 0;
         char names[AGENT_WAIT_TEXT_BYTES] = "";
 
-        for (size_t i = 0; i < machines->n_items; i++)
-                if (after->copies.present == 0 || (after->copies.present & 1U << i)) {
-                        n++;
-                        end += (size_t)snprintf(names + end, sizeof(names) - end, " %.8s",
-                                                machines->items[i]);
-                }
+        for (size_t i = 0; i < machines->n_items && end < sizeof(names); i++) {
+                const MachineName name = machine_name_stored(
+                        machines->items[i], i < known->n_items ? known->items[i] : NULL);
+
+                if (after->copies.present == 0 || (after->copies.present & 1U << i))
+                        end += (size_t)snprintf(names + end, sizeof(names) - end, "%s %s",
+                                                n++ > 0 ? "," : "", name.text);
+        }
         agent_wait_say(&after->base, "waits for machine%s%s to end it", n == 1 ? "" : "s", names);
 }
 

@@ -72,16 +72,18 @@ typedef struct Handover {
         AgentWait base;
         HandoverPlace place;
         HandoverWatch watch;
-        bool is_to_run;    /* the unit's own record, if we read it, says that it is to run */
-        bool is_planned;   /* a drain or rebalancing moves it */
-        bool is_over;      /* the wait for a new assignment is over */
-        bool must_end;     /* base.machine waits for us or is not to run the unit */
-        bool is_awaited;   /* ...it waits for us */
-        bool is_loaded;    /* base.machine has the unit's file */
-        bool is_watched;   /* the successor's assignment has a healthy period */
-        unsigned progress; /* of the successor, see agent_progress() */
-        Health health[EXPECT_RUNNING + 1]; /* of the successor, for each expectation */
-        uint64_t generation;               /* of the placement */
+        bool is_to_run;       /* the unit's own record, if we read it, says that it is to run */
+        bool is_planned;      /* a drain or rebalancing moves it */
+        bool is_over;         /* the wait for a new assignment is over */
+        bool must_end;        /* base.machine waits for us or is not to run the unit */
+        bool is_awaited;      /* ...it waits for us */
+        bool is_loaded;       /* base.machine has the unit's file */
+        bool is_watched;      /* the successor's assignment has a healthy period */
+        bool shares_hostname; /* base.machine does */
+        char hostname[MACHINE_HOSTNAME_MAX + 1]; /* of base.machine, or empty */
+        unsigned progress;                       /* of the successor, see agent_progress() */
+        Health health[EXPECT_RUNNING + 1];       /* of the successor, for each expectation */
+        uint64_t generation;                     /* of the placement */
         uint64_t successor_generation; /* placement generation that the successor's state answers */
 } Handover;
 
@@ -211,7 +213,11 @@ static void handover_explain(Handover *handover) {
                                    ? "has not run it for its healthy period yet"
                                    : "does not run it yet";
 
-        agent_wait_say(&handover->base, "runs on: machine %.8s %s", handover->base.machine, what);
+        agent_wait_say(
+                &handover->base, "runs on: machine %s %s",
+                machine_name(handover->base.machine, handover->hostname, handover->shares_hostname)
+                        .text,
+                what);
 }
 
 /* Which records are to be watched, by what is known now? */
@@ -267,6 +273,10 @@ static void on_placement(Handover *handover, const Record *record) {
                                                : PLACE_NOWHERE;
         handover->generation = record->is_deleted ? 0 : record->placement.generation;
         handover->is_planned = machine && record->placement.from;
+        handover->shares_hostname = machine && record->placement.shares_hostname;
+        if (machine)
+                (void)snprintf(handover->hostname, sizeof(handover->hostname), "%s",
+                               record->placement.hostname ?: "");
         if (!machine || (handover->base.machine && streq(handover->base.machine, machine)))
                 return;
 
@@ -290,6 +300,7 @@ static void on_assignment(Handover *handover, const Record *record) {
         handover->is_awaited = is_there && (assignment->exclusive_s > 0 ||
                                             strlist_has(&assignment->after,
                                                         handover->base.unit->agent->machine));
+
         handover->is_watched = is_there && assignment->healthy_ms > 0;
         handover->must_end = handover->is_awaited ||
                              (is_there && assignment->desired != JOB_STATE_LAUNCHED);

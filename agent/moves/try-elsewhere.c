@@ -81,7 +81,13 @@ static int unit_may_go(const AgentUnit *unit) {
                !requirements->global && !requirements->machine_id && !unit_data_is_local(file);
 }
 
-static int history_print(const StrList *machines, const char *cause, Buf *out) {
+static MachineName name_at(const TriesRecord *record, size_t i) {
+        return machine_name_stored(record->machines.items[i],
+                                   i < record->names.n_items ? record->names.items[i] : NULL);
+}
+
+static int history_print(const TriesRecord *record, const char *cause, Buf *out) {
+        const StrList *machines = &record->machines;
         int r = 0;
 
         /* An earlier run of the daemon has reported it. */
@@ -89,7 +95,7 @@ static int history_print(const StrList *machines, const char *cause, Buf *out) {
                 return buf_printf(out, "%.*s", FAILURES_MAX_BYTES - 1, cause);
 
         for (size_t i = 0; r == 0 && i < machines->n_items; i++)
-                r = buf_printf(out, "%s%.8s", i == 0 ? given_up : ", then ", machines->items[i]);
+                r = buf_printf(out, "%s%s", i == 0 ? given_up : ", then ", name_at(record, i).text);
         if (r == 0 && machines->n_items > TRIES_ELSEWHERE)
                 r = buf_append_string(out, "; it stays here until it is started again");
         return r < 0 ? r
@@ -97,10 +103,11 @@ static int history_print(const StrList *machines, const char *cause, Buf *out) {
                                   cause ? cause : "journalctl there says why");
 }
 
-static int tries_conclude(AgentUnit *unit, const StrList *machines) {
+static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {
+        const StrList *machines = &record->machines;
         _cleanup_(buf_done) Buf history = buf_make(FAILURES_MAX_BYTES);
         Agent *agent = unit->agent;
-        int r = history_print(machines, unit->why ?: host_check_reason(agent->host, unit->name),
+        int r = history_print(record, unit->why ?: host_check_reason(agent->host, unit->name),
                               &history);
 
         if (r < 0)
@@ -135,14 +142,21 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
                 read_in(tries, status == 0 ? 0 : TRIES_RETRY_US);
 }
 
-static int tries_add(AgentTries *tries, const StrList *machines, int64_t revision) {
+static int tries_add(AgentTries *tries, const TriesRecord *former, int64_t revision) {
         const AgentUnit *unit = tries->unit;
         _cleanup_(tries_record_done)
                 TriesRecord record = { .generation = unit->assignment.generation };
         RegistryWrite *write = &tries->write;
+        MachineName room;
+        const char *name = agent_own_name(unit, &room);
 
-        if (strlist_copy(machines, &record.machines) < 0 ||
+        if (strlist_copy(&former->machines, &record.machines) < 0 ||
             strlist_add(&record.machines, unit->agent->machine) < 0)
+                return -ENOMEM;
+        for (size_t i = 0; name && i < former->machines.n_items; i++)
+                if (strlist_add(&record.names, name_at(former, i).text) < 0)
+                        return -ENOMEM;
+        if (name && strlist_add(&record.names, name) < 0)
                 return -ENOMEM;
 
         agent_begin_swap(unit, write, RECORD_TRIES, revision, true);
@@ -156,12 +170,13 @@ static int tries_add(AgentTries *tries, const StrList *machines, int64_t revisio
 static int tries_decide(AgentTries *tries, const Record *record) {
         AgentUnit *unit = tries->unit;
         const bool counts = record && record->tries.generation == unit->assignment.generation;
-        const StrList machines = counts ? record->tries.machines : (StrList){ 0 };
-        const size_t n = machines.n_items;
+        const TriesRecord former = counts ? record->tries : (TriesRecord){ 0 };
+        const size_t n = former.machines.n_items;
 
-        if (n > TRIES_ELSEWHERE || (n > 0 && streq(machines.items[n - 1], unit->agent->machine)))
-                return tries_conclude(unit, &machines);
-        return tries_add(tries, &machines, record ? record->mod_revision : 0);
+        if (n > TRIES_ELSEWHERE ||
+            (n > 0 && streq(former.machines.items[n - 1], unit->agent->machine)))
+                return tries_conclude(unit, &former);
+        return tries_add(tries, &former, record ? record->mod_revision : 0);
 }
 
 static void on_read(RegistryRead *read, int status, const RegistryPage *page) {

@@ -91,6 +91,13 @@ void agent_set_address(Agent *agent, const char *address, const char *hostname) 
                         agent_mark_state(unit);
 }
 
+const char *agent_own_name(const AgentUnit *unit, MachineName *room) {
+        const char *hostname = announcer_of(unit->agent)->hostname;
+
+        *room = machine_name(unit->agent->machine, hostname, unit->assignment.shares_hostname);
+        return hostname[0] != '\0' ? room->text : NULL;
+}
+
 static const char *address_of(const Announcement *announcement) {
         const EndpointPorts *ports = &announcement->ports;
 

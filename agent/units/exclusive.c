@@ -481,9 +481,10 @@ static void lock_explain(AgentLock *lock, const Record *record) {
                                record->why_bad);
         else
                 (void)snprintf(lock->text, sizeof(lock->text),
-                               "waits for machine %.8s, which may still run it: until it has "
+                               "waits for machine %s, which may still run it: until it has "
                                "ended there, or %" PRIu64 " s after that machine is lost",
-                               record->lock.machine, record->lock.stop_s);
+                               machine_name_stored(record->lock.machine, record->lock.name).text,
+                               record->lock.stop_s);
         agent_mark_state(lock->unit);
 }
 
@@ -604,7 +605,10 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
 static void lock_write(AgentLock *lock, LockWrite what) {
         AgentUnit *unit = lock->unit;
         Agent *agent = unit->agent;
-        LockRecord record = { .machine = agent->machine, .stop_s = unit->assignment.exclusive_s };
+        MachineName name;
+        LockRecord record = { .machine = agent->machine,
+                              .name = agent_own_name(unit, &name),
+                              .stop_s = unit->assignment.exclusive_s };
 
         agent_begin_swap(unit, &lock->write, RECORD_LOCK, lock->revision, what == LOCK_TAKING);
         if (what == LOCK_TAKING)

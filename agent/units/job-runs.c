@@ -28,10 +28,10 @@ enum { RUNS_RETRY_US = 500 * US_PER_MS /* after a failed read or write */ };
 struct JobWatch {
         JobRuns *runs; /* back pointer */
         RegistryFollow follow;
-        char *machine;   /* owned: that machine, or NULL */
-        CopyWatch copy;  /* on that machine */
-        bool is_lasting; /* the records are watched, not only read once */
-        char text[80];   /* what the job waits for */
+        char *machine;                      /* owned: that machine, or NULL */
+        CopyWatch copy;                     /* on that machine */
+        bool is_lasting;                    /* the records are watched, not only read once */
+        char text[64 + MACHINE_NAME_BYTES]; /* what the job waits for */
 };
 
 static bool is_global(const JobRuns *runs) {
@@ -153,6 +153,7 @@ static void runs_take_record(JobRuns *runs, const Record *record) {
                 return;
         runs->record = record->job;
         runs->record.machine = strdup(record->job.machine);
+        runs->record.name = record->job.name ? strdup(record->job.name) : NULL;
         runs->record.boot_id = record->job.boot_id ? strdup(record->job.boot_id) : NULL;
         /* Out of memory: what cannot be read is read again. */
         runs->is_bad = !runs->record.machine || (record->job.boot_id && !runs->record.boot_id);
@@ -237,7 +238,8 @@ JobAway job_runs_watch(JobRuns *runs) {
                 return JOB_AWAY_THERE;
         }
         (void)snprintf(watch->text, sizeof(watch->text),
-                       "waits for machine %.8s, which may still run it", watch->machine);
+                       "waits for machine %s, which may still run it",
+                       machine_name_stored(watch->machine, runs->record.name).text);
         return copy_watch_is_gone(&watch->copy, 1, loop, &runs->timer) ? JOB_AWAY_GONE
                                                                        : JOB_AWAY_THERE;
 }
@@ -297,8 +299,10 @@ static void record_write(JobRuns *runs, const JobRecord *run, bool is_claim) {
                                           (RecordKey){ .kind = RECORD_UNIT, .unit = unit->name });
         if (run) {
                 JobRecord record = *run;
+                MachineName name;
 
                 record.machine = agent->machine;
+                record.name = agent_own_name(unit, &name);
                 /* With the boot, release 2.0 could take a failed run for one that ended unseen. */
                 record.boot_id = run->generation > 0 && run->last_us > 0 ? NULL : agent->boot_id;
                 registry_write_put(&runs->write,

@@ -52,15 +52,12 @@ static void name_them(const DoctorMachine *const *machines, size_t n_machines, c
 
         *text = '\0';
         for (size_t i = 0; i < n_machines && n < n_bytes; i++) {
-                const char *hostname = machines[i]->record.hostname;
-
                 if (i == DOCTOR_NAMES_MAX) {
                         (void)snprintf(text + n, n_bytes - n, " and %zu more", n_machines - i);
                         return;
                 }
-                n += (size_t)snprintf(text + n, n_bytes - n, "%s%.8s%s%.64s%s", i > 0 ? ", " : "",
-                                      machines[i]->id, hostname ? " (" : "",
-                                      hostname ? hostname : "", hostname ? ")" : "");
+                n += (size_t)snprintf(text + n, n_bytes - n, "%s%s", i > 0 ? ", " : "",
+                                      machines[i]->name.text);
         }
 }
 

@@ -30,7 +30,8 @@ static void check_leader(Findings *findings, const DoctorView *view) {
                 findings_add(findings, view->leader,
                              "wait for agent_ttl; look at journalctl -u fleet",
                              "the leader's machine is not there");
-        findings_end(findings, "%s", view->leader ? view->leader : "none");
+        findings_end(findings, "%s",
+                     view->leader ? findings_name(view, view->leader).text : "none");
 }
 
 const char *check_remedy_unmoved(const DoctorView *view) {
@@ -84,9 +85,9 @@ static void check_locks(Findings *findings, const DoctorView *view) {
                                 findings, lock->unit,
                                 "if that machine does not run it, remove hold/ of the unit with "
                                 "etcdctl del",
-                                "it is locked for machine %.8s, which does not know that: it "
+                                "it is locked for machine %s, which does not know that: it "
                                 "cannot start anywhere else",
-                                lock->machine);
+                                findings_name(view, lock->machine).text);
         }
 }
 
@@ -95,11 +96,10 @@ static void check_endpoints(Findings *findings, const DoctorView *view) {
                 const DoctorAssignment *assignment = &view->assignments[i];
 
                 if (assignment->state.endpoint != 0 && !assignment->has_endpoint)
-                        findings_add(
-                                findings, assignment->unit->name, "restart the unit",
-                                "machine %.8s has announced it, but its record under endpoint/ "
-                                "is gone: it is not in DNS",
-                                assignment->machine->id);
+                        findings_add(findings, assignment->unit->name, "restart the unit",
+                                     "machine %s has announced it, but its record under endpoint/ "
+                                     "is gone: it is not in DNS",
+                                     assignment->machine->name.text);
         }
 }
 
@@ -155,12 +155,13 @@ static void check_place(Findings *findings, const DoctorView *view, const Doctor
                 findings_add(findings, unit->name,
                              why ? "bring that machine back, or let the unit fit on another one"
                                  : check_remedy_unmoved(view),
-                             "it is on machine %s, which is not there%s%s", id, why ? ": " : "",
-                             why ? why : "");
+                             "it is on machine %s, which is not there%s%s",
+                             findings_name(view, id).text, why ? ": " : "", why ? why : "");
         else if (!unit->has_assignment_there)
                 findings_add(findings, unit->name,
                              "wait a minute: the leader repairs it; else look at its log",
-                             "its placement names machine %s, whose schedule does not have it", id);
+                             "its placement names machine %s, whose schedule does not have it",
+                             findings_name(view, id).text);
         if (unit->placement.generation != 0 && unit->placement.generation < unit->record.generation)
                 findings_add(findings, unit->name, NULL,
                              "the leader has not processed the last request yet");
@@ -175,7 +176,7 @@ static void check_rollout(Findings *findings, const DoctorView *view, const Doct
                         findings, unit->name, NULL,
                         "machines up to %s have its new content, the others still the former one: "
                         "fleetctl start --replace continues",
-                        rollout->upto);
+                        findings_name(view, rollout->upto).text);
         else
                 findings_add(findings, unit->name,
                              "give all machines the new one: fleetctl start --replace",
@@ -207,8 +208,8 @@ static void check_podman(Findings *findings, const DoctorUnit *unit, const Docto
 
         if (file && podman_is_too_old(&file->podman, unit->name, version))
                 findings_add(findings, unit->name, NULL,
-                             "it %s machine %s, whose podman is too old: %s", verb, machine->id,
-                             podman_need_format(&file->podman, version, text));
+                             "it %s machine %s, whose podman is too old: %s", verb,
+                             machine->name.text, podman_need_format(&file->podman, version, text));
 }
 
 static int compare_assignments(const void *a, const void *b) {
@@ -268,36 +269,36 @@ static Expectation expectation_of(const DoctorView *view, const DoctorAssignment
 static void check_settled(Findings *findings, const DoctorView *view,
                           const DoctorAssignment *assignment) {
         const StateRecord *state = &assignment->state;
-        const char *name = assignment->unit->name, *id = assignment->machine->id;
+        const char *name = assignment->unit->name, *machine = assignment->machine->name.text;
         Expectation expectation = expectation_of(view, assignment);
         Health health = health_judge(state, expectation).health;
 
         if (strcmp(state->hash, assignment->record.file) != 0)
                 findings_add(findings, name, "look at journalctl -u fleet there",
-                             "on machine %s it has the wrong content", id);
+                             "on machine %s it has the wrong content", machine);
         else if (health == HEALTH_FAILED && expectation == EXPECT_NOTHING)
                 findings_add(findings, name,
                              "fleetctl status and fleetctl journal say why; a run that succeeds "
                              "clears it, and so does fleetctl unload",
-                             "its last run has failed on machine %s", id);
+                             "its last run has failed on machine %s", machine);
         else if (health == HEALTH_FAILED)
                 findings_add(findings, name,
                              "fleetctl status and fleetctl journal say why; fleetctl start "
                              "starts it again",
-                             "it has failed on machine %s after it was started", id);
+                             "it has failed on machine %s after it was started", machine);
         else if (health == HEALTH_ENDED)
                 findings_add(
                         findings, name, NULL,
                         "it is meant to run and does not on machine %s: it ended by itself, or "
                         "somebody stopped it there",
-                        id);
+                        machine);
         else if (health == HEALTH_RESTARTING)
                 findings_add(findings, name, "fleetctl status and fleetctl journal say why",
                              "it does not keep running on machine %s: systemd keeps restarting it",
-                             id);
+                             machine);
         else if (state->fell)
                 findings_add(findings, name, NULL, "on machine %s, since it was last asked for: %s",
-                             id, state->fell);
+                             machine, state->fell);
 }
 
 /* As in a restart for its check, of a process that ignores SIGTERM. A start would only wait. */
@@ -311,25 +312,25 @@ static bool is_stopping_after_failure(const DoctorAssignment *assignment) {
 static void check_assignment(Findings *findings, const DoctorView *view,
                              const DoctorAssignment *assignment) {
         const StateRecord *state = &assignment->state;
-        const char *name = assignment->unit->name, *id = assignment->machine->id;
+        const char *name = assignment->unit->name, *machine = assignment->machine->name.text;
 
         if (assignment->is_bad || !assignment->machine->is_present)
                 return;
         check_podman(findings, assignment->unit, find_file(view, assignment->record.file),
                      assignment->machine, "stays on");
         if (!assignment->has_state)
-                findings_add(findings, name,
-                             "wait a moment, then look at journalctl -u fleet there",
-                             "machine %s, to which it is scheduled, reports nothing of it", id);
+                findings_add(
+                        findings, name, "wait a moment, then look at journalctl -u fleet there",
+                        "machine %s, to which it is scheduled, reports nothing of it", machine);
         else if (is_stopping_after_failure(assignment))
                 findings_add(findings, name,
                              "systemd waits for it for up to TimeoutStopSec=; to end it now, run "
                              "systemctl kill --signal=KILL for its service on that machine",
-                             "on machine %s it is still stopping: %s", id,
+                             "on machine %s it is still stopping: %s", machine,
                              state->why ?: state->fell);
         else if (state->why)
                 findings_add(findings, name, "fix the cause, then fleetctl start it again",
-                             "on machine %s: %s", id, state->why);
+                             "on machine %s: %s", machine, state->why);
         else if (state->is_differing)
                 findings_add(findings, name,
                              /* A restart would launch a unit that is only loaded. */
@@ -337,19 +338,19 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                                      ? "fleetctl apply the content that you want, or fleetctl "
                                        "restart it to get the store's"
                                      : "fleetctl apply the content that you want",
-                             "on machine %s: %s", id, health_why_differs);
+                             "on machine %s: %s", machine, health_why_differs);
         else if (wait_for_is_blocked(state->waits))
                 findings_add(findings, name,
                              "start or repair that unit, or take it out of WaitFor=; this one then "
                              "starts by itself",
-                             "on machine %s it %s", id, state->waits);
+                             "on machine %s it %s", machine, state->waits);
         else if (wait_for_is_reason(state->waits))
-                findings_add(findings, name, NULL, "on machine %s it %s", id, state->waits);
+                findings_add(findings, name, NULL, "on machine %s it %s", machine, state->waits);
         else if (state->waits)
-                findings_add(findings, name, NULL, "machine %s waits: %s", id, state->waits);
+                findings_add(findings, name, NULL, "machine %s waits: %s", machine, state->waits);
         else if (state->generation != assignment->record.generation)
                 findings_add(findings, name, NULL,
-                             "machine %s is still working on the last request", id);
+                             "machine %s is still working on the last request", machine);
         else
                 check_settled(findings, view, assignment);
 }
@@ -379,9 +380,9 @@ int doctor_check(DoctorView *view, DoctorOutcome *ret_outcome) {
         _cleanup_(freep) HashNode **machines = NULL;
         _cleanup_(freep) HashNode **answers = NULL;
         _cleanup_(freep) HashNode **units = NULL;
-        Findings findings = { .outcome = &outcome };
+        Findings findings = { .outcome = &outcome, .view = view };
 
-        if (hash_map_sorted(&view->machines, &machines) < 0 ||
+        if (findings_name_machines(view) < 0 || hash_map_sorted(&view->machines, &machines) < 0 ||
             hash_map_sorted(&view->answers, &answers) < 0 ||
             hash_map_sorted(&view->units, &units) < 0)
                 return -ENOMEM;
@@ -409,7 +410,8 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                        ApiObstacle obstacle, DoctorOutcome *ret_outcome) {
         const char *remedy = obstacle.remedy;
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        Findings findings = { .outcome = &outcome };
+        const MachineName name = machine_name(machine ?: "", report->hostname, false);
+        Findings findings = { .outcome = &outcome, .own_name = name.text };
 
         outcome.machine = machine ? strdup(machine) : NULL;
         findings_begin(&findings, "store");

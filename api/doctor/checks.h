@@ -10,9 +10,11 @@
 /* What has been found so far. */
 typedef struct Findings {
         DoctorOutcome *outcome;
-        const char *check; /* static: the current check */
-        size_t n_reported; /* findings of this check that are reported */
-        size_t n_more;     /* ...and that are only counted */
+        const DoctorView *view; /* names the subjects that are machines; or NULL... */
+        const char *own_name;   /* ...then each subject is this machine */
+        const char *check;      /* static: the current check */
+        size_t n_reported;      /* findings of this check that are reported */
+        size_t n_more;          /* ...and that are only counted */
         uint64_t n_problems;
         int error; /* negative errno after a failure, else 0 */
 } Findings;
@@ -30,6 +32,12 @@ void findings_end(Findings *findings, const char *format, ...)
 
 /* Write "web1 (10.0.0.1)", as far as both are known, and return `text`. */
 const char *findings_label(const char *hostname, const char *address, char text[256]);
+
+/* Give each machine of the view its name. Returns 0 or -ENOMEM. */
+int findings_name_machines(DoctorView *view);
+
+/* The name of a machine, which the view need not have. */
+MachineName findings_name(const DoctorView *view, const char *id);
 
 /* The arguments for "%zu unit%s". */
 #define PLURAL(n) (size_t)(n), (n) == 1 ? "" : "s"

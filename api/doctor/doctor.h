@@ -9,6 +9,7 @@
 #include "api/api.h"
 #include "lib/base/hash-map.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/machine-name.h"
 #include "lib/model/quorum.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/podman-version.h"
@@ -40,6 +41,7 @@ typedef struct DoctorAnswer {
 struct DoctorMachine {
         HashNode node;        /* DoctorView.machines, by ID */
         MachineRecord record; /* its metadata includes the facts, and what is set over the API */
+        MachineName name;     /* set by doctor_check() */
         size_t n_assignments; /* in its schedule */
         size_t n_singles;     /* of these, assignments of units whose placement names it */
         size_t n_misfits;     /* of those, the ones whose placement says why they stay */

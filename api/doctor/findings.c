@@ -11,6 +11,7 @@
 
 #include "api/doctor/checks.h"
 #include "lib/base/array.h"
+#include "lib/base/foreach.h"
 #include "lib/base/text.h"
 
 void findings_begin(Findings *findings, const char *check) {
@@ -35,6 +36,22 @@ static void add_finding(Findings *findings, const Finding *finding) {
                 findings->error = -ENOMEM;
 }
 
+static DoctorMachine *find_machine(const DoctorView *view, const char *id) {
+        HashNode *node = id ? hash_map_get(&view->machines, id) : NULL;
+
+        return node ? container_of(node, DoctorMachine, node) : NULL;
+}
+
+/* NULL unless the subject is a machine with a known host name: then its whole ID says more. */
+static const char *subject_name(const Findings *findings, const char *subject) {
+        const DoctorMachine *machine;
+
+        if (!findings->view)
+                return subject ? findings->own_name : NULL;
+        machine = find_machine(findings->view, subject);
+        return machine && machine->record.hostname ? machine->name.text : NULL;
+}
+
 void findings_add(Findings *findings, const char *subject, const char *remedy, const char *format,
                   ...) {
         _cleanup_(freep) char *what = NULL;
@@ -56,6 +73,7 @@ void findings_add(Findings *findings, const char *subject, const char *remedy, c
                 findings->error = -ENOMEM;
         if (findings->error == 0)
                 add_finding(findings, &(Finding){ .subject = subject,
+                                                  .name = subject_name(findings, subject),
                                                   .what = what,
                                                   .remedy = remedy,
                                                   .is_note = !remedy });
@@ -86,6 +104,48 @@ void findings_end(Findings *findings, const char *format, ...) {
         va_end(arguments);
         if (!added->name || !added->summary)
                 findings->error = -ENOMEM;
+}
+
+/* A machine that is away has no record, but the placements of its units say what it is called. */
+static int take_placed_hostnames(DoctorView *view) {
+        FOREACH_IN_MAP (const DoctorUnit, unit, &view->units, node) {
+                DoctorMachine *machine = find_machine(view, unit->placement.machine);
+
+                if (machine && !machine->record.hostname &&
+                    text_copy(unit->placement.hostname, &machine->record.hostname) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
+static int compare_hostnames(const void *a, const void *b) {
+        const DoctorMachine *const *x = a, *const *y = b;
+
+        return strcasecmp((*x)->record.hostname ?: "", (*y)->record.hostname ?: "");
+}
+
+int findings_name_machines(DoctorView *view) {
+        _cleanup_(freep)
+                DoctorMachine **all = calloc(view->machines.n_nodes + 1, sizeof(DoctorMachine *));
+        size_t n = 0;
+
+        if (!all || take_placed_hostnames(view) < 0)
+                return -ENOMEM;
+        FOREACH_IN_MAP (DoctorMachine, machine, &view->machines, node)
+                all[n++] = machine;
+        qsort(all, n, sizeof(DoctorMachine *), compare_hostnames);
+        for (size_t i = 0; i < n; i++)
+                all[i]->name = machine_name(
+                        all[i]->id, all[i]->record.hostname,
+                        (i > 0 && compare_hostnames(&all[i - 1], &all[i]) == 0) ||
+                                (i + 1 < n && compare_hostnames(&all[i], &all[i + 1]) == 0));
+        return 0;
+}
+
+MachineName findings_name(const DoctorView *view, const char *id) {
+        const DoctorMachine *machine = find_machine(view, id);
+
+        return machine ? machine->name : machine_name(id, NULL, false);
 }
 
 const char *findings_label(const char *hostname, const char *address, char text[256]) {

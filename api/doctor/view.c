@@ -184,6 +184,10 @@ static int apply_pause(DoctorView *view, const Record *record) {
                 if (!machine)
                         return -ENOMEM;
                 machine->is_retained = true;
+                if (!machine->record.hostname &&
+                    text_copy(machine_hostname(&record->pause.machines[i]),
+                              &machine->record.hostname) < 0)
+                        return -ENOMEM;
         }
         return 0;
 }
@@ -415,7 +419,7 @@ static int apply_job(DoctorView *view, const Record *record) {
 static int apply_awaited(DoctorView *view, const Record *record) {
         _cleanup_(freep) char *why = text_format(
                 "machine %s has not followed the restore, so Exclusive units wait",
-                record->awaited.hostname ?: record->key.machine);
+                machine_name(record->key.machine, record->awaited.hostname, false).text);
 
         return why ? view_stray(view, record, why, false) : -ENOMEM;
 }

@@ -12,6 +12,7 @@
 
 #include "api/keys/routes.h"
 #include "api/level-check.h"
+#include "lib/model/machine-name.h"
 
 typedef enum ChangeVerb { CHANGE_REVOKE, CHANGE_ROLE, CHANGE_DISCARD } ChangeVerb;
 
@@ -191,10 +192,12 @@ static void on_cluster(ApiCall *call, const RegistryPage *page) {
         const char *machine = change_of(call)->answer.items[0].key.name;
 
         if (page->n_records > 0 && cluster_record_member(&page->records->cluster, machine))
-                api_call_error(call, 409,
-                               "machine %s is a member of the store: use 'fleetctl remove', which "
-                               "takes it out first",
-                               machine);
+                api_call_error(
+                        call, 409,
+                        "machine %s is a member of the store: use 'fleetctl remove', which "
+                        "takes it out first",
+                        machine_name(machine, change_of(call)->answer.items[0].key.hostname, false)
+                                .text);
         else
                 api_call_write(call, on_written);
 }

@@ -9,6 +9,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
+#include "lib/model/machine-name.h"
 
 /* GET evictions */
 
@@ -96,10 +97,11 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
         };
 
         if (page->n_records > 0)
-                api_call_error(call, 409,
-                               "machine %s is in the cluster, and not given up: stop fleet there, "
-                               "and its units move",
-                               evict->machine);
+                api_call_error(
+                        call, 409,
+                        "machine %s is in the cluster, and not given up: stop fleet there, "
+                        "and its units move",
+                        machine_name(evict->machine, page->records->machine.hostname, false).text);
         else
                 api_call_read(call, &range, on_earlier);
 }

@@ -7,6 +7,8 @@
 
 #include <errno.h>
 
+#include "lib/model/machine-name.h"
+
 /* The time for a member to accept a connection and answer. Less than fleetctl's --request-timeout. */
 enum { ANSWER_US = 2 * US_PER_S };
 
@@ -179,11 +181,13 @@ const Quorum *api_call_quorum(const ApiCall *call) {
 }
 
 bool api_call_require_quorum(ApiCall *call, const char *machine, QuorumAction action) {
+        const QuorumMember *member = quorum_find(api_call_quorum(call), machine);
         Diag diag = { 0 };
 
         if (quorum_decide(api_call_quorum(call), machine, action, &diag) == QUORUM_SAFE)
                 return true;
-        api_call_error(call, 409, "machine %s cannot be %s: %s", machine,
+        api_call_error(call, 409, "machine %s cannot be %s: %s",
+                       machine_name(machine, member ? member->hostname : NULL, false).text,
                        action == QUORUM_REMOVE ? "removed" : "rebooted", diag.message);
         return false;
 }

@@ -7,6 +7,7 @@
 
 #include "api/maintenance/members.h"
 #include "api/maintenance/operation-call.h"
+#include "lib/model/machine-name.h"
 
 static RebootStage stage_of(const OperationCall *call, const Record *operation) {
         if (!operation || !operation->reboot.boot_id)
@@ -39,6 +40,10 @@ static void notify(OperationCall *call, const Record *operation, const RebootRec
         api_call_commit(&call->call);
 }
 
+static MachineName name_of(const OperationCall *call) {
+        return machine_name(call->machine, call->member.hostname, false);
+}
+
 static void ask(OperationCall *call, const Record *operation) {
         RebootStage stage = stage_of(call, operation);
         const RebootRecord next = { .stage = REBOOT_ASKED,
@@ -50,7 +55,7 @@ static void ask(OperationCall *call, const Record *operation) {
         if (stage >= REBOOT_DUE)
                 api_call_reply(&call->call, 204, NULL);
         else if (!next.boot_id)
-                api_call_error(&call->call, 409, "machine %s %s", call->machine,
+                api_call_error(&call->call, 409, "machine %s %s", name_of(call).text,
                                call->is_member ? "does not know its boot ID"
                                                : "is not in the cluster");
         else
@@ -88,7 +93,7 @@ static void make_due(OperationCall *call, const Record *operation) {
             !streq_optional(operation->reboot.boot_id, call->reboot.boot_id)) {
                 api_call_error(&call->call, 409,
                                "machine %s has no reboot request for this \"bootID\"",
-                               call->machine);
+                               name_of(call).text);
         } else if (stage == REBOOT_READY) {
                 call->operation_revision = operation->mod_revision;
                 api_call_read_members(&call->call, on_members);

@@ -10,14 +10,16 @@
 #include "api/gate.h"
 #include "api/maintenance/operation-call.h"
 #include "lib/model/entity/removal.h"
+#include "lib/model/machine-name.h"
 
 enum { PAGE_RECORDS = 1000 };
 
 typedef struct RemovalCall {
         ApiCall call;
         Removal removal;
-        bool is_too_old; /* its record would not say that it has the store */
-        char *after;     /* owned: the last part of the last key that was read */
+        MachineName name; /* if it is a member */
+        bool is_too_old;  /* its record would not say that it has the store */
+        char *after;      /* owned: the last part of the last key that was read */
         char machine[];
 } RemovalCall;
 
@@ -77,6 +79,7 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
                 if (!streq(page->records[i].key.machine, self->machine))
                         continue;
                 removal->is_member = true;
+                self->name = machine_name(self->machine, machine->hostname, false);
                 removal->has_store = machine->has_store;
                 removal->has_authority = machine->has_authority;
                 self->is_too_old = machine->level < feature_level(FEATURE_ACCESS);
@@ -88,7 +91,7 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
                 api_call_error(call, 409,
                                "the fleetd of machine %s is too old to say whether it has the "
                                "store: upgrade it, or drain it and stop fleet there",
-                               self->machine);
+                               self->name.text);
         else
                 read_page(self, RECORD_PLACEMENT, NULL, on_placements);
 }
@@ -116,7 +119,7 @@ static void on_member(ApiCall *call, const RegistryPage *page) {
 
         if (page->n_records > 0) {
                 api_call_error(call, 409, "machine %s is in the cluster: stop fleet there first",
-                               machine);
+                               machine_name(machine, page->records->machine.hostname, false).text);
                 return;
         }
         api_call_begin_write(call);

@@ -54,7 +54,8 @@ static void drop_assignment(WaitUnit *unit, const char *machine) {
 int wait_take_assignment(WaitUnit *unit, const Record *record) {
         WaitAssignment assignment = { .generation = record->schedule.generation,
                                       .desired = record->schedule.desired,
-                                      .is_outgoing = record->schedule.is_outgoing };
+                                      .is_outgoing = record->schedule.is_outgoing,
+                                      .shares_hostname = record->schedule.shares_hostname };
 
         drop_assignment(unit, record->key.machine);
         if (record->is_deleted || record->is_bad)

@@ -72,6 +72,10 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
                 if (!machine->address)
                         wait_abort(wait, -ENOMEM);
         }
+        if (record && !record->is_bad && record->machine.hostname) {
+                free(machine->hostname);
+                machine->hostname = strdup(record->machine.hostname); /* optional in the reply */
+        }
         wait_mark_all(wait);
         loop_defer(wait_loop(wait), &wait->evaluate);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "api/wait/wait.h"
+#include "lib/model/machine-name.h"
 #include "lib/store/space.h"
 
 enum { WAIT_LINE_MAX_BYTES = 512 * 1024 };
@@ -32,17 +33,37 @@ static const char *unit_state_word(const WaitUnit *unit) {
         return job_state_to_string(state ? state->state : JOB_STATE_INACTIVE);
 }
 
+/* Returns NULL if no host name is known. `room` holds the text. */
+static const char *name_of(const WaitUnit *unit, const char *id, MachineName *room) {
+        const WaitMachine *machine = wait_machine(unit->wait, id);
+        const bool is_placed = id && streq_optional(unit->placement.machine, id);
+        const char *hostname = machine ? machine->hostname : NULL;
+        bool is_shared = is_placed && unit->placement.shares_hostname;
+
+        if (!hostname && is_placed)
+                hostname = unit->placement.hostname;
+        if (!id || !hostname)
+                return NULL;
+        for (size_t i = 0; i < unit->n_assignments; i++)
+                is_shared |= unit->assignments[i].shares_hostname &&
+                             streq(unit->assignments[i].machine, id);
+        *room = machine_name(id, hostname, is_shared);
+        return room->text;
+}
+
 /* Sends a line about the unit on machine `id`; that and `why` may be NULL. */
 static void wait_report(WaitUnit *unit, const char *id, const char *outcome, const char *why) {
         WaitCall *wait = unit->wait;
         const WaitMachine *machine = wait_machine(wait, id);
         Buf line = buf_make(WAIT_LINE_MAX_BYTES);
+        MachineName name;
         WaitResult result = {
                 .name = unit->name,
                 .outcome = outcome,
                 .state = unit_state_word(unit),
                 .machine_id = id,
                 .primary_ip = machine ? machine->address : NULL,
+                .machine_name = why ? name_of(unit, id, &name) : NULL,
                 .why = why,
                 .is_silent = wait_why_is_silence(why),
         };

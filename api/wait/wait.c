@@ -47,6 +47,7 @@ static void wait_done(ApiCall *call) {
 
                 next = hash_map_next(&wait->machines, node);
                 free(machine->address);
+                free(machine->hostname);
                 free(machine);
         }
         for (size_t i = 0; i < wait->n_units; i++) {

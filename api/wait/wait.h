@@ -54,6 +54,7 @@ typedef struct WaitAssignment {
         uint64_t generation;
         JobState desired;
         bool is_outgoing;
+        bool shares_hostname;
 } WaitAssignment;
 
 /* The watches of one unit of a narrow wait. */
@@ -108,6 +109,7 @@ typedef struct WaitMachine {
         HashNode node;    /* key: id */
         ListNode unread;  /* linked until its record was read */
         char *address;    /* owned, or NULL */
+        char *hostname;   /* the same */
         uint64_t read_us; /* when that was */
         bool is_known;
         bool is_present;

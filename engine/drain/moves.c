@@ -271,16 +271,20 @@ static void evaluate_group(Move *move, const Group *group) {
 }
 
 static int report_ended(Moves *moves, const Move *move) {
+        MachineName from, to;
+
         if (move->is_return)
                 return 0;
 
+        from = cluster_machine_name(move->from.machine);
+        to = cluster_machine_name(move->to.machine);
         if (move->stage == MOVE_FAILED)
                 log_unit(LOG_WARNING, move->unit,
-                         "%s stays on machine %.8s, since it does not run on %.8s: %s", move->unit,
-                         move->from.machine->id, move->to.machine->id, move->why);
+                         "%s stays on machine %s, since it does not run on %s: %s", move->unit,
+                         from.text, to.text, move->why);
         else
-                log_unit(LOG_INFO, move->unit, "%s has moved from machine %.8s to %.8s", move->unit,
-                         move->from.machine->id, move->to.machine->id);
+                log_unit(LOG_INFO, move->unit, "%s has moved from machine %s to %s", move->unit,
+                         from.text, to.text);
         return moves->ended(moves, move);
 }
 

@@ -196,6 +196,16 @@ static int on_pause(EvictionPause *pause, const Record *record) {
         return r;
 }
 
+static MachineName pause_name_of(const EvictionPause *pause, const char *id) {
+        const KnownMachine *machine = missing_find(&pause->missing_set, id);
+        const char *hostname = machine ? machine->name.value : NULL;
+
+        FOREACH_IN_MAP (const KnownMachine, other, &pause->missing_set.machines, node)
+                if (other != machine && machine_hostnames_equal(hostname, other->name.value))
+                        return machine_name(id, hostname, true);
+        return machine_name(id, hostname, false);
+}
+
 static int on_evict(EvictionPause *pause, const Record *record) {
         LogSubject subject = { .machine = record->key.machine };
 
@@ -207,8 +217,8 @@ static int on_evict(EvictionPause *pause, const Record *record) {
                 return 0;
 
         if (pause->is_synced)
-                log_about(LOG_NOTICE, &subject, "An operator gave up machine %.8s: its units move",
-                          record->key.machine);
+                log_about(LOG_NOTICE, &subject, "An operator gave up machine %s: its units move",
+                          pause_name_of(pause, record->key.machine).text);
         return strlist_add(&pause->given_up, record->key.machine);
 }
 
@@ -231,11 +241,16 @@ int pause_on_record(EvictionPause *pause, const Record *record) {
 static int pause_find_missing(EvictionPause *pause, const Cluster *cluster) {
         int r = 0;
 
-        FOREACH_IN_MAP (const ClusterMachine, machine, &cluster->machines, node)
+        FOREACH_IN_MAP (const ClusterMachine, machine, &cluster->machines, node) {
+                MetadataEntry name = { .key = "hostname", .value = machine->hostname };
+                const Machine known = { .facts = { .entries = &name,
+                                                   .n_entries = name.value ? 1 : 0 } };
+
                 if (r == 0 && !machine->is_present && !machine->is_leaving &&
                     cluster_has_evictable(machine))
-                        r = missing_add_missing(&pause->missing_set, machine->id, NULL,
+                        r = missing_add_missing(&pause->missing_set, machine->id, &known,
                                                 now_us(pause), wall_us(pause));
+        }
         return r;
 }
 
@@ -274,9 +289,10 @@ static void pause_format_names(const EvictionPause *pause, char *names, size_t n
         names[0] = '\0';
         for (ListNode *node = list_first(&missing_set->missing); node && n_named < PAUSE_NAMES_MAX;
              node = list_next(&missing_set->missing, node), n_named++)
-                used += (size_t)snprintf(names + used, n_bytes - used, "%s%.8s",
-                                         n_named > 0 ? ", " : "",
-                                         container_of(node, KnownMachine, missing_node)->id);
+                used += (size_t)snprintf(
+                        names + used, n_bytes - used, "%s%s", n_named > 0 ? ", " : "",
+                        pause_name_of(pause, container_of(node, KnownMachine, missing_node)->id)
+                                .text);
         if (missing_set->n_missing > n_named)
                 (void)snprintf(names + used, n_bytes - used, " and %zu more",
                                missing_set->n_missing - n_named);
@@ -285,7 +301,7 @@ static void pause_format_names(const EvictionPause *pause, char *names, size_t n
 static void pause_log(const EvictionPause *pause) {
         const MissingSet *missing_set = &pause->missing_set;
         size_t n_machines = missing_set->n_present + missing_set->n_missing;
-        char names[PAUSE_NAMES_MAX * 16 + 32];
+        char names[PAUSE_NAMES_MAX * (MACHINE_NAME_BYTES + 2) + 32];
 
         if (!missing_set->is_retaining) {
                 log_line(LOG_NOTICE,

@@ -22,6 +22,7 @@
 #include <syslog.h>
 
 #include "lib/base/log.h"
+#include "lib/model/machine-name.h"
 #include "lib/unit/exclusive.h"
 
 enum { LOCKS_RETRY_US = US_PER_S };
@@ -145,6 +146,8 @@ static int apply_lock(Locks *locks, const Record *record) {
         }
         lock_record_done(&lock->record);
         lock->record = (LockRecord){ .machine = machine, .stop_s = record->lock.stop_s };
+        /* Out of memory, the log has the ID instead. */
+        lock->record.name = record->lock.name ? strdup(record->lock.name) : NULL;
         lock->revision = record->mod_revision;
         lock->is_listed = true;
         return 0;
@@ -222,9 +225,10 @@ static void locks_remove(Locks *locks, Lock *lock) {
 
         locks->removing = lock;
         log_unit(LOG_NOTICE, lock->unit,
-                 "%s may start elsewhere: machine %.8s has been gone for longer than the %" PRIu64
+                 "%s may start elsewhere: machine %s has been gone for longer than the %" PRIu64
                  " s that it may take to stop there",
-                 lock->unit, machine, lock->record.stop_s);
+                 lock->unit, machine_name_stored(machine, lock->record.name).text,
+                 lock->record.stop_s);
 }
 
 /* Notes which machines have gone or come back, queues the locks that are due, and sets the timer

@@ -197,7 +197,7 @@ static int settle_global(Cluster *cluster, ClusterUnit *unit) {
 static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment *current) {
         const PlacementRecord *known = cluster_placement(unit);
         const char *id = current->machine->id;
-        char why[192];
+        char why[128 + MACHINE_NAME_BYTES];
         int r;
 
         r = cluster_want_assignment(cluster, unit, current->machine, current);
@@ -212,9 +212,9 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
             streq(known->machine, id) && !streq_optional(known->why, cluster_why_awaits_update))
                 return cluster_want_placement(cluster, unit, id, known->why);
         (void)snprintf(why, sizeof(why),
-                       "machine %.8s is missing, and keeps its units until it is back or given up "
+                       "machine %s is missing, and keeps its units until it is back or given up "
                        "(fleetctl list-machines, fleetctl evict)",
-                       id);
+                       cluster_machine_name(current->machine).text);
         return cluster_want_placement(cluster, unit, id, why);
 }
 

@@ -8,8 +8,8 @@
  * the pool, so that a thousand units that fit on none of thousands of machines do not stall the
  * leader.
  *
- * Each named machine gets an equal share of the text, which leaves room for the count of the rest
- * at the end.
+ * Named machines with the same obstacle share a clause. Each clause gets an equal share of the text,
+ * not counting the names, which leaves room for the count of the rest at the end.
  */
 
 #include "engine/schedule/reasons.h"
@@ -24,7 +24,7 @@
 #include "lib/unit/memory.h"
 
 enum {
-        LIST_BYTES_MAX = 700, /* for the named machines */
+        LIST_BYTES_MAX = 700, /* for what is in the way on the named machines */
         REST_BYTES_MAX = 220, /* for the count of the rest */
 };
 
@@ -90,7 +90,7 @@ static int append_wanted(Buf *out, const Requirements *requirements, const char 
 static int append_metadata_misfit(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine,
                                   const char *key) {
         const char *value = metadata_get(&machine->merged, key);
-        int r = buf_printf(out, "%.8s: metadata ", machine->id);
+        int r = buf_append_string(out, "metadata ");
 
         if (r == 0)
                 r = append_wanted(out, unit->requirements, key);
@@ -100,20 +100,18 @@ static int append_metadata_misfit(Buf *out, const ClusterUnit *unit, const Clust
         return r;
 }
 
-static int append_conflict(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine,
-                           const ClusterUnit *other) {
+static int append_conflict(Buf *out, const ClusterUnit *unit, const ClusterUnit *other) {
         /* Which of the two units declares the conflict? */
         if (fit_declares_conflict(unit, other))
-                return buf_printf(out, "%.8s: conflicts with %s", machine->id, other->name);
-        return buf_printf(out, "%.8s: %s conflicts with it", machine->id, other->name);
+                return buf_printf(out, "conflicts with %s", other->name);
+        return buf_printf(out, "%s conflicts with it", other->name);
 }
 
-static int append_port(Buf *out, const ClusterMachine *machine, const ClusterUnit *unit,
-                       const ClusterUnit *other) {
+static int append_port(Buf *out, const ClusterUnit *unit, const ClusterUnit *other) {
         char port[PORTS_TEXT_BYTES] = "";
 
         (void)ports_clash(&unit->requirements->ports, &other->requirements->ports, port);
-        return buf_printf(out, "%.8s: port %s is taken by %s", machine->id, port, other->name);
+        return buf_printf(out, "port %s is taken by %s", port, other->name);
 }
 
 static int append_memory(Buf *out, const ClusterMachine *machine, const Misfit *misfit) {
@@ -121,9 +119,8 @@ static int append_memory(Buf *out, const ClusterMachine *machine, const Misfit *
 
         (void)memory_format(misfit->wanted_mib, wanted);
         if (machine->memory_mib == 0)
-                return buf_printf(out, "%.8s: Memory=%s wanted, has no metadata memory in MiB",
-                                  machine->id, wanted);
-        return buf_printf(out, "%.8s: Memory=%s wanted, has %s left of %s", machine->id, wanted,
+                return buf_printf(out, "Memory=%s wanted, has no metadata memory in MiB", wanted);
+        return buf_printf(out, "Memory=%s wanted, has %s left of %s", wanted,
                           memory_format(misfit->left_mib, left),
                           memory_format(machine->memory_mib, all));
 }
@@ -131,12 +128,20 @@ static int append_memory(Buf *out, const ClusterMachine *machine, const Misfit *
 static int append_podman(Buf *out, const ClusterUnit *unit, const ClusterMachine *machine) {
         char text[PODMAN_NEED_TEXT_BYTES];
 
-        return buf_printf(out, "%.8s: %s", machine->id,
-                          podman_need_format(&unit->file->podman,
-                                             metadata_get(&machine->merged, "podman"), text));
+        return buf_append_string(out, podman_need_format(&unit->file->podman,
+                                                         metadata_get(&machine->merged, "podman"),
+                                                         text));
 }
 
-static int append_misfit(Buf *out, const Reason *reason, const ClusterMachine *machine) {
+/* What is in the way on some of the named machines. */
+typedef struct Clause {
+        Buf text;
+        bool has_names_last; /* "TEXT on NAMES" instead of "NAMES: TEXT" */
+        bool is_repeated;    /* an earlier machine has the same */
+} Clause;
+
+static int describe_misfit(Clause *clause, const Reason *reason, const ClusterMachine *machine) {
+        Buf *out = &clause->text;
         Cluster *cluster = reason->candidates->cluster;
         const ClusterUnit *unit = reason->unit;
         const Group *group = reason->group;
@@ -145,40 +150,39 @@ static int append_misfit(Buf *out, const Reason *reason, const ClusterMachine *m
 
         switch (misfit.kind) {
         case MISFIT_DRAINED:
-                return buf_printf(out, "%.8s: is drained", machine->id);
+                return buf_append_string(out, "is drained");
         case MISFIT_UNHEALTHY:
-                return buf_printf(out, "%.8s: is unhealthy (fleetctl doctor)", machine->id);
+                return buf_append_string(out, "is unhealthy (fleetctl doctor)");
         case MISFIT_LEVEL:
-                return buf_printf(out, "%.8s: its fleetd does not support %s: upgrade it",
-                                  machine->id, feature_name(fit_feature(unit)));
+                return buf_printf(out, "its fleetd does not support %s: upgrade it",
+                                  feature_name(fit_feature(unit)));
         case MISFIT_PODMAN:
                 return append_podman(out, unit, machine);
         case MISFIT_MEMORY:
                 return append_memory(out, machine, &misfit);
         case MISFIT_REPLACES:
-                return buf_printf(out, "%.8s: would replace %s", machine->id, misfit.other->name);
+                return buf_printf(out, "would replace %s", misfit.other->name);
         case MISFIT_METADATA:
                 return append_metadata_misfit(out, unit, machine, misfit.key);
         case MISFIT_REFUSED:
-                return buf_printf(out, "%.8s: %s", machine->id, misfit.why);
+                return buf_append_string(out, misfit.why);
         case MISFIT_PEER:
-                return buf_printf(out, "%.8s: %s%s is not there", machine->id, peer_prefix(unit),
-                                  misfit.other->name);
+                return buf_printf(out, "%s%s is not there", peer_prefix(unit), misfit.other->name);
         case MISFIT_CONFLICT:
-                return append_conflict(out, unit, machine, misfit.other);
+                return append_conflict(out, unit, misfit.other);
         case MISFIT_PORT:
-                return append_port(out, machine, unit, misfit.other);
+                return append_port(out, unit, misfit.other);
         case MISFIT_REPLACED:
-                return buf_printf(out, "replaced by %s on %.8s", misfit.other->name, machine->id);
+                clause->has_names_last = true;
+                return buf_printf(out, "replaced by %s", misfit.other->name);
         case MISFIT_MACHINE_ID:
-                return buf_printf(out, "%.8s: MachineID=%s", machine->id,
-                                  unit->requirements->machine_id);
+                return buf_printf(out, "MachineID=%s", unit->requirements->machine_id);
         case MISFIT_NONE:
         case MISFIT_ABSENT:
         case MISFIT_HOME: /* explained for the whole unit */
                 break;
         }
-        return buf_printf(out, "%.8s: fits by itself", machine->id);
+        return buf_append_string(out, "fits by itself");
 }
 
 /* Adds a machine to those to be named, once. If there are too many, those with the lowest IDs
@@ -199,20 +203,46 @@ static void list_machine(Reason *reason, const ClusterMachine *machine) {
         reason->machines[at] = machine;
 }
 
+/* Appends the names of the machines that have the clause of machine `first`. */
+static int append_names(const Reason *reason, Clause *clauses, size_t first, Buf *out) {
+        int r = 0;
+
+        for (size_t i = first; r == 0 && i < reason->n_machines; i++) {
+                if (!streq(clauses[i].text.data ?: "", clauses[first].text.data ?: ""))
+                        continue;
+                clauses[i].is_repeated = i > first;
+                r = buf_printf(out, "%s%s", i > first ? ", " : "",
+                               cluster_machine_name(reason->machines[i]).text);
+        }
+        return r;
+}
+
+static int append_clause(const Reason *reason, Clause *clauses, size_t i, Buf *out) {
+        size_t share = LIST_BYTES_MAX / reason->n_machines - strlen("; ");
+        int r = buf_append_string(out, i > 0 ? "; " : "");
+
+        if (clauses[i].has_names_last)
+                return r ?: append_cut(out, &clauses[i].text, share)
+                                     ?: buf_append_string(out, " on ")
+                                     ?: append_names(reason, clauses, i, out);
+        return r ?: append_names(reason, clauses, i, out)
+                             ?: buf_append_string(out, ": ")
+                             ?: append_cut(out, &clauses[i].text, share);
+}
+
 static int append_listed(const Reason *reason, Buf *out) {
-        size_t share = LIST_BYTES_MAX / (reason->n_machines > 0 ? reason->n_machines : 1) -
-                       strlen("; ");
+        Clause clauses[CANDIDATES_LISTED] = { 0 };
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < reason->n_machines; i++) {
-                _cleanup_(buf_done) Buf clause = buf_make(SIZE_MAX / 4);
-
-                r = append_misfit(&clause, reason, reason->machines[i]);
-                if (r == 0)
-                        r = buf_append_string(out, i > 0 ? "; " : "");
-                if (r == 0)
-                        r = append_cut(out, &clause, share);
+                clauses[i].text = buf_make(SIZE_MAX / 4);
+                r = describe_misfit(&clauses[i], reason, reason->machines[i]);
         }
+        for (size_t i = 0; r == 0 && i < reason->n_machines; i++)
+                if (!clauses[i].is_repeated)
+                        r = append_clause(reason, clauses, i, out);
+        for (size_t i = 0; i < reason->n_machines; i++)
+                buf_done(&clauses[i].text);
         return r;
 }
 
@@ -355,6 +385,16 @@ static int append_lacks(const Reason *reason, const CandidatesPool *pool, size_t
         return r < 0 ? r : append_taken(reason, pool, n_rest, out);
 }
 
+/* "no machine has gpu=yes (3 machines)" */
+static int write_unmet(const Reason *reason, const char *key, Buf *out) {
+        _cleanup_(buf_done) Buf wanted = buf_make(SIZE_MAX / 4);
+
+        return append_wanted(&wanted, reason->unit->requirements, key)
+                       ?: buf_append_string(out, "no machine has ")
+                       ?: append_cut(out, &wanted, LIST_BYTES_MAX)
+                       ?: buf_printf(out, " (%zu machines)", reason->candidates->cluster->n_present);
+}
+
 static int write_others(Reason *reason, Buf *out) {
         _cleanup_(buf_done) Buf lacks = buf_make(SIZE_MAX / 4);
         const Cluster *cluster = reason->candidates->cluster;
@@ -365,6 +405,10 @@ static int write_others(Reason *reason, Buf *out) {
         r = candidates_pool(reason->candidates, reason->unit, &pool);
         if (r < 0)
                 return r;
+
+        for (size_t i = 0; cluster->n_present > 1 && i < pool->n_missing; i++)
+                if (pool->missing[i].n_machines == cluster->n_present)
+                        return write_unmet(reason, pool->missing[i].key, out);
 
         for (size_t i = 0; i < pool->n_machines && i < CANDIDATES_LISTED; i++)
                 list_machine(reason, cluster->by_id[pool->ranks[i]]);
@@ -434,7 +478,8 @@ static int write_home(Reason *reason, DataAffinity home, Buf *out) {
                                            : buf_printf(out, "the data of %s", home.owner->name);
 
         if (r == 0)
-                r = buf_printf(out, " is on machine %.8s", home.machine);
+                r = buf_printf(out, " is on machine %s",
+                               cluster_name_of(reason->candidates->cluster, home.machine).text);
         if (r < 0)
                 return r;
         if (!machine || !machine->is_present)
@@ -460,7 +505,8 @@ int reason_write(Candidates *candidates, const ClusterUnit *unit, const ClusterM
         if (home.machine)
                 return write_home(&reason, home, out);
         if (lost)
-                r = buf_printf(out, "its machine %.8s is %s, and no other fits: ", lost->id,
+                r = buf_printf(out, "its machine %s is %s, and no other fits: ",
+                               cluster_machine_name(lost).text,
                                lost->is_leaving ? "leaving" : "not there");
         if (r < 0)
                 return r;

@@ -7,9 +7,9 @@
 #include "engine/schedule/group.h"
 #include "lib/base/buf.h"
 
-enum { REASON_BYTES_MAX = 1024 }; /* longest reason */
+enum { REASON_BYTES_MAX = 2048 }; /* longest reason */
 
-/* Append the reason: up to eight machines individually, closest match first, then how many more there
+/* Append the reason: up to eight machines by name, closest match first, then how many more there
  * are and what they lack. The text depends only on what is present and wanted, so the same situation
  * gives the same text. `lost` is the absent machine that keeps the unit's assignment, or NULL. `out`
  * must be empty and have room for REASON_BYTES_MAX. Returns 0 or -ENOMEM. */

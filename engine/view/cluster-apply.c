@@ -324,6 +324,8 @@ static int cluster_apply_machine(Cluster *cluster, const Record *record) {
                 return -ENOMEM;
 
         r = machine_take_record(machine, record);
+        if (r == 0 && is_there && !record->is_bad)
+                r = cluster_set_hostname(cluster, machine, record->machine.hostname);
         if (r == 0)
                 r = machine_take_found(cluster, machine,
                                        is_present ? &record->machine.found : &(Refusals){ 0 });
@@ -406,6 +408,21 @@ static int cluster_apply_schedule(Cluster *cluster, const Record *record) {
         return 0;
 }
 
+/* That is how a new leader learns the name of a machine that is away. */
+static int take_placed_hostname(Cluster *cluster, const PlacementRecord *placement) {
+        const char *id = placement->machine ?: placement->home;
+        ClusterMachine *machine;
+
+        if (!id || !placement->hostname)
+                return 0;
+        machine = cluster_machine(cluster, id);
+        if (!machine)
+                return -ENOMEM;
+        return machine->hostname || machine->has_record
+                       ? 0
+                       : cluster_set_hostname(cluster, machine, placement->hostname);
+}
+
 static int cluster_apply_placement(Cluster *cluster, const Record *record) {
         PlacementRecord placement = record->placement;
         ClusterUnit *unit = cluster_unit(cluster, record->key.unit);
@@ -420,6 +437,8 @@ static int cluster_apply_placement(Cluster *cluster, const Record *record) {
                 return 0;
         strlist_done(&unit->left);
         r = strlist_copy(&record->placement.left, &unit->left);
+        if (r == 0)
+                r = take_placed_hostname(cluster, &record->placement);
         /* These describe one write, and are no reason for another. */
         placement.reason = placement.previous = NULL;
         return r < 0 ? r : placement_record_assign(&placement, &unit->stored);

@@ -12,6 +12,9 @@ ClusterFile *cluster_file(Cluster *cluster, const char *hash);
 ClusterMachine *cluster_machine(Cluster *cluster, const char *id);
 ClusterUnit *cluster_unit(Cluster *cluster, const char *name);
 
+/* Note a machine's host name; NULL forgets it. Returns 0 or -ENOMEM. */
+int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname);
+
 /* Free a file that has no record and no units; does nothing for others. */
 void cluster_collect_file(Cluster *cluster, ClusterFile *file);
 

@@ -9,6 +9,7 @@
  */
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 
 #include "engine/view/cluster-private.h"
@@ -80,7 +81,68 @@ ClusterMachine *cluster_machine(Cluster *cluster, const char *id) {
         return machine;
 }
 
+static ClusterHostname *cluster_hostname(Cluster *cluster, const char *hostname) {
+        size_t n = strlen(hostname);
+        _cleanup_(freep) ClusterHostname *entry = calloc(1, sizeof(*entry) + n + 1);
+        HashNode *node;
+
+        if (!entry)
+                return NULL;
+        for (size_t i = 0; i < n; i++)
+                entry->key[i] = (char)tolower((unsigned char)hostname[i]);
+        node = hash_map_get(&cluster->hostnames, entry->key);
+        if (node)
+                return container_of(node, ClusterHostname, node);
+        return hash_map_put(&cluster->hostnames, &entry->node, entry->key) < 0 ? NULL : TAKE(entry);
+}
+
+int cluster_set_hostname(Cluster *cluster, ClusterMachine *machine, const char *hostname) {
+        _cleanup_(freep) char *copy = NULL;
+
+        if (streq_optional(machine->hostname, hostname))
+                return 0;
+
+        list_remove(&machine->hostname_node);
+        if (machine->namesakes && list_is_empty(&machine->namesakes->machines)) {
+                hash_map_remove(&cluster->hostnames, &machine->namesakes->node);
+                free(machine->namesakes);
+        }
+        machine->namesakes = NULL;
+        free(TAKE(machine->hostname));
+        if (!hostname)
+                return 0;
+
+        copy = strdup(hostname);
+        machine->namesakes = copy ? cluster_hostname(cluster, hostname) : NULL;
+        if (!machine->namesakes)
+                return -ENOMEM;
+        list_append(&machine->namesakes->machines, &machine->hostname_node);
+        machine->hostname = TAKE(copy);
+        return 0;
+}
+
+/* A machine that was replaced by one of the same name stays in the view, and must not count. */
+bool cluster_shares_hostname(const ClusterMachine *machine) {
+        if (!machine->namesakes)
+                return false;
+        FOREACH_IN_LIST (const ClusterMachine, other, &machine->namesakes->machines, hostname_node)
+                if (other != machine && (other->has_record || other->n_assignments > 0))
+                        return true;
+        return false;
+}
+
+MachineName cluster_machine_name(const ClusterMachine *machine) {
+        return machine_name(machine->id, machine->hostname, cluster_shares_hostname(machine));
+}
+
+MachineName cluster_name_of(const Cluster *cluster, const char *id) {
+        const ClusterMachine *machine = cluster_find_machine(cluster, id);
+
+        return machine ? cluster_machine_name(machine) : machine_name(id, NULL, false);
+}
+
 static void cluster_machine_free(Cluster *cluster, ClusterMachine *machine) {
+        (void)cluster_set_hostname(cluster, machine, NULL);
         list_remove(&machine->leaving_node);
         hash_map_remove(&cluster->machines, &machine->node);
         metadata_done(&machine->configured);
@@ -343,6 +405,7 @@ void cluster_init(Cluster *cluster, uint64_t seed) {
         *cluster = (Cluster){
                 .families = hash_map_make(seed),
                 .files = hash_map_make(seed),
+                .hostnames = hash_map_make(seed),
                 .machines = hash_map_make(seed),
                 .units = hash_map_make(seed),
         };
@@ -379,6 +442,7 @@ void cluster_done(Cluster *cluster) {
         hash_map_done(&cluster->units);
         hash_map_done(&cluster->families);
         hash_map_done(&cluster->files);
+        hash_map_done(&cluster->hostnames);
         hash_map_done(&cluster->machines);
         free(cluster->by_id);
         cluster_init(cluster, seed);

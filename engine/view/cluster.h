@@ -14,6 +14,7 @@
 #include "lib/base/env.h"
 #include "lib/base/foreach.h"
 #include "lib/base/macro.h"
+#include "lib/model/machine-name.h"
 #include "lib/model/record/record.h"
 #include "lib/registry/registry.h"
 #include "lib/unit/podman-version.h"
@@ -49,15 +50,25 @@ struct ClusterFile {
         ListNode unused_node;     /* Cluster.unused */
 };
 
+/* The machines that have, or last had, one host name. */
+typedef struct ClusterHostname {
+        HashNode node; /* Cluster.hostnames, by `key` */
+        List machines; /* ClusterMachine.hostname_node */
+        char key[];    /* in lower case */
+} ClusterHostname;
+
 /* A machine that is registered, or that assignments or metadata name. */
 struct ClusterMachine {
-        HashNode node;           /* Cluster.machines, by ID */
-        char *id;                /* owned */
-        Metadata configured;     /* from its record, over its facts */
-        Metadata over;           /* from the metadata record */
-        Metadata merged;         /* both */
-        FeatureLevel level;      /* from its last readable record; without one, ours */
-        Refusals refused;        /* from its record */
+        HashNode node;  /* Cluster.machines, by ID */
+        char *id;       /* owned */
+        char *hostname; /* owned: the last that was known, also while it is away; or NULL */
+        ClusterHostname *namesakes; /* while it has a host name */
+        ListNode hostname_node;     /* ClusterHostname.machines */
+        Metadata configured;        /* from its record, over its facts */
+        Metadata over;              /* from the metadata record */
+        Metadata merged;            /* both */
+        FeatureLevel level;         /* from its last readable record; without one, ours */
+        Refusals refused;           /* from its record */
         Refusals unstarted;      /* from its record: units that may leave it, as it is unhealthy */
         Refusals found;          /* from its record: units that run there since before a restore */
         ListNode found_node;     /* Cluster.finders, while there are any */
@@ -160,6 +171,7 @@ struct ClusterAssignment {
 struct Cluster {
         HashMap families;
         HashMap files;
+        HashMap hostnames;
         HashMap machines;
         HashMap units;
         ClusterMachine **by_id; /* owned: the present machines; by ID while is_sorted */
@@ -224,6 +236,15 @@ void cluster_sort_machines(Cluster *cluster);
 
 /* The machine with this ID, or NULL if no record has named it. */
 ClusterMachine *cluster_find_machine(const Cluster *cluster, const char *id);
+
+/* Has another machine the same host name, and is registered or has units? */
+bool cluster_shares_hostname(const ClusterMachine *machine);
+
+/* What text for people calls the machine. */
+MachineName cluster_machine_name(const ClusterMachine *machine);
+
+/* The same for an ID, which the view need not know. */
+MachineName cluster_name_of(const Cluster *cluster, const char *id);
 
 /* The unit of this name, or NULL. */
 ClusterUnit *cluster_find_unit(const Cluster *cluster, const char *name);

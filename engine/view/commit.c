@@ -35,8 +35,32 @@ static bool commit_has_room(const RegistryWrite *write) {
                registry_write_bytes(write) < COMMIT_BYTES_MAX;
 }
 
-static int commit_assignment(const ClusterUnit *unit, ClusterAssignment *assignment,
-                             RegistryWrite *write, CommitCounts *counts) {
+/* Agents know no other machines, so they get the names with the assignment. Names are not compared:
+ * a new host name rewrites nothing. Returns 0 or -ENOMEM. */
+static int put_assignment(const Cluster *cluster, const ClusterAssignment *assignment,
+                          RegistryWrite *write) {
+        Record record = { { RECORD_SCHEDULE, assignment->machine->id, assignment->unit->name },
+                          .schedule = assignment->wanted };
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        for (size_t i = 0; i < record.schedule.after.n_items; i++) {
+                const ClusterMachine *former = cluster_find_machine(cluster,
+                                                                    record.schedule.after.items[i]);
+
+                if (!former || !former->hostname)
+                        break;
+                if (strlist_add(&names, cluster_machine_name(former).text) < 0)
+                        return -ENOMEM;
+        }
+        record.schedule.after_names = names;
+        record.schedule.shares_hostname = cluster_shares_hostname(assignment->machine);
+        registry_write_put(write, &record);
+        return 0;
+}
+
+static int commit_assignment(const Cluster *cluster, const ClusterUnit *unit,
+                             ClusterAssignment *assignment, RegistryWrite *write,
+                             CommitCounts *counts) {
         LogSubject subject = { .unit = unit->name, .machine = assignment->machine->id };
         const char *why = assignment->machine->is_present   ? ""
                           : assignment->machine->is_leaving ? ", which is leaving"
@@ -44,16 +68,15 @@ static int commit_assignment(const ClusterUnit *unit, ClusterAssignment *assignm
 
         if (assignment->is_wanted) {
                 if (!assignment->is_stored)
-                        log_about(LOG_DEBUG, &subject, "Scheduling %s to machine %.8s", unit->name,
-                                  assignment->machine->id);
-                registry_write_put(
-                        write, &(Record){ { RECORD_SCHEDULE, assignment->machine->id, unit->name },
-                                          .schedule = assignment->wanted });
+                        log_about(LOG_DEBUG, &subject, "Scheduling %s to machine %s", unit->name,
+                                  cluster_machine_name(assignment->machine).text);
+                if (put_assignment(cluster, assignment, write) < 0)
+                        return -ENOMEM;
                 counts->n_assignments_put++;
         } else {
                 log_about(assignment->machine->is_present ? LOG_DEBUG : LOG_INFO, &subject,
-                          "Unscheduling %s from machine %.8s%s", unit->name,
-                          assignment->machine->id, why);
+                          "Unscheduling %s from machine %s%s", unit->name,
+                          cluster_machine_name(assignment->machine).text, why);
                 registry_write_delete(write, (RecordKey){ .kind = RECORD_SCHEDULE,
                                                           .machine = assignment->machine->id,
                                                           .unit = unit->name });
@@ -64,8 +87,8 @@ static int commit_assignment(const ClusterUnit *unit, ClusterAssignment *assignm
 
 /* Returns 0 or -ENOMEM; `ret_is_complete` says whether all assignments went in that the unit's rollout
  * reaches, or all others. */
-static int commit_assignments(ClusterUnit *unit, bool are_reached, RegistryWrite *write,
-                              CommitCounts *counts, bool *ret_is_complete) {
+static int commit_assignments(const Cluster *cluster, ClusterUnit *unit, bool are_reached,
+                              RegistryWrite *write, CommitCounts *counts, bool *ret_is_complete) {
         ListNode *node = list_first(&unit->assignments);
         int r = 0;
 
@@ -81,7 +104,7 @@ static int commit_assignments(ClusterUnit *unit, bool are_reached, RegistryWrite
                         *ret_is_complete = false;
                         return 0;
                 }
-                r = commit_assignment(unit, assignment, write, counts);
+                r = commit_assignment(cluster, unit, assignment, write, counts);
         }
 
         *ret_is_complete = true;
@@ -90,8 +113,12 @@ static int commit_assignments(ClusterUnit *unit, bool are_reached, RegistryWrite
 
 static void put_placement(const Cluster *cluster, const ClusterUnit *unit, RegistryWrite *write) {
         Record record = { { RECORD_PLACEMENT, .unit = unit->name }, .placement = unit->wanted };
+        const char *id = unit->wanted.machine ?: unit->wanted.home;
+        const ClusterMachine *machine = id ? cluster_find_machine(cluster, id) : NULL;
         char reason[CHOICE_TEXT_BYTES];
 
+        record.placement.hostname = machine ? machine->hostname : NULL;
+        record.placement.shares_hostname = machine && cluster_shares_hostname(machine);
         if (cluster->explains_choices &&
             !streq_optional(unit->wanted.machine, unit->stored.machine)) {
                 record.placement.previous = unit->stored.machine;
@@ -132,9 +159,9 @@ int commit_fill(Cluster *cluster, RegistryWrite *write, CommitCounts *ret_counts
                 bool is_complete = true;
 
                 if (unit->record.rollout)
-                        r = commit_assignments(unit, false, write, &counts, &is_complete);
+                        r = commit_assignments(cluster, unit, false, write, &counts, &is_complete);
                 if (r == 0 && is_complete)
-                        r = commit_assignments(unit, true, write, &counts, &is_complete);
+                        r = commit_assignments(cluster, unit, true, write, &counts, &is_complete);
                 if (r < 0 || !is_complete)
                         break;
                 r = commit_placement(cluster, unit, write, &counts);

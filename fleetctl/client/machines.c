@@ -117,3 +117,23 @@ int machines_look_up(Client *client, StrList *words, Diag *diag) {
         }
         return r;
 }
+
+void machine_names_done(MachineNames *names) {
+        page_done(&names->machines);
+        names->is_read = false;
+}
+
+MachineName machine_names_get(MachineNames *names, const char *id) {
+        if (!names->is_read)
+                (void)machines_read_all(names->client, &names->machines, &(Diag){ 0 });
+        names->is_read = true;
+        return machine_name_among(names->machines.machines, names->machines.n_machines, id);
+}
+
+int machine_names_append(MachineNames *names, const char *id, Buf *out) {
+        const MachineName name = machine_names_get(names, id);
+
+        return streq(name.text, machine_name(id, NULL, false).text)
+                       ? label_append_id(out, id, false)
+                       : buf_append_string(out, name.text);
+}

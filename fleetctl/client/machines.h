@@ -6,6 +6,7 @@
  * host name if a machine has that name. */
 
 #include "fleetctl/client/client.h"
+#include "lib/model/machine-name.h"
 
 /* Is this the ID of the machine that fleetctl runs on? */
 bool machine_is_local(const char *id);
@@ -33,3 +34,20 @@ int machines_read_all(Client *client, Page *machines, Diag *diag);
 /* Replace the words with their results from machines_resolve(). IDs as lists show them
  * need no request. Errors as machines_resolve() and client_list(). */
 int machines_look_up(Client *client, StrList *words, Diag *diag);
+
+/* The names of machines for messages. The list is read when the first is needed, so a command that has
+ * nothing to say makes no request. Zeroed but for the client is empty. */
+typedef struct MachineNames {
+        Client *client; /* borrowed */
+        Page machines;
+        bool is_read; /* or that has failed: a message is no reason to fail */
+} MachineNames;
+
+/* Free the members. */
+void machine_names_done(MachineNames *names);
+
+/* The machine's name, or its short ID. May make requests, so not for a callback of a reply. */
+MachineName machine_names_get(MachineNames *names, const char *id);
+
+/* Append that name or, if no host name is known, the ID as lists show it. Errors as buf_append(). */
+int machine_names_append(MachineNames *names, const char *id, Buf *out);

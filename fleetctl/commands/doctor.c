@@ -25,7 +25,7 @@ static void print_text(const char *text) {
 static void print_finding(const Finding *finding) {
         (void)fputs(finding->is_note ? "  - " : "  ! ", stdout);
         if (finding->subject) {
-                print_text(finding->subject);
+                print_text(finding->name ?: finding->subject);
                 (void)fputs(": ", stdout);
         }
         print_text(finding->what);

@@ -21,12 +21,14 @@ typedef struct Evict {
         PauseRecord retained; /* the missing machines that keep their units */
         Page machines;        /* the named machines that are present */
         Page units;           /* the units of all named machines */
+        MachineNames names;
 } Evict;
 
 static void evict_done(Evict *evict) {
         pause_record_done(&evict->retained);
         page_done(&evict->machines);
         page_done(&evict->units);
+        machine_names_done(&evict->names);
 }
 
 /* Finds the machine whose ID begins with `prefix`. Returns NULL if there is none. Sets *ret_is_one
@@ -46,7 +48,7 @@ static const char *find_machine(const Machine *machines, size_t n, const char *p
 
 /* Finds the ID that a word means. Returns NULL after printing why there is none. A complete ID is left
  * for the server to check. */
-static const char *choose_machine(const Evict *evict, const char *word) {
+static const char *choose_machine(Evict *evict, const char *word) {
         bool is_one;
         const char *id = find_machine(evict->retained.machines, evict->retained.n_machines, word,
                                       &is_one);
@@ -62,7 +64,7 @@ static const char *choose_machine(const Evict *evict, const char *word) {
         if (id) {
                 (void)cli_fail("Machine %s is in the cluster, and not given up: stop fleet there, "
                                "and its units move",
-                               id);
+                               machine_names_get(&evict->names, id).text);
                 return NULL;
         }
         if (strlen(word) == ID_BYTES)
@@ -92,11 +94,14 @@ static int wait_for(const Evict *evict, const Cli *cli, const StrList *ids, cons
         return n > 0 ? wait_for_units(evict->client, &spec, moving, n, diag) : 0;
 }
 
-static int evict_all(const Evict *evict, const StrList *words, StrList *ret_ids) {
+static int evict_all(Evict *evict, const StrList *words, StrList *ret_ids) {
         int code = EXIT_OK;
 
         for (size_t i = 0; i < words->n_items; i++) {
                 const char *id = choose_machine(evict, words->items[i]);
+                /* Afterwards it is no longer among the missing ones. */
+                const MachineName name = id ? machine_names_get(&evict->names, id)
+                                            : (MachineName){ 0 };
                 Diag diag = { 0 };
                 int r;
 
@@ -104,7 +109,7 @@ static int evict_all(const Evict *evict, const StrList *words, StrList *ret_ids)
                 if (r == 0)
                         r = strlist_add(ret_ids, id);
                 if (r == 0) {
-                        (void)printf("Machine %s given up\n", id);
+                        (void)printf("Machine %s given up\n", name.text);
                         continue;
                 }
                 code = EXIT_FAILED;
@@ -142,7 +147,7 @@ static int run(Cli *cli) {
 
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
-        evict.client = cli->client;
+        evict.client = evict.names.client = cli->client;
         r = client_retained(evict.client, &evict.retained, &diag);
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++)
                 r = look_up_name(evict.client, &cli->args.items[i], &diag);

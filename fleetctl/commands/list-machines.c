@@ -159,6 +159,10 @@ static void print_retained(Cli *cli) {
                 const Machine *machine = &retained.machines[i];
 
                 if (label_append(&text, machine->id, machine->primary_ip, cli->options.full) < 0 ||
+                    (machine_hostname(machine) &&
+                     buf_printf(&text, "\t%s",
+                                machine_name(machine->id, machine_hostname(machine), false).text) <
+                             0) ||
                     buf_append_string(&text, "\t") < 0 ||
                     append_since(&text, machine->missing_since_s) < 0 ||
                     buf_append_string(&text, "\n") < 0)
@@ -171,13 +175,18 @@ static void print_retained(Cli *cli) {
                               "that will not come back: fleetctl evict MACHINE\n");
 }
 
-static void print_drained(const Page *page, bool full) {
+static int append_name(MachineNames *names, const Machine *machine, bool full, Buf *out) {
+        return full ? label_append_id(out, machine->id, true)
+                    : machine_names_append(names, machine->id, out);
+}
+
+static void print_drained(MachineNames *names, const Page *page, bool full) {
         _cleanup_(buf_done) Buf ids = buf_make(REMARK_MAX_BYTES);
 
         for (size_t i = 0; i < page->n_machines; i++)
                 if (page->machines[i].is_drained &&
                     (buf_append_string(&ids, " ") < 0 ||
-                     label_append_id(&ids, page->machines[i].id, full) < 0))
+                     append_name(names, &page->machines[i], full, &ids) < 0))
                         return;
         if (ids.n_bytes == 0)
                 return;
@@ -185,15 +194,16 @@ static void print_drained(const Page *page, bool full) {
         (void)fprintf(stderr, "\nDrained, until fleetctl undrain:%s\n", ids.data);
 }
 
-static void remark(const Page *page, bool full) {
+static void remark(Client *client, const Page *page, bool full) {
+        _cleanup_(machine_names_done) MachineNames names = { .client = client };
         const char *gap = "\n";
 
-        print_drained(page, full);
+        print_drained(&names, page, full);
         for (size_t i = 0; i < page->n_machines; i++) {
                 const Machine *machine = &page->machines[i];
                 _cleanup_(buf_done) Buf line = buf_make(REMARK_MAX_BYTES);
 
-                if (!machine->unhealthy || label_append_id(&line, machine->id, full) < 0 ||
+                if (!machine->unhealthy || append_name(&names, machine, full, &line) < 0 ||
                     buf_append_string(&line, " is unhealthy: ") < 0 ||
                     text_append_flat(&line, machine->unhealthy) < 0)
                         continue;

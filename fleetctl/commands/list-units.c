@@ -10,6 +10,10 @@ static int append_hash(Buf *cell, const void *row, const void *context) {
         return listing_append_hash(cell, ((const UnitState *)row)->hash, context);
 }
 
+static int append_hostname(Buf *cell, const void *row, const void *context) {
+        return listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
+}
+
 static int append_machine(Buf *cell, const void *row, const void *context) {
         return listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
 }
@@ -17,6 +21,7 @@ static int append_machine(Buf *cell, const void *row, const void *context) {
 static const Column columns[] = {
         { "active", .offset = offsetof(UnitState, active) },
         { "hash", append_hash },
+        { "hostname", append_hostname },
         { "load", .offset = offsetof(UnitState, load) },
         { "machine", append_machine },
         { "reserved", listing_append_reserved },
@@ -44,7 +49,7 @@ static int run(Cli *cli) {
                 .kind = LIST_STATES,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
-                .machine_columns = { "machine" },
+                .machine_columns = { "hostname", "machine" },
                 .init_filter = filter_init_units,
                 .reason = reason,
                 .report_error = report_error,
@@ -54,8 +59,9 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("unit,machine,active,sub",
-                            "active, hash, load, machine, reserved, sub, unit, used, why"),
+        LISTING_FIELDS_FLAG(
+                "unit,machine,active,sub",
+                "active, hash, hostname, load, machine, reserved, sub, unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "state",

@@ -25,21 +25,26 @@ enum {
         FEW_MACHINES = 4,                    /* worth a request each */
 };
 
-static const char *find_address(const Page *machines, const char *machine_id) {
+static const Machine *find_machine(const Page *machines, const char *machine_id) {
         const Machine key = { .id = machine_id };
-        const Machine *found;
 
-        if (machines->n_machines == 0)
+        if (!machine_id || machines->n_machines == 0)
                 return NULL;
-        found = bsearch(&key, machines->machines, machines->n_machines, sizeof(key), sort_machines);
-        return found ? found->primary_ip : NULL;
+        return bsearch(&key, machines->machines, machines->n_machines, sizeof(key), sort_machines);
 }
 
 int listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context) {
+        const Machine *machine = find_machine(context->machines, machine_id);
+
         if (!machine_id)
                 return 0;
-        return label_append(cell, machine_id, find_address(context->machines, machine_id),
-                            context->full);
+        return label_append(cell, machine_id, machine ? machine->primary_ip : NULL, context->full);
+}
+
+int listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context) {
+        const Machine *machine = find_machine(context->machines, machine_id);
+
+        return listing_append_text(cell, machine ? machine_hostname(machine) : NULL);
 }
 
 int listing_append_hash(Buf *cell, const char *hash, const ListContext *context) {
@@ -232,7 +237,8 @@ static void print_reasons(const ListRun *run, Page *page) {
 }
 
 /* Reads the machines that the rows name, or all if these are many. */
-static int fetch_machines(const ListRun *run, const Page *page, Page *machines, Diag *diag) {
+static int fetch_machines(const ListRun *run, ListKind kind, const Page *page, Page *machines,
+                          Diag *diag) {
         _cleanup_(strlist_done) StrList ids = { 0 };
         int r = 0;
 
@@ -246,7 +252,7 @@ static int fetch_machines(const ListRun *run, const Page *page, Page *machines, 
         }
         if (r < 0 || ids.n_items == 0)
                 return r;
-        return client_list(run->cli->client, LIST_MACHINES,
+        return client_list(run->cli->client, kind,
                            (ListScope){ .machines = ids.n_items > FEW_MACHINES ? NULL : &ids },
                            machines, diag);
 }
@@ -258,7 +264,10 @@ static int fetch_context(const ListRun *run, const Table *table, const Page *pag
         int r = 0;
 
         if (needs_machines(run->listing, table))
-                r = fetch_machines(run, page, machines, diag);
+                r = fetch_machines(run,
+                                   table_has_column(table, "hostname") ? LIST_MACHINES_AND_FACTS
+                                                                       : LIST_MACHINES,
+                                   page, machines, diag);
         if (r == 0 && states_column && table_has_column(table, states_column))
                 r = client_list(run->cli->client, LIST_STATES, run_scope(run), states, diag);
         if (run->listing->kind == LIST_MACHINES && states->n_states > 0)
@@ -296,7 +305,7 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
         if (run->has_reasons && !table_has_column(table, "why"))
                 print_reasons(run, &page);
         if (run->listing->remark && legend && !run->is_complete)
-                run->listing->remark(&page, run->cli->options.full);
+                run->listing->remark(run->cli->client, &page, run->cli->options.full);
         return 0;
 }
 

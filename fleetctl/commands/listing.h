@@ -44,8 +44,9 @@ typedef struct Listing {
         ListKind kind; /* LIST_UNITS, LIST_STATES or LIST_MACHINES */
         const Column *columns;
         size_t n_columns;
-        const char *machine_columns[2]; /* columns that show machines' addresses; NULL = unused */
-        const char *states_column;      /* column that shows units' states; may be NULL */
+        const char *machine_columns
+                [2]; /* columns that show machines' addresses or names; NULL = unused */
+        const char *states_column; /* column that shows units' states; may be NULL */
         int (*init_filter)(Filter *filter, const Options *options, const StrList *words,
                            Diag *diag); /* of fleetctl/units/filter.h */
         /* Add rows that the server's list lacks. Called only where the user can tell them apart: in
@@ -57,7 +58,7 @@ typedef struct Listing {
         const char *(*reason)(const void *row, const char **ret_name);
         /* Prints on stderr what a table with a legend, but without "state", does not show. May be
          * NULL. */
-        void (*remark)(const Page *page, bool full);
+        void (*remark)(Client *client, const Page *page, bool full);
         int (*report_error)(int error, const Diag *diag); /* report that the list could not be read;
                                                          returns the exit code */
 } Listing;
@@ -69,6 +70,9 @@ int listing_run(Cli *cli, const Listing *listing);
 /* Append a machine's label, with its address if known (section 2.4 of docs/compatibility.md). NULL
  * appends nothing. Errors as buf_append(). */
 int listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context);
+
+/* The same for its host name. */
+int listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context);
 
 /* Append a hash, shortened unless --full is given. NULL appends nothing. Errors as buf_append(). */
 int listing_append_hash(Buf *cell, const char *hash, const ListContext *context);

@@ -10,6 +10,7 @@
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/print/date.h"
 #include "lib/base/file.h"
+#include "lib/model/machine-name.h"
 
 enum {
         KEY_SHORT = 12,     /* digits of a fingerprint that are shown... */
@@ -235,10 +236,11 @@ static int find_key(const Cli *cli, char ret_fingerprint[static FINGERPRINT_BYTE
                 return r;
 
         if (found && found->key.kind == HOLDER_MACHINE && !cli->options.force)
-                return diag_set(diag, -EPERM,
-                                "it is the key of machine %s: use fleetctl remove, which moves its "
-                                "units first, or --force",
-                                found->key.name ?: "-");
+                return diag_set(
+                        diag, -EPERM,
+                        "it is the key of machine %s: use fleetctl remove, which moves its "
+                        "units first, or --force",
+                        machine_name(found->key.name ?: "-", found->key.hostname, false).text);
         if (found)
                 (void)snprintf(ret_fingerprint, FINGERPRINT_BYTES, "%s", found->fingerprint);
         if (!fingerprint_is_valid(ret_fingerprint))

@@ -19,7 +19,7 @@ static int rank(const RebootTurn *turn) {
 static int compare_turns(const void *left, const void *right) {
         const RebootTurn *a = left, *b = right;
 
-        return (rank(a) - rank(b)) ?: strverscmp(a->name, b->name) ?: strcmp(a->id, b->id);
+        return (rank(a) - rank(b)) ?: strverscmp(a->name.text, b->name.text) ?: strcmp(a->id, b->id);
 }
 
 /* Reports every machine that cannot take part. If there is one, removes the requests not yet begun. */
@@ -98,7 +98,7 @@ static int run(Cli *cli) {
                 }
                 if (cli->options.cancel)
                         maintenance_print(stdout, "Machine %s has no pending reboot",
-                                          maintenance_name(&maintenance, id));
+                                          maintenance_name(&maintenance, id).text);
         }
         return code;
 }

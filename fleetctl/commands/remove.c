@@ -127,7 +127,7 @@ static int find(Remove *self, const char *word) {
                 self->n_keys++;
                 self->n_valid_keys += key->revoked_s == 0;
         }
-        self->name = strdup(maintenance_name(maintenance, self->id));
+        self->name = strdup(maintenance_name(maintenance, self->id).text);
         return self->name ? 0 : -ENOMEM;
 }
 

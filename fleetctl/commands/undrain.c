@@ -15,7 +15,7 @@ static int run(Cli *cli) {
                 if (r < 0)
                         return maintenance_fail(&maintenance, "undraining", operation.machine, r);
                 maintenance_print(stdout, "Machine %s takes units",
-                                  maintenance_name(&maintenance, operation.machine));
+                                  maintenance_name(&maintenance, operation.machine).text);
         }
         return code;
 }

@@ -103,11 +103,9 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {
         return r < 0 ? maintenance_fail(maintenance, "looking for the machines", NULL, r) : EXIT_OK;
 }
 
-const char *maintenance_name(const Maintenance *maintenance, const char *id) {
-        for (size_t i = 0; i < maintenance->machines.n_machines; i++)
-                if (streq(maintenance->machines.machines[i].id, id))
-                        return machine_hostname(&maintenance->machines.machines[i]) ?: id;
-        return id;
+MachineName maintenance_name(const Maintenance *maintenance, const char *id) {
+        return machine_name_among(maintenance->machines.machines, maintenance->machines.n_machines,
+                                  id);
 }
 
 void maintenance_print(FILE *stream, const char *format, ...) {
@@ -170,7 +168,7 @@ int maintenance_unanswered(Maintenance *maintenance, const char *guess) {
 
 int maintenance_fail(const Maintenance *maintenance, const char *doing, const char *id, int error) {
         maintenance_print(stderr, "Error %s%s%s: %s%s", doing, id ? " " : "",
-                          id ? maintenance_name(maintenance, id) : "",
+                          id ? maintenance_name(maintenance, id).text : "",
                           error != -ENOMEM && *maintenance->diag.message ? maintenance->diag.message
                                                                          : strerror(-error),
                           error == -ETIMEDOUT && maintenance->is_store_full ? "; the store is full"

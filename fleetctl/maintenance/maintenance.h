@@ -9,6 +9,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/operations.h"
+#include "lib/model/machine-name.h"
 
 /* The row of --parallel. */
 #define MAINTENANCE_PARALLEL_FLAG \
@@ -34,8 +35,8 @@ void maintenance_done(Maintenance *maintenance);
  * (operations_list()). Returns an exit code, after printing any error. */
 int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 
-/* The machine's host name, or else `id` itself. Borrowed. */
-const char *maintenance_name(const Maintenance *maintenance, const char *id);
+/* What messages call the machine. */
+MachineName maintenance_name(const Maintenance *maintenance, const char *id);
 
 /* Print a line at once; control characters are escaped. */
 void maintenance_print(FILE *stream, const char *format, ...) __attribute__((format(printf, 2, 3)));

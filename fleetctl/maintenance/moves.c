@@ -45,16 +45,16 @@ static void print_unit(const Maintenance *maintenance, const ProgressUnit *unit)
                 [PROGRESS_MISFIT] = ", since it fits nowhere else",
                 [PROGRESS_RESTING] = ", since it has moved within the last hour",
         };
-        const char *from = maintenance_name(maintenance, unit->from),
-                   *colon = unit->why ? ": " : "";
+        const MachineName from = maintenance_name(maintenance, unit->from);
+        const char *colon = unit->why ? ": " : "";
 
         if (verbs[unit->state])
                 maintenance_print(stdout, "Unit %s %s from %s%s%s%s%s", unit->unit,
-                                  verbs[unit->state], from, unit->to ? " to " : "",
-                                  unit->to ? maintenance_name(maintenance, unit->to) : "", colon,
-                                  unit->why ?: "");
+                                  verbs[unit->state], from.text, unit->to ? " to " : "",
+                                  unit->to ? maintenance_name(maintenance, unit->to).text : "",
+                                  colon, unit->why ?: "");
         else
-                maintenance_print(stdout, "Unit %s stays on %s%s%s%s", unit->unit, from,
+                maintenance_print(stdout, "Unit %s stays on %s%s%s%s", unit->unit, from.text,
                                   reasons[unit->state] ?: "", colon, unit->why ?: "");
 }
 
@@ -92,7 +92,8 @@ static void sum_up(const ProgressRecord *progress, MoveTally *moves) {
 static int add_remnants(Maintenance *maintenance, const char *machine, Deadline deadline,
                         MoveTally *moves) {
         _cleanup_(remnants_done) Remnants left = { 0 };
-        const char *name = maintenance_name(maintenance, machine);
+        const MachineName known = maintenance_name(maintenance, machine);
+        const char *name = known.text;
         int r = healthy_await_remnants(maintenance, machine, deadline, &left);
 
         if (r < 0)

@@ -41,7 +41,8 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
                 case QUORUM_LATER:
                         if (!streq(why.message, told.message))
                                 maintenance_print(stdout, "Machine %s waits: %s",
-                                                  maintenance_name(maintenance, id), why.message);
+                                                  maintenance_name(maintenance, id).text,
+                                                  why.message);
                         told = why;
                         patience = deadline_begin(down_ms);
                         break;
@@ -70,7 +71,7 @@ int quorum_await_caught_up(Maintenance *maintenance, const char *id) {
                 if (!has_told)
                         maintenance_print(stdout,
                                           "Waiting for the store's member on %s to catch up",
-                                          maintenance_name(maintenance, id));
+                                          maintenance_name(maintenance, id).text);
                 has_told = true;
         } while (pause_until(maintenance, &deadline));
         return diag_set(&maintenance->diag, -ETIMEDOUT,

@@ -9,9 +9,10 @@
 
 /* A machine's turn. */
 typedef struct RebootTurn {
-        const char *id, *name; /* borrowed */
-        RebootRecord record;   /* owned; as last read */
-        bool is_here;          /* this program runs on that machine */
+        const char *id;
+        MachineName name;    /* borrowed */
+        RebootRecord record; /* owned; as last read */
+        bool is_here;        /* this program runs on that machine */
 } RebootTurn;
 
 /* Create the reboot request unless one is in progress, and wait until the machine confirms it. */

@@ -59,9 +59,19 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
         const char *name = assignment->key, *value = assignment->value;
         const char *warning = config_text_warning(assignment, false);
         const Reader *reader = userdata;
-        const Flag *flag = flag_of(name, diag);
+        const char *dot = strchr(name, '.');
         _cleanup_(freep) char *resolved = NULL;
+        const Flag *flag;
 
+        if (streq(name, "fields"))
+                return diag_set(diag, -EINVAL,
+                                "say whose fields these are, as in list-units.fields");
+        if (dot && streq(dot, ".fields"))
+                return strlist_add(&reader->settings->fields, value)
+                               ?: strlist_add_bytes(&reader->settings->commands, name,
+                                                    (size_t)(dot - name));
+
+        flag = flag_of(name, diag);
         if (!flag || flag_assign(flag, value, &(Options){ 0 }, diag) < 0)
                 return -EINVAL;
         if (warning && reader->warns)
@@ -118,7 +128,16 @@ void settings_apply(const Settings *settings, Options *options) {
         }
 }
 
+const char *settings_fields(const Settings *settings, const char *command) {
+        for (size_t i = settings->commands.n_items; i-- > 0;)
+                if (streq(settings->commands.items[i], command))
+                        return *settings->fields.items[i] ? settings->fields.items[i] : NULL;
+        return NULL;
+}
+
 void settings_done(Settings *settings) {
+        strlist_done(&settings->commands);
+        strlist_done(&settings->fields);
         strlist_done(&settings->names);
         strlist_done(&settings->values);
 }

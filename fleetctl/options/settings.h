@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* ~/.config/fleetctl.conf: the user's own defaults for global flags, as lines of FLAG=VALUE. */
+/* ~/.config/fleetctl.conf: the user's own defaults for global flags, as lines of FLAG=VALUE, and
+ * for the columns of lists, as COMMAND.fields=LIST. */
 
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
@@ -9,8 +10,10 @@
 
 /* The file's assignments, all valid; zeroed is none. */
 typedef struct Settings {
-        StrList names;  /* of flags */
-        StrList values; /* one for each; paths do not depend on the working directory */
+        StrList names;    /* of flags */
+        StrList values;   /* one for each; paths do not depend on the working directory */
+        StrList commands; /* that have default fields; the caller checks these names */
+        StrList fields;   /* one for each */
 } Settings;
 
 /* Add what the user's file says, if there is one. Returns 0, -ENOMEM, or a negative errno with a
@@ -24,6 +27,9 @@ int settings_parse(Settings *settings, const char *path, const char *home, char 
 
 /* Set the options, which then borrow from the settings. */
 void settings_apply(const Settings *settings, Options *options);
+
+/* The default of --fields for a command, borrowed; or NULL. */
+const char *settings_fields(const Settings *settings, const char *command);
 
 /* Free the members and zero them. */
 void settings_done(Settings *settings);

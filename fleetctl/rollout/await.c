@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/client/deadline.h"
+#include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/observe.h"
 #include "fleetctl/rollout/run-private.h"
@@ -52,8 +53,15 @@ static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
 
 static void on_failure(const UnitState *state, const char *why, void *userdata) {
         Run *run = userdata;
+        _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
+        _cleanup_(buf_done) Buf name = buf_make(MACHINE_NAME_BYTES);
 
-        wait_print_failed(state->name, state->machine_id, NULL, why);
+        if (state->machine_id)
+                (void)machine_names_append(&names, state->machine_id, &name);
+        wait_print_failed(&(WaitResult){ .name = state->name,
+                                         .machine_id = state->machine_id,
+                                         .machine_name = name.data,
+                                         .why = why });
         run->tally = (WaitTally){ .n_units = 1, .n_missed = 1 };
         FOREACH_STEP (step, &run->rollout)
                 if (!run->tally.missed || streq(step->change->name, state->name))
@@ -62,7 +70,9 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
         run->is_tally_final = true;
 }
 
-static void report_copy(const Step *step, const Copy *copy, const Page *states) {
+static void report_copy(const Step *step, const Copy *copy, const Page *states,
+                        MachineNames *names) {
+        _cleanup_(buf_done) Buf name = buf_make(MACHINE_NAME_BYTES);
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(states, unit->name, unit->machine_id);
         const uint64_t left_s = left_ms(step, copy, now_us()) / 1000;
@@ -79,10 +89,12 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states) 
                                ? "to stay healthy"
                                : "to start";
 
-        (void)fprintf(stderr, "Waiting for %s %s", unit->name, what);
         if (state && state->machine_id && state->active && state->sub)
-                (void)fprintf(stderr, "; it is %s (%s) on %.8s...", state->active, state->sub,
-                              state->machine_id);
+                (void)machine_names_append(names, state->machine_id, &name);
+        (void)fprintf(stderr, "Waiting for %s %s", unit->name, what);
+        if (state && name.n_bytes > 0)
+                (void)fprintf(stderr, "; it is %s (%s) on %s", state->active, state->sub,
+                              name.data);
         if (step->timeout_ms > 0 && left_s > 0)
                 (void)fprintf(stderr, "; %" PRIu64 " s left", left_s);
         (void)fputc('\n', stderr);
@@ -90,6 +102,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states) 
 
 /* Reports the copies that have been pending for a while. Returns whether there is anything. */
 static bool report(const Run *run, const Page *states) {
+        _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
         size_t n = 0;
 
         FOREACH_STEP (step, &run->rollout) {
@@ -101,7 +114,7 @@ static bool report(const Run *run, const Page *states) {
                             copy->wait.end == WAIT_END_NONE && copy->since_us > 0 &&
                             now_us() - copy->since_us >= FIRST_REPORT_US && n++ < REPORTED_MAX &&
                             states)
-                                report_copy(step, copy, states);
+                                report_copy(step, copy, states, &names);
         }
         if (states && n > REPORTED_MAX)
                 (void)fprintf(stderr, "Waiting for %zu more\n", n - REPORTED_MAX);

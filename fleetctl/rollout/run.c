@@ -199,12 +199,14 @@ static bool has_changed(const Step *step) {
 
 /* The closing messages of start, load and restart, worded as in fleet 1.0. */
 static void print_failure(const Run *run) {
+        _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
         _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
         const Rollout *rollout = &run->rollout;
         const RolloutWords *words = rollout->policy->words;
         Diag diag = { 0 };
 
-        if (summary_of_globals(rollout, "Error replacing unit", &text) == 0 && text.n_bytes > 0)
+        if (summary_of_globals(rollout, &names, "Error replacing unit", &text) == 0 &&
+            text.n_bytes > 0)
                 (void)fwrite(text.data, 1, text.n_bytes, stderr);
         else if (!rollout->is_stopped &&
                  wait_tally_summarise(&run->tally, job_state_to_string(run->tally_goal), &diag) !=
@@ -214,16 +216,17 @@ static void print_failure(const Run *run) {
         /* If the only request has failed, its message is enough. */
         buf_clear(&text);
         if ((run->result.has_asked || rollout->has_further_turns) &&
-            summary_of_left(rollout, &text) == 0 && text.n_bytes > 0)
+            summary_of_left(rollout, &names, &text) == 0 && text.n_bytes > 0)
                 (void)cli_fail("Not %s, because of that: %s", words->undone, text.data);
 }
 
 static void print_summary(const Run *run, bool is_pruned) {
+        _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
         _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
         const Rollout *rollout = &run->rollout;
 
         (void)fflush(stdout);
-        if (summary_of_globals(rollout, "Unit", &text) < 0 ||
+        if (summary_of_globals(rollout, &names, "Unit", &text) < 0 ||
             summary_of_steps(rollout, is_pruned, &text) < 0)
                 (void)cli_fail("Out of memory");
         else

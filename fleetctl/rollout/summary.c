@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/print/label.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/unit/unit-name.h"
@@ -231,16 +230,16 @@ int summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {
 
 /* --- global units --- */
 
-static int append_failed_machines(const Step *step, Buf *out) {
+static int append_failed_machines(const Step *step, MachineNames *names, Buf *out) {
         const Global *global = &step->global;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < global->n_failed && i < MACHINES_SHOWN_MAX; i++) {
                 r = buf_append_string(out, i > 0 ? ", " : "");
                 if (r == 0)
-                        r = label_append_id(
-                                out, step_copy(step, global->i_failed + i)->wait.unit.machine_id,
-                                false);
+                        r = machine_names_append(
+                                names, step_copy(step, global->i_failed + i)->wait.unit.machine_id,
+                                out);
         }
         if (r == 0 && global->n_failed > MACHINES_SHOWN_MAX)
                 r = buf_printf(out, " and %zu more", global->n_failed - MACHINES_SHOWN_MAX);
@@ -269,7 +268,7 @@ static int append_other_machines(const Step *step, Buf *out) {
                           n_new, n_new == 1 ? "" : "s", n_machines - global->n_failed - n_new);
 }
 
-static int describe_global_failure(const Step *step, Buf *out) {
+static int describe_global_failure(const Step *step, MachineNames *names, Buf *out) {
         const char *there = " and was left there";
         int r;
 
@@ -280,7 +279,7 @@ static int describe_global_failure(const Step *step, Buf *out) {
                         step->global.phase == GLOBAL_PAUSED ? "the canaries" : "all machines");
         if (step->global.phase == GLOBAL_TAKING_BACK) {
                 r = buf_append_string(out, "taking the unfinished update back failed on ");
-                return r < 0 ? r : append_failed_machines(step, out);
+                return r < 0 ? r : append_failed_machines(step, names, out);
         }
         if (step->global.n_failed == 0)
                 return buf_append_string(
@@ -292,13 +291,13 @@ static int describe_global_failure(const Step *step, Buf *out) {
                 there = ", and the former one does not run there either";
         r = buf_append_string(out, "the new version failed on ");
         if (r == 0)
-                r = append_failed_machines(step, out);
+                r = append_failed_machines(step, names, out);
         if (r == 0)
                 r = buf_append_string(out, there);
         return r < 0 ? r : append_other_machines(step, out);
 }
 
-int summary_of_globals(const Rollout *rollout, const char *prefix, Buf *out) {
+int summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
         int r = 0;
 
         FOREACH_STEP (step, rollout) {
@@ -308,14 +307,14 @@ int summary_of_globals(const Rollout *rollout, const char *prefix, Buf *out) {
                         continue;
                 r = buf_printf(out, "%s %s: ", prefix, step->change->name);
                 if (r == 0)
-                        r = describe_global_failure(step, out);
+                        r = describe_global_failure(step, names, out);
                 if (r == 0)
                         r = buf_append_string(out, "\n");
         }
         return r;
 }
 
-int summary_of_left(const Rollout *rollout, Buf *out) {
+int summary_of_left(const Rollout *rollout, MachineNames *names, Buf *out) {
         size_t n = 0;
         int r = 0;
 
@@ -327,7 +326,7 @@ int summary_of_left(const Rollout *rollout, Buf *out) {
                 r = buf_printf(out, "%s%s%s", n > 1 ? ", " : "", change->name,
                                change->machine ? " on " : "");
                 if (r == 0 && change->machine)
-                        r = label_append_id(out, change->machine, false);
+                        r = machine_names_append(names, change->machine, out);
         }
         return r == 0 && n > LEFT_SHOWN_MAX ? buf_printf(out, " and %zu more", n - LEFT_SHOWN_MAX)
                                             : r;

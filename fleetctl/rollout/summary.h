@@ -4,6 +4,7 @@
 /* Describes which version runs where after a rollout. Pure. All functions append to `out`,
  * with errors as buf_append(). */
 
+#include "fleetctl/client/machines.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/buf.h"
 
@@ -11,7 +12,7 @@
 int summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out);
 
 /* A line "<prefix> NAME: ..." for each global unit whose new content has failed on a machine. */
-int summary_of_globals(const Rollout *rollout, const char *prefix, Buf *out);
+int summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out);
 
 /* The names of the units that were left alone, without a newline; nothing if there are none. */
-int summary_of_left(const Rollout *rollout, Buf *out);
+int summary_of_left(const Rollout *rollout, MachineNames *names, Buf *out);

@@ -22,6 +22,7 @@
 #include "fleetctl/print/progress.h"
 #include "lib/base/env.h"
 #include "lib/base/hash-map.h"
+#include "lib/model/machine-name.h"
 #include "lib/model/readiness.h"
 
 enum {
@@ -95,8 +96,8 @@ const FlagTable wait_flags = { down_rows, ELEMENTSOF(down_rows) - 1 }; /* withou
 
 /* --- printing --- */
 
-/* Returns " on 0c1f1a2b.../10.77.0.11", or nothing. `buf` holds the text. */
-static const char *where(const WaitResult *result, Buf *buf) {
+/* Returns " on 0c1f1a2b.../10.77.0.11" as fleet 1.0 did, or nothing. `buf` holds the text. */
+static const char *where_by_id(const WaitResult *result, Buf *buf) {
         if (!result->machine_id)
                 return "";
         if (buf_append_string(buf, " on ") < 0 ||
@@ -105,11 +106,21 @@ static const char *where(const WaitResult *result, Buf *buf) {
         return buf->data;
 }
 
+/* Returns " on web1", unless the server has sent no name. */
+static const char *where(const WaitResult *result, Buf *buf) {
+        if (!result->machine_id || !result->machine_name)
+                return where_by_id(result, buf);
+        return buf_printf(buf, " on %s",
+                          machine_name_stored(result->machine_id, result->machine_name).text) < 0
+                       ? ""
+                       : buf->data;
+}
+
 static void print_reached(const Wait *wait, const WaitResult *result) {
         _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
 
         (void)printf("%s%s%s%s\n", wait->goal->before, result->name, wait->goal->after,
-                     wait->goal->has_place ? where(result, &place) : "");
+                     wait->goal->has_place ? where_by_id(result, &place) : "");
         (void)fflush(stdout);
 }
 
@@ -121,13 +132,11 @@ static void print_timeout(const Wait *wait, const WaitResult *result) {
                 result->why ? result->why : "");
 }
 
-void wait_print_failed(const char *name, const char *machine, const char *address,
-                       const char *why) {
+void wait_print_failed(const WaitResult *result) {
         _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
-        const WaitResult result = { .machine_id = machine, .primary_ip = address };
 
-        (void)fprintf(stderr, "Unit %s failed%s: %s\n", name, where(&result, &place),
-                      why ? why : "its machine gave no reason");
+        (void)fprintf(stderr, "Unit %s failed%s: %s\n", result->name, where(result, &place),
+                      result->why ?: "its machine gave no reason");
 }
 
 /* Every wait for the item receives the same reason again. */
@@ -179,8 +188,7 @@ static void on_reached(Wait *wait, Awaited *unit, const WaitResult *result) {
 
 static void on_failed(Wait *wait, Awaited *unit, const WaitResult *result) {
         if (unit->item->voice != WAIT_SAYS_TIMEOUTS)
-                wait_print_failed(result->name, result->machine_id, result->primary_ip,
-                                  result->why);
+                wait_print_failed(result);
         settle(wait, unit, result->is_silent ? WAIT_END_SILENT : WAIT_END_FAILED);
 }
 

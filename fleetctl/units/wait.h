@@ -127,8 +127,8 @@ void wait_tally_add(WaitTally *tally, const WaitItem *item);
  * advice. */
 int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag);
 
-/* Print that a unit has failed; `machine` and `address` may be NULL. */
-void wait_print_failed(const char *name, const char *machine, const char *address, const char *why);
+/* Print that a unit has failed, where, and why. */
+void wait_print_failed(const WaitResult *result);
 
 /* Wait until it is known which machines are to run a global unit, and add their IDs. If there are
  * none, the reason is printed, but that is no failure: machines that fit may join. The 2.0.0

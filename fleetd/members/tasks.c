@@ -10,6 +10,7 @@
 #include "fleetd/members/rules.h"
 #include "fleetd/pki/cluster.h"
 #include "lib/base/env.h"
+#include "lib/model/machine-name.h"
 
 enum {
         /* Longer than any task takes. Each member times it by its own clock. */
@@ -137,7 +138,10 @@ static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
                 service_pause(POLL_MS);
         r = r ?: cluster_update(forget, (void *)machine, diag);
         if (r == 0)
-                (void)fprintf(stderr, "Took the member of machine %s out of the store\n", machine);
+                (void)fprintf(
+                        stderr, "Took the member of machine %s out of the store\n",
+                        machine_name(machine, cluster_record_member(&now, machine)->hostname, false)
+                                .text);
         return r;
 }
 

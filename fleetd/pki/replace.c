@@ -21,6 +21,7 @@
 #include "lib/base/text.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"
+#include "lib/model/machine-name.h"
 #include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 
@@ -128,6 +129,13 @@ static bool has_joined(const KeyList *keys, const char *machine, uint64_t since_
         return false;
 }
 
+static const char *hostname_of(const KeyList *keys, const char *id) {
+        for (size_t i = 0; i < keys->n_items; i++)
+                if (streq_optional(keys->items[i].key.name, id) && keys->items[i].key.hostname)
+                        return keys->items[i].key.hostname;
+        return NULL;
+}
+
 /* Returns how many members have not joined since then, and names them. */
 static int list_behind(uint64_t since_s, Diag *diag) {
         _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES), path = buf_make(BODY_MAX_BYTES);
@@ -149,8 +157,11 @@ static int list_behind(uint64_t since_s, Diag *diag) {
 
                         if (has_joined(&keys, machine->id, since_s))
                                 continue;
-                        (void)fprintf(stderr, "Has not joined again: %s (%s)\n", machine->id,
-                                      machine->primary_ip ? machine->primary_ip : "no address");
+                        (void)fprintf(
+                                stderr, "Has not joined again: %s (%s)\n",
+                                machine_name(machine->id, hostname_of(&keys, machine->id), true)
+                                        .text,
+                                machine->primary_ip ? machine->primary_ip : "no address");
                         n++;
                 }
                 buf_clear(&path);

@@ -26,6 +26,7 @@
 #include "fleetd/setup/config-value.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
+#include "lib/model/machine-name.h"
 #include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 
@@ -226,6 +227,23 @@ static int check_machine(const Setup *setup, Diag *diag) {
 
 /* ---- making the plan */
 
+/* What to type for the machine: its host name, unless that is ambiguous or not safe in a shell. */
+static const char *word_for(const Contents *contents, const FormerMachine *machine,
+                            const Identity *own) {
+        static const char safe[] =
+                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+        const char *hostname = machine->hostname;
+        bool is_shared = machine_hostnames_equal(hostname, own->hostname);
+
+        for (size_t i = 0; i < contents->n_machines; i++)
+                is_shared |= &contents->machines[i] != machine &&
+                             machine_hostnames_equal(hostname, contents->machines[i].hostname);
+        return hostname && hostname[0] != '-' && hostname[strspn(hostname, safe)] == '\0' &&
+                               streq(machine_name(machine->id, hostname, is_shared).text, hostname)
+                       ? hostname
+                       : machine->id;
+}
+
 static void make_plan(const Setup *setup, Restore *restore) {
         const Contents *contents = &restore->contents;
         const uint64_t now_s = machine_now_s();
@@ -247,7 +265,8 @@ static void make_plan(const Setup *setup, Restore *restore) {
         for (size_t i = 0; i < contents->n_machines; i++)
                 if (contents->machines[i].has_store &&
                     contents_awaits(&contents->machines[i], setup->identity.machine))
-                        edit_set(plan, "lost", contents->machines[i].id);
+                        edit_set(plan, "lost",
+                                 word_for(contents, &contents->machines[i], &setup->identity));
 }
 
 static int build_store(const Setup *setup, Restore *restore, Diag *diag) {

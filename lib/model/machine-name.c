@@ -41,6 +41,17 @@ MachineName machine_name(const char *id, const char *hostname, bool is_shared) {
         return name;
 }
 
+MachineName machine_name_stored(const char *id, const char *name) {
+        MachineName stored = machine_name(id, NULL, false);
+
+        if (name && name[0] != '\0')
+                (void)snprintf(stored.text, sizeof(stored.text), "%s", name);
+        for (char *c = stored.text; *c; c++)
+                if (*c < ' ' || *c > '~')
+                        *c = '?';
+        return stored;
+}
+
 bool machine_hostnames_equal(const char *a, const char *b) {
         return a && b && strcasecmp(a, b) == 0;
 }

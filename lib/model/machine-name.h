@@ -23,6 +23,9 @@ typedef struct MachineName {
  * the same host name. */
 MachineName machine_name(const char *id, const char *hostname, bool is_shared);
 
+/* A name that a record has kept; the short ID if `name` is NULL. */
+MachineName machine_name_stored(const char *id, const char *name);
+
 /* Are these the same host name? Case does not count, and NULL is equal to nothing. */
 bool machine_hostnames_equal(const char *a, const char *b);
 

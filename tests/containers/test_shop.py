@@ -71,7 +71,7 @@ class ShopData(ShopTest):
 
     def test_the_database_waits_for_its_machine(self):
         home, other = self.open_shop()
-        orders, why = self.get(home), f"its data is on machine {home.id[:8]}, which is not there"
+        orders, why = self.get(home), f"its data is on machine {home.name}, which is not there"
 
         def waits():
             wait_for(lambda: why in other.fleetctl("status", "db.container").err, 20, "the reason")

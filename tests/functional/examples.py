@@ -27,6 +27,7 @@ _VARIABLE = [
     (re.compile(r"\b[0-9a-f]{40}\b"), "HASH"),
     (re.compile(r"\b[0-9a-f]{32}\b"), "ID"),
     (re.compile(r"\b[0-9a-f]{8}(\.\.\.)?(?![0-9a-f])"), "ID"),
+    (re.compile(r"(?<=failed on )m\d\b"), "HOST"),
     (re.compile(r"\b10\.\d+\.\d+\.\d+\b"), "ADDRESS"),
     (re.compile(r"\b\d+(\.\d+)? m?s\b"), "TIME"),
     (re.compile(r"\b\w{3} \w{3} +\d+ [\d:]+ .*\d{4}$"), "DATE"),

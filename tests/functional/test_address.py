@@ -103,7 +103,7 @@ class Address(unittest.TestCase):
         self.assertEqual(told.rc, 1, str(told))
         self.assertRegex(told.out, rf"! {shared}: 3 machines have this address.*\n +What to do: set public_ip")
         for machine in self.machines:
-            self.assertIn(f"{machine.id[:8]} ({machine.name})", told.out)
+            self.assertRegex(told.out, rf"cannot tell them apart: .*{machine.name}")
         for command, code in ((("ssh", "far", "true"), 1), (("status", "far"), 255), (("journal", "far"), 255)):
             done = self.cluster.fleetctl(*command)
             self.assertEqual(done.rc, code, str(done))

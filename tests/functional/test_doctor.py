@@ -87,7 +87,7 @@ class Doctor(ClusterTest):
         there = self.machines[1]
         late = {"asked": 1 << 40, "hostname": "m2", "version": "1.0.0", "storeVersion": "3.9", "wallMs": int(time.time() * 1000) - 3600_000}
         self.put(f"report/{there.id}/abc", json.dumps(late))
-        out = self.assert_found(rf"! {there.id}: the clock of m2 is at least \d+\.\d+ s behind")
+        out = self.assert_found(rf"! {there.name}: the clock of m2 is at least \d+\.\d+ s behind")
         self.assertRegex(out, r"- fleetd: machines differ in fleetd: ")
         if not self.cluster.is_served:
             self.assertRegex(out, r"- etcd: machines differ in etcd: ")
@@ -99,7 +99,7 @@ class Doctor(ClusterTest):
         wait_for(lambda: "3 machines, 3 answers" in self.cluster.fleetctl("doctor").out, what="it answers after its restart")
         victim.exec("systemctl", "kill", "--signal=STOP", "fleet.service").ok()
         try:
-            self.assert_found(rf"! {victim.id}: {victim.name} \({victim.address}\) did not answer within 2 s")
+            self.assert_found(rf"! {victim.name}: {victim.name} \({victim.address}\) did not answer within 2 s")
         finally:
             victim.exec("systemctl", "kill", "--signal=CONT", "fleet.service").ok()
         wait_for(lambda: self.cluster.fleetctl("doctor").rc == 0, 10, "all is well again")
@@ -109,9 +109,9 @@ class Doctor(ClusterTest):
         self.cluster.start({"pinned.service": service(fleet_lines=[f"MachineID={victim.id}"]), "g.service": service(fleet_lines=["Global=true"])}).ok()
         victim.cut()
         wait_for(lambda: victim.id not in self.cluster.machine_ids(), 4 * TTL_S, "the machine is lost")
-        out = self.assert_found(rf"! {victim.id}: the machine is not there, and 1 unit that fits nowhere else stays scheduled to it")
-        self.assertRegex(out, rf"! pinned.service: it is on machine {victim.id}, which is not there")
-        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.id}: this machine is not in the cluster: .*Its \d units? keeps? running", victim)
+        out = self.assert_found(rf"! {victim.name}: the machine is not there, and 1 unit that fits nowhere else stays scheduled to it")
+        self.assertRegex(out, rf"! pinned.service: it is on machine {victim.name}, which is not there")
+        self.assert_found(rf"store +1 problem +out of reach\n  ! {victim.name}: this machine is not in the cluster: .*Its \d units? keeps? running", victim)
         victim.heal()
         self.cluster.wait_for_machines(self.machines)
 

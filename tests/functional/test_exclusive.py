@@ -54,7 +54,7 @@ class Exclusive(ClusterTest):
         self.cluster.wait_for_machines(self.machines, 30)
         wait_for(lambda: self.first.unit_files() == [], 10, f"{NAME} is gone from {self.first}")
         self.assertEqual(self.other.main_pid(NAME), pid)
-        self.assertEqual(self.cluster.record(f"hold/{NAME}"), {"machine": self.other.id, "stop": STOP_S})
+        self.assertEqual(self.cluster.record(f"hold/{NAME}"), {"machine": self.other.id, "name": self.other.name, "stop": STOP_S})
         self.assert_never_twice()
 
     def test_a_machine_that_is_cut_off_stops_it_before_it_starts_elsewhere(self):

@@ -69,7 +69,7 @@ class Jobs(ClusterTest):
         leaver = self.begin_slowly()
         others = [m for m in self.machines if m is not leaver]
         leaver.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
-        text = f"waits for machine {leaver.id[:8]}, which may still run it"
+        text = f"waits for machine {leaver.name}, which may still run it"
         states = [f"state/{machine.id}/job.service" for machine in others]
         wait_for(lambda: any((self.cluster.record(key) or {}).get("waits") == text for key in states), what="the next one waits")
         (leaver.root / "run/go-slow").unlink()

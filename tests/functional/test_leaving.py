@@ -120,7 +120,7 @@ class Leaving(ClusterTest):
         self.assertEqual(len(self.stamps(leaver, "pinned", "stop")), 1)
         states = {unit["name"]: unit for unit in self.cluster.units(other).values()}
         self.assertEqual(states["pinned.service"]["currentState"], "inactive", states["pinned.service"])
-        why = f"its machine {leaver.id[:8]} is not there, and no other fits"
+        why = f"its machine {leaver.name} is not there, and no other fits"
         listed = ("list-unit-files", "--fields=unit,why", "--no-legend")
         wait_for(lambda: any(line.startswith("pinned.") and why in line for line in other.fleetctl(*listed).ok().splitlines()), what=why)
         self.assertFalse(other.is_active("pinned.service"))

@@ -87,8 +87,9 @@ class Elsewhere(ClusterTest):
             machine.exec("systemd-run", "--unit=render", "/bin/sleep", "infinity").ok()
         done = self.cluster.start({"render.service": service("/bin/sleep 1111")})
         self.assertEqual(done.rc, 1)
+        names = ", ".join(machine.name for machine in sorted(self.machines, key=lambda m: m.id))
+        self.assertIn(f"{names}: this machine runs a unit of its own of this name", done.err + done.out)
         for machine in self.machines:
-            self.assertIn(f"{machine.id[:8]}: this machine runs a unit of its own of this name", done.err + done.out)
             machine.exec("systemctl", "stop", "render.service").ok()
         self.cluster.fleetctl("start", "render.service").ok()
         self.cluster.placed_on("render.service")

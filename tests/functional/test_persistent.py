@@ -58,7 +58,7 @@ class PersistentTimers(ClusterTest):
         self.make_due(1, "long")
         wait_for(lambda: runs(first, "long"), what="it runs")
         first.exec("systemctl", "stop", "--no-block", "fleet.service").ok()
-        text = f"waits for machine {first.id[:8]}, which may still run it"
+        text = f"waits for machine {first.name}, which may still run it"
         wait_for(lambda: (self.cluster.record(f"state/{second.id}/long.timer") or {}).get("waits") == text and not first.is_active("long.timer"))
         (first.root / "run/slow-long").unlink()
         self.wait_elapsed(second, "long")

@@ -34,7 +34,7 @@ class Authorities(JoinedTest):
 
         command = re.search(r"fleetd join .*", m1.exec("fleetd", "replace-authorities", timeout_s=180).ok()).group().split()
         wait_for(lambda: self.opens_store(m2, "/root/former"), 60, "a machine that has not joined again can still connect")
-        self.assertIn(f"Has not joined again: {m2.id}", m1.exec("fleetd", "replace-authorities", "--finish").err)
+        self.assertIn(f"Has not joined again: {m2.name}", m1.exec("fleetd", "replace-authorities", "--finish").err)
         m2.exec(*command, timeout_s=180).ok()
         m1.exec("fleetd", "replace-authorities", "--finish", timeout_s=180).ok()
 

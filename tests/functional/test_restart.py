@@ -178,11 +178,11 @@ class Moves(RestartTest):
         self.assert_active_once("mv.service", old)
 
         self.mark(new)
-        waits = f"waits for machine {old.id[:8]} to end it"
+        waits = f"waits for machine {old.name} to end it"
         wait_for(lambda: self.cluster.units()["mv.service"].get("why") == waits, what=waits)
         rc, _, err = self.cluster.fleetctl("start", "--block-attempts=0", "mv.service")
         self.assertEqual(rc, 0, err)
-        self.assertEqual(err, f"Unit mv.service on {new.id[:8]}.../{new.address} {waits}\n")
+        self.assertEqual(err, f"Unit mv.service on {new.name} {waits}\n")
         self.assert_active_once("mv.service", new)
         self.assert_ended_before(old, Interval(new, "mv.service"))
         self.assertEqual(old.unit_files(), [])

@@ -85,7 +85,7 @@ class Rollout(ClusterTest):
                                                      fleet_lines=["Global=true"]))
         rc, out, err = self.cluster.fleetctl("start", "all.service")
         self.assertEqual((rc, len(self.launched(out))), (1, 2), err)
-        self.assertRegex(err, rf"Unit all\.service failed on {bad.id[:8]}")
+        self.assertRegex(err, rf"Unit all\.service failed on {bad.name}")
 
 
 class ReplaceGlobal(ClusterTest):
@@ -113,7 +113,7 @@ class ReplaceGlobal(ClusterTest):
         self.put("/bin/sh -c 'sleep 1; exit 3'")
         rc, out, err = self.cluster.fleetctl("start", "--replace", self.UNIT)
         self.assertEqual((rc, out), (1, f"Triggered global unit {self.UNIT} start\n"), err)
-        self.assertIn(f"the new version failed on {self.by_id[0].id[:8]}..., where the former one runs again; no other machine was "
+        self.assertIn(f"the new version failed on {self.by_id[0].name}, where the former one runs again; no other machine was "
                       "touched\n", err)
         self.assertEqual(self.commands(), ["infinity"] * 3)
         after = self.pids()

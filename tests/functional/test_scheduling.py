@@ -99,11 +99,8 @@ class Scheduling(ClusterTest):
         self.cluster.put_unit("none.service", service(fleet_lines=["MachineMetadata=disk=tape"]))
         rc, out, err = self.cluster.fleetctl("start", "--block-attempts=1", "none.service")
         self.assertEqual(rc, 1)
-        self.assertIn("metadata disk=tape wanted, has disk=ssd", out + err)
-        self.assertIn("metadata disk=tape wanted, has no disk", out + err)
-        why = self.cluster.units()["none.service"]["why"]
-        for machine in self.machines:
-            self.assertIn(machine.id[:8], why)
+        self.assertIn("no machine has disk=tape (3 machines)", out + err)
+        self.assertEqual(self.cluster.units()["none.service"]["why"], "no machine has disk=tape (3 machines)")
         self.cluster.fleetctl("unload", "none.service").ok()
         self.assertEqual(self.cluster.units()["none.service"]["desiredState"], "inactive")
 
@@ -167,8 +164,8 @@ class Scheduling(ClusterTest):
         self.cluster.start({"newer.service": service(fleet_lines=["Replaces=old*", f"MachineMetadata=role={other_role}"])}).ok()
         wait_for(lambda: not other.is_active("old.service"), what="the replaced unit has left")
         why = wait_for(lambda: self.cluster.units()["old.service"].get("why"))
-        self.assertIn(f"replaced by newer.service on {other.id[:8]}", why)
-        self.assertIn(f"replaced by new.service on {home.id[:8]}", why)
+        self.assertIn(f"replaced by newer.service on {other.name}", why)
+        self.assertIn(f"replaced by new.service on {home.name}", why)
         self.assertIn("metadata disk=ssd wanted, has no disk", why)
         self.assertEqual(home.main_pid("new.service"), new_pid)
         self.cluster.wait_still()
@@ -181,4 +178,4 @@ class Scheduling(ClusterTest):
         # The output after two seconds, although the command keeps waiting.
         done = self.machines[0].exec("timeout", "2", "fleetctl", "start", "--block-attempts=5", "/root/units/none.service")
         self.assertEqual(done.rc, 124, str(done))
-        self.assertRegex(done.out + done.err, "Unit none.service cannot be placed: .* metadata disk=tape wanted, has disk=ssd")
+        self.assertIn("Unit none.service cannot be placed: no machine has disk=tape (3 machines)", done.out + done.err)

@@ -53,7 +53,7 @@ class SameMachineId(ClusterTest):
             let_pass(TTL_S)
             # It waits only for answers of members.
             told = wait_for(lambda: (told := third.fleetctl("doctor")).rc == 1 and told, 10, "doctor tells of the clone")
-            self.assertRegex(told.out, rf"! {first.id}: m2 \({second.address}\) is kept out of the cluster: another machine with its ID .* m1, address")
+            self.assertRegex(told.out, rf"! {first.name}: m2 \({second.address}\) is kept out of the cluster: another machine with its ID .* m1, address")
             machines = {entry["id"]: entry["primaryIP"] for entry in third.api("GET", "/fleet/v1/machines").body["machines"]}
             self.assertEqual(machines, {first.id: first.address, third.id: third.address})
             for name, (machine, pid) in pids.items():

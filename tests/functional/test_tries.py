@@ -19,7 +19,7 @@ class Tries(ClusterTest):
 
         (second.root / "run/broken").touch()
         wait_for(lambda: "machineID" not in self.cluster.units()["picky.service"], 20, "no machine is left")
-        self.assertIn(f"systemd gave it up on {first.id[:8]}, then {second.id[:8]}", self.cluster.fleetctl("list-unit-files", "--fields=why").ok())
+        self.assertIn(f"systemd gave it up on {first.name}, then {second.name}", self.cluster.fleetctl("list-unit-files", "--fields=why").ok())
 
         for machine in self.machines:
             (machine.root / "run/broken").unlink()

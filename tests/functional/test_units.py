@@ -11,6 +11,7 @@ class Lifecycle(ClusterTest):
         machine = self.assert_active_once("one.service")
         self.assertIn(f"Unit one.service launched on {machine.id[:8]}.../{machine.address}", done.out)
         self.assertIn(f"one.service\t{machine.id[:8]}.../{machine.address}\tactive\trunning", self.cluster.fleetctl("list-units").out)
+        self.assertIn(f"one.service\t{machine.name}\n", self.cluster.fleetctl("list-units", "--fields=unit,hostname").out)
 
     def test_suffix_is_added_and_a_second_start_changes_nothing(self):
         self.cluster.start({"one.service": service()}).ok()

@@ -130,7 +130,7 @@ START_TEST(test_no_other_place) {
         ck_assert_uint_eq(sim_running(&sim, "p.service"), 0);
         ck_assert_uint_eq(sim_running(&sim, "g.service"), 1);
         placement = rig_get(&sim.rig, "placement/p.service");
-        ck_assert_ptr_nonnull(strstr(placement, "its machine 11111111 is"));
+        ck_assert_ptr_nonnull(strstr(placement, "its machine host1 is"));
         ck_assert_ptr_nonnull(strstr(placement, "and no other fits"));
 
         rig_run_ms(&sim.rig, 30000);

@@ -265,7 +265,7 @@ START_TEST(test_move) {
                 mark_machine(&sim, 1);
                 run_once_at_most(&sim, "a.service", 1500);
                 sim_wait_state(&sim, 1, "a.service",
-                               "\"waits\":\"waits for machine 00000000 to end it\"", 1);
+                               "\"waits\":\"waits for machine host0 to end it\"", 1);
                 run_once_at_most(&sim, "a.service", 3000);
                 ck_assert(runs_on(&sim, 1, "a.service"));
                 sim_wait_state(&sim, 1, "a.service", "\"active\":\"active\"", 1000);

@@ -154,6 +154,7 @@ const Schema wait_request_schema = { SCHEMA(WaitRequest, wait_fields), .finish =
 
 static const Field result_fields[] = {
         { "machineID", MEMBER(WaitResult, machine_id) },
+        { "machineName", MEMBER(WaitResult, machine_name) },
         { "name", MEMBER(WaitResult, name), FIELD_REQUIRED },
         { "outcome", MEMBER(WaitResult, outcome), FIELD_REQUIRED },
         { "primaryIP", MEMBER(WaitResult, primary_ip) },
@@ -174,6 +175,7 @@ static const Schema check_schema = { SCHEMA(CheckResult, check_fields), "a check
 
 static const Field finding_fields[] = {
         { "check", MEMBER(Finding, check), FIELD_REQUIRED },
+        { "name", MEMBER(Finding, name) },
         { "note", MEMBER(Finding, is_note) },
         { "remedy", MEMBER(Finding, remedy) },
         { "subject", MEMBER(Finding, subject) },

@@ -166,8 +166,9 @@ typedef struct WaitResult {
         const char *outcome; /* "reached", "failed", "timeout", "unknown-unit"; or not final, so the
                                 wait continues: "unplaced", "waiting", "scheduled" */
         const char *state;   /* current state in fleet, or NULL */
-        const char *machine_id; /* or NULL */
-        const char *primary_ip; /* of that machine, or NULL */
+        const char *machine_id;   /* or NULL */
+        const char *primary_ip;   /* of that machine, or NULL */
+        const char *machine_name; /* for people, unless the unit has reached the state; or NULL */
         bool is_silent;  /* "silent": it has failed because its machine has stopped answering */
         const char *why; /* reason for anything but "reached", or NULL */
 } WaitResult;
@@ -177,6 +178,7 @@ DECLARE_ENTITY(WaitResult, wait_result)
 typedef struct Finding {
         const char *check;   /* name of the check that found it */
         const char *subject; /* unit, machine or record concerned, or NULL */
+        const char *name;    /* for people, if the subject is a machine; or NULL */
         const char *what;    /* the fact that was found */
         const char *remedy;  /* what to do, or NULL */
         bool is_note;        /* worth knowing, but not a problem */

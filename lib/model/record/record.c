@@ -134,6 +134,7 @@ static int schedule_finish(void *value, Diag *diag) {
 
 static const Field schedule_fields[] = {
         { "after", MEMBER(ScheduleRecord, after) },
+        { "afterNames", MEMBER(ScheduleRecord, after_names) },
         { "desired", MEMBER(ScheduleRecord, desired) },
         { "exclusive", MEMBER(ScheduleRecord, exclusive_s) },
         { "file", MEMBER(ScheduleRecord, file), FIELD_REQUIRED },
@@ -145,6 +146,7 @@ static const Field schedule_fields[] = {
         { "outgoing", MEMBER(ScheduleRecord, is_outgoing) },
         { "restart", MEMBER(ScheduleRecord, restart) },
         { "secrets", MEMBER(ScheduleRecord, has_secrets) },
+        { "sharesHostname", MEMBER(ScheduleRecord, shares_hostname) },
         { "short", MEMBER(ScheduleRecord, is_short) },
         { "startOnce", MEMBER(ScheduleRecord, starts_once) },
         { "waitFor", MEMBER(ScheduleRecord, has_wait_for) },
@@ -168,12 +170,14 @@ static const Field placement_fields[] = {
         { "from", MEMBER(PlacementRecord, from) },
         { "generation", MEMBER(PlacementRecord, generation), FIELD_ALWAYS },
         { "home", MEMBER(PlacementRecord, home) },
+        { "hostname", MEMBER(PlacementRecord, hostname) },
         { "left", MEMBER(PlacementRecord, left) },
         { "machine", MEMBER(PlacementRecord, machine) },
         { "moved", MEMBER(PlacementRecord, moved_s) },
         { "previous", MEMBER(PlacementRecord, previous) },
         { "reason", MEMBER(PlacementRecord, reason) },
         { "return", MEMBER(PlacementRecord, is_return) },
+        { "sharesHostname", MEMBER(PlacementRecord, shares_hostname) },
         { "why", MEMBER(PlacementRecord, why) },
 };
 const Schema placement_record_schema = { SCHEMA(PlacementRecord, placement_fields),
@@ -277,6 +281,7 @@ uint64_t endpoint_record_digest(const EndpointRecord *record) {
 
 static const Field lock_fields[] = {
         { "machine", MEMBER(LockRecord, machine), FIELD_REQUIRED },
+        { "name", MEMBER(LockRecord, name) },
         { "stop", MEMBER(LockRecord, stop_s), FIELD_ALWAYS },
 };
 const Schema lock_record_schema = { SCHEMA(LockRecord, lock_fields) };
@@ -289,6 +294,7 @@ static const Field job_fields[] = {
         { "generation", MEMBER(JobRecord, generation), FIELD_ALWAYS },
         { "last", MEMBER(JobRecord, last_us) },
         { "machine", MEMBER(JobRecord, machine), FIELD_REQUIRED },
+        { "name", MEMBER(JobRecord, name) },
         { "timedOut", MEMBER(JobRecord, has_timed_out) },
 };
 const Schema job_record_schema = { SCHEMA(JobRecord, job_fields) };
@@ -307,6 +313,7 @@ static int tries_finish(void *value, Diag *diag) {
 static const Field tries_fields[] = {
         { "generation", MEMBER(TriesRecord, generation), FIELD_ALWAYS },
         { "machines", MEMBER(TriesRecord, machines), FIELD_ALWAYS },
+        { "names", MEMBER(TriesRecord, names) },
 };
 const Schema tries_record_schema = { SCHEMA(TriesRecord, tries_fields), .finish = tries_finish };
 

@@ -76,6 +76,7 @@ typedef struct ScheduleRecord {
         /* IDs of machines that had the unit before and may not have stopped it yet. It is loaded and
          * started here once none of them reports a state for it. At most SCHEDULE_AFTER_MAX. */
         StrList after;
+        StrList after_names; /* for people, in that order; may have fewer */
         /* If not 0, the unit is Exclusive, and this is how long systemd may take to stop it. It may be
          * here only while the machine holds its lock. */
         uint64_t exclusive_s;
@@ -86,9 +87,10 @@ typedef struct ScheduleRecord {
         bool has_secrets;  /* the content has Secret= */
         bool is_outgoing;  /* a global unit's new content excludes this machine: it keeps the former
                                  one until all others have the new one */
-        uint32_t healthy_ms; /* the state is provisional until the unit has been up this long */
-        uint64_t keeps;      /* as in UnitRecord */
-        uint64_t memory_mib; /* reserved for it there */
+        bool shares_hostname; /* another machine has this one's host name */
+        uint32_t healthy_ms;  /* the state is provisional until the unit has been up this long */
+        uint64_t keeps;       /* as in UnitRecord */
+        uint64_t memory_mib;  /* reserved for it there */
 } ScheduleRecord;
 DECLARE_RECORD(ScheduleRecord, schedule_record)
 
@@ -111,6 +113,8 @@ typedef struct PlacementRecord {
         /* Only in the write that gives it another machine, for the history: why that one was chosen,
          * and the ID of the one before. Else NULL. */
         const char *reason, *previous;
+        const char *hostname; /* of `machine`, else of `home`, for when it is away; or NULL */
+        bool shares_hostname; /* another machine had it, too */
 } PlacementRecord;
 DECLARE_RECORD(PlacementRecord, placement_record)
 
@@ -173,6 +177,7 @@ uint64_t endpoint_record_digest(const EndpointRecord *record);
  * locks. */
 typedef struct LockRecord {
         const char *machine; /* machine ID */
+        const char *name;    /* of that machine, for people; or NULL */
         uint64_t stop_s;     /* how long systemd may take to stop the unit there */
 } LockRecord;
 DECLARE_RECORD(LockRecord, lock_record)
@@ -183,6 +188,7 @@ DECLARE_RECORD(LockRecord, lock_record)
  * let it fire, and never ends. */
 typedef struct JobRecord {
         const char *machine; /* ID of the machine that began the run */
+        const char *name;    /* of that machine, for people; or NULL */
         const char *boot_id; /* of its boot, as in MachineRecord; or NULL */
         uint64_t generation; /* of the request that it carries out */
         /* Wall time of the failure, or 0; timers: start time of the last completed run. */
@@ -204,6 +210,7 @@ enum { TRIES_ELSEWHERE = 3 }; /* how often one request is tried on another machi
  * lease. Written by the agents of these machines; deleted with the unit. */
 typedef struct TriesRecord {
         StrList machines;    /* their IDs, in order; at most TRIES_ELSEWHERE + 1 */
+        StrList names;       /* for people, in that order; older agents write none */
         uint64_t generation; /* of the request */
 } TriesRecord;
 DECLARE_RECORD(TriesRecord, tries_record)

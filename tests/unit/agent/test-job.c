@@ -153,7 +153,8 @@ END_TEST
 static size_t wait_next(Sim *sim, size_t i) {
         char text[64];
 
-        (void)snprintf(text, sizeof(text), "waits for machine %.8s, which", sim->machines[i].id);
+        (void)snprintf(text, sizeof(text), "waits for machine %s, which",
+                       sim->machines[i].hostname);
         for (unsigned ms = 0; ms < 5000; ms += 100) {
                 rig_run_ms(&sim->rig, 100);
                 for (size_t j = 0; j < MACHINES; j++)

@@ -211,7 +211,7 @@ END_TEST
 START_TEST(test_timer_says_what_it_waits_for) {
         begin_until_ms(101000);
         leave();
-        sim_wait_state(&sim, 1, "a.timer", "waits for machine 00000000", 2000);
+        sim_wait_state(&sim, 1, "a.timer", "waits for machine host0", 2000);
         sim_wait_state(&sim, 0, "a.service", "the run that the timer began has not ended", 2000);
         end_with("0.");
 }

@@ -36,8 +36,8 @@ static void end_with_runs(unsigned n) {
 START_TEST(test_three_tries_per_request) {
         begin(6, TRIED DIES);
         sim_wait_state(&sim, 3, name,
-                       "systemd gave it up on 00000000, then 11111111, then 22222222, then "
-                       "33333333; it stays here until it is started again (the start job failed",
+                       "systemd gave it up on host0, then host1, then host2, then "
+                       "host3; it stays here until it is started again (the start job failed",
                        20000);
         rig_run_ms(&sim.rig, 60000);
         ck_assert_uint_eq(n_runs, 4);
@@ -91,7 +91,7 @@ START_TEST(test_given_up_everywhere) {
         begin(2, TRIED DIES);
         rig_run_ms(&sim.rig, 20000);
         ck_assert(strstr(rig_get(&sim.rig, "placement/a.service"),
-                         "gave it up on 00000000, then 11111111"));
+                         "gave it up on host0, then host1"));
         end_with_runs(2);
 }
 END_TEST

@@ -138,7 +138,7 @@ START_TEST(test_failed_run_of_a_loaded_unit) {
         put(f, "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""));
         expect_part(f, "\"findings\":[]");
         put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""));
-        expect_part(f, "its last run has failed on machine m1");
+        expect_part(f, "its last run has failed on machine web1");
         expect_part(f, "\"name\":\"units\",\"problems\":1");
         fixture_free(f);
 }
@@ -271,11 +271,10 @@ static const struct {
           "{\"address\":\"10.0.0.1\",\"hostname\":\"web1\",\"leaving\":true,\"version\":\"2.0.0\"}",
           "m1", "web1 (10.0.0.1) leaves the cluster", true },
         { "/fleet/machine/m1", "{\"hostname\":\"web1\",\"version\":\"2.0.0\"}", NULL,
-          "no address is known of m1 (web1): fleetctl ssh, status and journal do not get there",
-          false },
+          "no address is known of web1: fleetctl ssh, status and journal do not get there", false },
         { "/fleet/machine/m2", "{\"address\":\"10.0.0.1\"}", "10.0.0.1",
           "2 machines have this address, so that fleetctl ssh, status and journal cannot tell them "
-          "apart: m1 (web1), m2",
+          "apart: web1, m2",
           false },
         { "/fleet/engine/brake",
           "{\"limit\":2,\"machines\":[{\"id\":\"m9\",\"missingSince\":1771000000}],\"since\":"
@@ -297,37 +296,37 @@ static const struct {
         { "/fleet/placement/a.service", "{\"generation\":4,\"why\":\"web1: too small\"}",
           "a.service", "no machine fits: web1: too small", false },
         { "/fleet/schedule/m1/a.service", NULL, "a.service",
-          "its placement names machine m1, whose schedule does not have it", false },
+          "its placement names machine web1, whose schedule does not have it", false },
         { "/fleet/file/" HASH, NULL, "a.service", "its content da39a3ee is missing", false },
         { "/fleet/state/m1/a.service", NULL, "a.service",
-          "machine m1, to which it is scheduled, reports nothing of it", false },
+          "machine web1, to which it is scheduled, reports nothing of it", false },
         { "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""), "a.service",
-          "it has failed on machine m1 after it was started", false },
+          "it has failed on machine web1 after it was started", false },
         { "/fleet/state/m1/a.service", STATE("inactive", HASH, 4, ""), "a.service",
-          "it is meant to run and does not on machine m1", true },
+          "it is meant to run and does not on machine web1", true },
         { "/fleet/state/m1/a.service",
           STATE("activating", HASH, 4, ",\"sub\":\"auto-restart-queued\""), "a.service",
-          "it does not keep running on machine m1", false },
+          "it does not keep running on machine web1", false },
         { "/fleet/state/m1/a.service", STATE("active", HASH, 4, ",\"fell\":\"it fell\""),
-          "a.service", "on machine m1, since it was last asked for: it fell", true },
+          "a.service", "on machine web1, since it was last asked for: it fell", true },
         { "/fleet/state/m1/a.service", STATE("active", HASH, 3, ""), "a.service",
-          "machine m1 is still working on the last request", true },
+          "machine web1 is still working on the last request", true },
         { "/fleet/state/m1/a.service", STATE("active", "", 4, ",\"why\":\"no such user\""),
-          "a.service", "on machine m1: no such user", false },
+          "a.service", "on machine web1: no such user", false },
         { "/fleet/state/m1/a.service", STATE("deactivating", HASH, 4, ",\"why\":\"it hangs\""),
-          "a.service", "on machine m1 it is still stopping: it hangs", false },
+          "a.service", "on machine web1 it is still stopping: it hangs", false },
         { "/fleet/state/m1/a.service", STATE("deactivating", HASH, 4, ",\"fell\":\"it fell\""),
-          "a.service", "on machine m1 it is still stopping: it fell", false },
+          "a.service", "on machine web1 it is still stopping: it fell", false },
         { "/fleet/state/m1/a.service", STATE("active", HASH, 3, ",\"waits\":\"for m2\""),
-          "a.service", "machine m1 waits: for m2", true },
+          "a.service", "machine web1 waits: for m2", true },
         { "/fleet/state/m1/a.service",
           STATE("active", "0123456789012345678901234567890123456789", 4, ""), "a.service",
-          "on machine m1 it has the wrong content", false },
+          "on machine web1 it has the wrong content", false },
         { "/fleet/unit/b.service", UNIT, "b.service", "it is scheduled nowhere", false },
         { "/fleet/unit/a.service",
           "{\"desired\":\"launched\",\"file\":\"" HASH "\",\"former\":\"" HASH
           "\",\"generation\":4,\"upto\":\"m1\"}",
-          "a.service", "machines up to m1 have its new content, the others still the former one",
+          "a.service", "machines up to web1 have its new content, the others still the former one",
           true },
         { "/fleet/unit/a.service",
           "{\"desired\":\"launched\",\"file\":\"" HASH
@@ -357,7 +356,7 @@ static const struct {
         { "/fleet/job/a.service", "{", "job/a.service", "it does not parse: ", false },
         { "/fleet/hold/a.service", "{", "hold/a.service", "it does not parse: ", false },
         { "/fleet/hold/a.service", HOLD, "a.service",
-          "it is locked for machine m1, which does not know that", false },
+          "it is locked for machine web1, which does not know that", false },
         { "/fleet/held/m1/a.service", HOLD, "held/m1/a.service",
           "the machine may run this Exclusive unit, and hold/ does not keep the others from it",
           false },

@@ -10,9 +10,9 @@
 
 #define OPTIONS "\"options\":[{\"name\":\"Image\",\"section\":\"Container\",\"value\":\"x\"}]"
 
-#define REFUSAL(unit, verb)                                                                    \
-        "{\"error\":{\"code\":409,\"message\":\"" unit "fleetd on machine old (no name) " verb \
-        " the cluster, and is too old for Quadlet files: it needs fleet 2.0.0 "                \
+#define REFUSAL(unit, verb)                                                          \
+        "{\"error\":{\"code\":409,\"message\":\"" unit "fleetd on machine old " verb \
+        " the cluster, and is too old for Quadlet files: it needs fleet 2.0.0 "      \
         "(final)\"}}"
 
 /* Creates the unit together with 0.service, 1.service... */
@@ -87,7 +87,7 @@ START_TEST(test_no_directory_is_left_to_an_older_agent) {
         expect(f, "PUT", "/fleet/v1/units/a.service", FILE_OF("a"), 201, NULL);
         expect(f, "PUT", "/fleet/v1/units/b.service", FILE_OF(".a"), 409, NULL);
         expect(f, "PUT", "/fleet/v1/units/b.service", FILE_OF("d/a"), 409,
-               "{\"error\":{\"code\":409,\"message\":\"fleetd on machine old (no name) is in the "
+               "{\"error\":{\"code\":409,\"message\":\"fleetd on machine old is in the "
                "cluster, and is too old for directories or leading dots "
                "in File=: it needs fleet 2.1.0\"}}");
         expect(f, "PUT", "/fleet/v1/units/p.pod", renamed, 409, NULL);

@@ -50,16 +50,16 @@ START_TEST(test_older_members_are_named) {
         char key[64], value[128];
 
         put(f, "/fleet/machine/0123456789", "{\"hostname\":\"web1\",\"quadlet\":true}");
-        expect(f, "PUT", SET, "{}", 409, REFUSAL("machine 01234567 (web1)"));
-        expect(f, "GET", SET, NULL, 409, REFUSAL("machine 01234567 (web1)"));
+        expect(f, "PUT", SET, "{}", 409, REFUSAL("machine web1 (01234567)"));
+        expect(f, "GET", SET, NULL, 409, REFUSAL("machine web1 (01234567)"));
 
         for (int i = 100; i < 350; i++) {
                 (void)snprintf(key, sizeof(key), "/fleet/machine/m%d", i);
                 put(f, key, i % 40 == 0 ? "{}" : "{\"level\":2}");
         }
         expect(f, "PUT", SET, "{}", 409,
-               REFUSAL("machines 01234567 (web1), m120 (no name), m160 (no name), m200 (no name), "
-                       "m240 (no name) and 2 more"));
+               REFUSAL("machines web1 (01234567), m120, m160, m200, "
+                       "m240 and 2 more"));
         ck_assert_ptr_null(get(f, "/fleet/set/shop"));
 
         /* With long host names, fewer are named. */
@@ -69,8 +69,8 @@ START_TEST(test_older_members_are_named) {
                 put(f, key, value);
         }
         Reply reply = request(f, "GET", SET, NULL, NULL);
-        ck_assert_msg(strstr(reply.body, "02), 01234567 (web1) and 8 more is in"), "%s",
-                      reply.body);
+        ck_assert_msg(strstr(reply.body, "2 (00000000), web1 (01234567), m120 and 7 more is in"),
+                      "%s", reply.body);
         reply_free(&reply);
         fixture_free(f);
 }

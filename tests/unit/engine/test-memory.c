@@ -109,7 +109,9 @@ START_TEST(test_full_and_drained_machines_are_counted) {
         }
         view_unit(&cluster, "a", "Memory=2G", L, 1);
         EXPECT(&cluster, "a=-");
-        ck_assert(begins_with(view_why(&cluster, "a"), "m10: is drained; m11: Memory=2G wanted"));
+        ck_assert(begins_with(
+                view_why(&cluster, "a"),
+                "m10, m15: is drained; m11, m12, m13, m14, m16, m17: Memory=2G wanted"));
         ck_assert_str_eq(strrchr(view_why(&cluster, "a"), ';'),
                          "; and 6 more: 1 drained, 5 with too little memory left");
 }

@@ -43,7 +43,7 @@ START_TEST(test_placement_of_a_global_unit) {
                   { { "h", "Global=true", "m1" }, { "g", "Global=true\nConflicts=h.service" } },
                   "g=m1,m2 h=-",
                   "h",
-                  "m1: g.service conflicts with it; m2: g.service conflicts with it" },
+                  "m1, m2: g.service conflicts with it" },
                 { "a unit that was there keeps a global one off",
                   { { "m1" }, { "m2" } },
                   { { "z", NULL, "m1" }, { "g", "Global=true\nConflicts=z.service" } },

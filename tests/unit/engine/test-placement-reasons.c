@@ -96,16 +96,10 @@ START_TEST(test_reasons_are_counted) {
         }
         view_plan_all(&cluster);
 
-        ck_assert_str_eq(
-                view_why(&cluster, "none"),
-                "m000: metadata d=tape wanted, has d=ssd; m001: metadata d=tape wanted, "
-                "has no d; m002: metadata d=tape wanted, has no d; m003: metadata d=tape "
-                "wanted, has d=ssd; m004: metadata d=tape wanted, has no d; m005: metadata "
-                "d=tape wanted, has no d; m006: metadata d=tape wanted, has d=ssd; m007: "
-                "metadata d=tape wanted, has no d; and 292 more: metadata d=tape");
+        ck_assert_str_eq(view_why(&cluster, "none"), "no machine has d=tape (300 machines)");
         ck_assert_ptr_nonnull(strstr(view_why(&cluster, "two"),
-                                     "m000: metadata r=eu wanted, has no r; m001: metadata d=ssd "
-                                     "wanted, has no d; "));
+                                     "m000, m003, m006: metadata r=eu wanted, has no r; m001, "
+                                     "m002, m004, m005, m007: metadata d=ssd wanted, has no d; "));
         ck_assert_ptr_nonnull(strstr(view_why(&cluster, "two"),
                                      "; and 292 more: 97 metadata r=eu, 195 metadata d=ssd"));
         ck_assert_ptr_nonnull(strstr(view_why(&cluster, "w100"),
@@ -125,8 +119,8 @@ START_TEST(test_long_reasons) {
         for (size_t i = 0; i < sizeof(value) - 1; i += 3)
                 memcpy(value + i, "\xe2\x82\xac", 3);
         value[sizeof(value) - 1] = '\0';
-        (void)snprintf(options, sizeof(options), "MachineMetadata=d=%s", value);
-        (void)snprintf(metadata, sizeof(metadata), "d=x%s", value);
+        (void)snprintf(options, sizeof(options), "MachineMetadata=d=%s\nMachineMetadata=e=1",
+                       value);
 
         for (int n_machines = 1; n_machines <= 12; n_machines++) {
                 cluster_init(&cluster, 1);
@@ -134,6 +128,9 @@ START_TEST(test_long_reasons) {
                         char id[16];
 
                         (void)snprintf(id, sizeof(id), "machine-%03d", i);
+                        /* They lack different things, so each is named. */
+                        (void)snprintf(metadata, sizeof(metadata), "d=%s%s", i == 1 ? "" : "x",
+                                       value);
                         view_machine(&cluster, id, metadata);
                 }
                 view_unit(&cluster, "a", options, L, 1);
@@ -141,7 +138,7 @@ START_TEST(test_long_reasons) {
                 view_plan_all(&cluster);
                 why = view_why(&cluster, "a");
                 ck_assert_uint_le(strlen(why), REASON_BYTES_MAX);
-                ck_assert_uint_gt(strlen(why), 300);
+                ck_assert_uint_gt(strlen(why), 200);
                 ck_assert_int_eq(strncmp(why, "its machine machine- is not there", 33), 0);
                 for (const char *dots = why; (dots = strstr(dots, "...")); dots += 3)
                         ck_assert(dots[-1] == '\xac' || (unsigned char)dots[-1] < 0x80);
@@ -149,6 +146,56 @@ START_TEST(test_long_reasons) {
                         ck_assert_ptr_nonnull(strstr(why, "; and "));
                 cluster_done(&cluster);
         }
+}
+END_TEST
+
+static void apply_named(Cluster *cluster, const char *id, const char *hostname) {
+        const Record record = { { RECORD_MACHINE, id },
+                                .mod_revision = 1,
+                                .machine.hostname = hostname };
+
+        ck_assert_int_eq(cluster_apply(cluster, &record), 0);
+        view_drain(cluster, id, true);
+}
+
+/* The ID is added only while two machines have one name. Control characters stay out. */
+START_TEST(test_reasons_use_host_names) {
+        _cleanup_(cluster_done) Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        apply_named(&cluster, "1111111111", "web");
+        apply_named(&cluster, "2222222222", "WEB");
+        apply_named(&cluster, "3333333333", "db");
+        apply_named(&cluster, "4444444444", "a\033b");
+        apply_named(&cluster, "5555555555", "33333333");
+        view_unit(&cluster, "a", "", L, 1);
+        view_plan_all(&cluster);
+        ck_assert_str_eq(view_why(&cluster, "a"), "web (11111111), WEB (22222222), db, a?b "
+                                                  "(44444444), 33333333 (55555555): is drained");
+
+        view_machine_gone(&cluster, "2222222222");
+        apply_named(&cluster, "4444444444", "db");
+        view_machine_gone(&cluster, "5555555555");
+        view_plan(&cluster);
+        ck_assert_str_eq(view_why(&cluster, "a"), "web, db (33333333), db (44444444): is drained");
+}
+END_TEST
+
+/* A new leader has never seen the record of that machine. */
+START_TEST(test_a_missing_machine_keeps_its_name) {
+        const Record placement = {
+                { RECORD_PLACEMENT, .unit = "a.service" },
+                .mod_revision = 1,
+                .placement = { .machine = "1111111111", .hostname = "web", .generation = 1 }
+        };
+        _cleanup_(cluster_done) Cluster cluster;
+
+        cluster_init(&cluster, 1);
+        view_unit(&cluster, "a", "", L, 1);
+        view_row(&cluster, "1111111111", "a", "", 1);
+        ck_assert_int_eq(cluster_apply(&cluster, &placement), 0);
+        view_plan_all(&cluster);
+        ck_assert(begins_with(view_why(&cluster, "a"), "its machine web is not there"));
 }
 END_TEST
 
@@ -194,6 +241,8 @@ int main(void) {
                 test_reasons,
                 test_reasons_are_counted,
                 test_long_reasons,
+                test_reasons_use_host_names,
+                test_a_missing_machine_keeps_its_name,
                 test_reasons_are_written_once,
         };
 

@@ -103,7 +103,7 @@ START_TEST(test_machine_metadata) {
                   { { "a", "MachineMetadata=d=ssd" } },
                   "a=-",
                   "a",
-                  "m1: metadata d=ssd wanted, has d=hdd; m2: metadata d=ssd wanted, has no d" },
+                  "no machine has d=ssd (2 machines)" },
         };
 
         table_check(rows, ELEMENTSOF(rows));

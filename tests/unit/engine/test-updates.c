@@ -282,7 +282,7 @@ START_TEST(test_an_old_machine_gets_no_unit_that_it_would_misread) {
         unit = cluster_find_unit(&cluster, "q.container");
         ck_assert_ptr_null(unit->wanted.machine);
         ck_assert_ptr_nonnull(strstr(unit->wanted.why,
-                                     "m1: its fleetd does not support Quadlet files: upgrade it"));
+                                     ": its fleetd does not support Quadlet files: upgrade it"));
         ck_assert_ptr_nonnull(strstr(unit->wanted.why, "and 2 more: with too old a fleetd"));
 
         set_level(&cluster, "m3", LEVEL_2_0);

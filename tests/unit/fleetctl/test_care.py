@@ -49,12 +49,12 @@ class Care(CommandTest):
     def test_drained_machines_are_named_beside_the_table(self):
         table = self.run_raw("list-machines").stdout
         self.cluster.machines[1]["drained"] = True
-        self.check("list-machines", out=table, err="\nDrained, until fleetctl undrain: 1d2e3f4a...\n")
+        self.check("list-machines", out=table, err="\nDrained, until fleetctl undrain: twin (1d2e3f4a)\n")
 
     def test_unhealthy_machines_are_named_beside_the_table(self):
         table = self.run_raw("list-machines").stdout
         self.cluster.machines[1]["unhealthy"] = "it is full"
-        self.check("list-machines", out=table, err="\n1d2e3f4a... is unhealthy: it is full\n")
+        self.check("list-machines", out=table, err="\ntwin (1d2e3f4a) is unhealthy: it is full\n")
         self.check("list-machines --fields=state --no-legend 1d2e3f4a", out="unhealthy\n")
 
     def test_a_stuck_unit_fails_the_rebalance(self):

@@ -51,6 +51,14 @@ class Remembered(CommandTest):
         self.assertRegex(done.stderr, r"WARN .*fleetctl.conf:2: ssh-username: what looks like a comment")
         self.assertNotIn("zz #", done.stderr)
 
+    def test_default_fields(self):
+        text = f"endpoint={self.stub.endpoint}\nlist-units.fields=unit,hostname\n"
+        self.assertEqual(self.run_with(text, "list-units").stdout.split(), ["UNIT", "HOSTNAME"])
+        self.assertEqual(self.run_with(text, "list-units", "--fields=sub").stdout.split(), ["SUB"])
+        self.assertEqual(self.run_with(text, "list-machines").stdout.split()[:3], ["MACHINE", "IP", "METADATA"])
+        self.assertIn("list-unit.fields: there is no such command", self.run_with("list-unit.fields=unit", "list-units").stderr)
+        self.assertIn("as in list-units.fields", self.run_with("fields=unit", "list-units").stderr)
+
     def test_mistakes_in_the_file_are_named(self):
         for text, why in (("\nca_file=x", r'fleetctl.conf:2: "ca_file" is not a global flag.*\nDid you mean this\?\n\tca-file'),
                           ("debug=maybe", "fleetctl.conf:1: .*expected true or false"), ("endpoint", "is not KEY=VALUE"),

@@ -47,6 +47,10 @@ class Doctor(CommandTest):
                                          "clocks    2 problems   \n")
         self.assertEqual(self.run_raw("doctor", "-o", "json").returncode, 1)
 
+    def test_a_machine_goes_by_its_name(self):
+        self.cluster.replies[DOCTOR] = {"checks": [WELL], "findings": [{"check": "store", "note": True, "subject": "0c1f", "name": "web1", "what": "old"}]}
+        self.check("doctor", out="store     ok           etcd 3.5.9\n  - web1: old\n")
+
     def test_it_fails(self):
         self.cluster.refuse[DOCTOR] = (500, "no memory")
         self.check("doctor", code=1, err="Error checking the cluster: googleapi: Error 500: no memory\n")
@@ -83,11 +87,11 @@ class Missing(CommandTest):
         self.cluster.add("c.service", PLAIN, "launched")
         for name in ("a.service", "b.service"):
             self.cluster.units[name]["machineID"] = LOST
-        self.check("evict --no-block 9a8b7", out="Machine %s given up\n" % LOST)
+        self.check("evict --no-block 9a8b7", out="Machine %s given up\n" % LOST[:8])
         self.assertEqual(len(self.sent("POST", "/fleet/v1/wait")), 0)
         done = self.run_raw("evict", "9a8b7")
         self.assertEqual((done.stderr, done.returncode), ("", 0))
-        self.assertTrue(done.stdout.startswith("Machine %s given up\nUnit a.service launched on " % LOST), done.stdout)
+        self.assertTrue(done.stdout.startswith("Machine %s given up\nUnit a.service launched on " % LOST[:8]), done.stdout)
         waits = self.sent("POST", "/fleet/v1/wait")
         self.assertEqual([(w["state"], [u["name"] for u in w["units"]]) for w in waits],
                          [("launched", ["a.service"]), ("loaded", ["b.service"])])
@@ -98,11 +102,11 @@ class Missing(CommandTest):
         self.cluster.refuse[("PUT", "/fleet/v1/evictions/" + ALSO_LOST)] = (404, "no unit is scheduled there")
         present = self.cluster.machines[0]["id"]
         for word, err in (("9a8b", "Several machines that are missing begin with 9a8b: give more of the ID\n"),
-                          (present[:6], "Machine %s is in the cluster, and not given up: stop fleet there, and its units move\n" % present),
+                          (present[:6], "Machine %s is in the cluster, and not given up: stop fleet there, and its units move\n" % present[:8]),
                           ("ffff", "No machine ffff is missing and keeps its units (fleetctl list-machines)\n"),
                           (ALSO_LOST, "Error giving up a machine: googleapi: Error 404: no unit is scheduled there\n")):
             self.check("evict " + word, code=1, err=err)
-        self.check("evict ffff 9a8b7", code=1, out="Machine %s given up\n" % LOST,
+        self.check("evict ffff 9a8b7", code=1, out="Machine %s given up\n" % LOST[:8],
                    err="No machine ffff is missing and keeps its units (fleetctl list-machines)\n")
 
 
