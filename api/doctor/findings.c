@@ -32,6 +32,7 @@ static void add_finding(Findings *findings, const Finding *finding) {
         if (text_copy(findings->check, &added->check) < 0 ||
             text_copy(finding->what, &added->what) < 0 ||
             text_copy(finding->subject, &added->subject) < 0 ||
+            text_copy(finding->name, &added->name) < 0 ||
             text_copy(finding->remedy, &added->remedy) < 0)
                 findings->error = -ENOMEM;
 }

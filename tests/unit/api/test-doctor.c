@@ -224,7 +224,8 @@ START_TEST(test_older_machines_are_named) {
 
         put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":2}");
         answer(f, "/fleet/report/m2/1", 0, "");
-        expect_part(f, "\"note\":true,\"subject\":\"m1\",\"what\":\"fleetd on web1 (10.0.0.1) has "
+        expect_part(f, "\"name\":\"web1\",\"note\":true,\"subject\":\"m1\",\"what\":\"fleetd on "
+                       "web1 (10.0.0.1) has "
                        "feature level 0, and others have 2");
         expect_part(f, "\"name\":\"versions\",\"problems\":0");
         put(f, "/fleet/unit/b.container", "{\"desired\":\"inactive\",\"file\":\"" HASH "\"}");
