@@ -57,7 +57,7 @@ class Words(ClusterTest):
         wait_for(lambda: "why" in self.cluster.units()["far.service"])
         (far,) = json.loads(self.cluster.fleetctl("list-unit-files", "-o", "json", "--dstate=launched", "--state=inactive").ok())
         self.assertEqual(far, self.cluster.units()["far.service"])
-        self.assertIn(home.name, far["why"])
+        self.assertEqual(far["why"], "no machine has disk=tape (2 machines)")
         self.assertEqual({m["id"] for m in json.loads(self.cluster.fleetctl("list-machines", "--output=json").ok())}, self.cluster.machine_ids())
 
     def test_verify_asks_systemd(self):
