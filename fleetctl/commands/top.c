@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/cli.h"
+#include "fleetctl/top/act.h"
 #include "fleetctl/top/frame.h"
 #include "fleetctl/top/terminal.h"
 #include "lib/base/env.h"
@@ -13,10 +14,12 @@
 enum {
         PRINTED_COLUMNS = 512, /* without a terminal */
         LOST_PACE_US = US_PER_S,
-        CLOSED = 1, /* ends the feed */
+        LOOK_MS = 10 * 60 * 1000, /* for how long after a key somebody is taken to look */
+        CLOSED = 1,               /* ends the feed */
 };
 
 typedef struct Top {
+        Cli *cli;
         Live live;
         View view;
         Terminal terminal;
@@ -52,16 +55,54 @@ static bool top_is_due(const Top *top) {
         return is_current ? top->live.n_changes != top->n_drawn_changes : age_us >= LOST_PACE_US;
 }
 
+static int top_act(Top *top) {
+        View *view = &top->view;
+        const Action action = view->action;
+        int r = 0;
+
+        /* Otherwise the action is for the row that the user saw, not for what is there now. */
+        if (view->must_seek)
+                r = top_draw(top);
+        if (r < 0)
+                return r;
+        if (action == ACTION_JOURNAL) {
+                terminal_say(view, "Reading the journal... ");
+                terminal_lend(&top->terminal);
+        }
+        act(top->cli, &top->live, view);
+        return action == ACTION_JOURNAL ? terminal_take(&top->terminal) : 0;
+}
+
+static int top_press(Top *top, const char *keys) {
+        int r = 0;
+
+        live_look(&top->live, LOOK_MS);
+        while (r == 0 && *keys && top->view.mode != VIEW_CLOSED) {
+                keys = view_press(&top->view, keys);
+                if (top->view.action != ACTION_NONE)
+                        r = top_act(top);
+                /* What was typed or pasted before a question does not answer it. */
+                if (top->view.mode == VIEW_CONFIRMING)
+                        break;
+        }
+        return r;
+}
+
 static int on_tick(Feed *feed) {
         Top *top = container_of(feed, Top, live.feed);
+        char keys[TERMINAL_KEYS_BYTES];
         bool must_draw;
+        int r;
 
         if (!feed->query.follows)
                 return 0;
-        must_draw = terminal_poll(&top->terminal, &top->view);
+        must_draw = terminal_poll(&top->terminal, &top->view, keys);
+        r = *keys ? top_press(top, keys) : 0;
         if (top->view.mode == VIEW_CLOSED)
                 return CLOSED;
-        return must_draw || top_is_due(top) ? top_draw(top) : 0;
+        if (r == 0 && (must_draw || top_is_due(top)))
+                r = top_draw(top);
+        return r < 0 ? r : live_tick(&top->live, top->cli->client);
 }
 
 static int top_follow(Top *top, Client *client) {
@@ -70,6 +111,7 @@ static int top_follow(Top *top, Client *client) {
         if (r < 0)
                 return r;
         top->view.has_colours = streq(getenv("NO_COLOR") ?: "", "");
+        live_look(&top->live, LOOK_MS);
         r = feed_run(&top->live.feed, client);
         terminal_close(&top->terminal);
         return r;
@@ -90,7 +132,7 @@ static int top_print_once(Top *top, Client *client) {
 }
 
 static int run(Cli *cli) {
-        Top top = { 0 };
+        Top top = { cli };
         int r;
 
         if (cli_connect(cli) < 0)
@@ -100,6 +142,7 @@ static int run(Cli *cli) {
         live_init(&top.live, on_tick);
         r = terminal_is_there() ? top_follow(&top, cli->client) : top_print_once(&top, cli->client);
         live_done(&top.live);
+        view_done(&top.view);
         return r < 0 ? cli_fail_because("Error watching the cluster", r, &top.live.feed.trouble)
                      : EXIT_OK;
 }
@@ -111,8 +154,13 @@ const Command cmd_top = {
         .description = "Shows what is wrong first, and what changed last. It reads the cluster\n"
                        "once and then only its changes, so a slow --tunnel will do.\n"
                        "\n"
-                       "'/' filters by unit, machine or state, Tab gives the screen to one\n"
-                       "table after the other, the arrow and page keys scroll, and 'q' quits.\n"
+                       "The arrow and page keys select a row. Enter says why it is as it is,\n"
+                       "or opens a group of instances. 'l' shows the unit's journal, 'r'\n"
+                       "restarts it, and 'd' drains its machine; these two ask first, and need\n"
+                       "the role operate. '/' filters by unit, machine or state, Tab gives the\n"
+                       "screen to one table after the other, '?' lists all keys, and 'q' quits.\n"
+                       "\n"
+                       "Memory and CPU are measured until 10 minutes after the last key.\n"
                        "NO_COLOR in the environment turns colours off. Without a terminal,\n"
                        "machines and units are printed once.\n",
         .args_message = "fleetctl top takes no arguments",

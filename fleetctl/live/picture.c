@@ -4,9 +4,11 @@
 
 #include "fleetctl/live/picture.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 
+#include "lib/model/machine-name.h"
 #include "lib/unit/unit-name.h"
 
 enum { KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1) };
@@ -14,7 +16,11 @@ enum { KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1) };
 typedef struct Entry {
         HashNode node;
         Event event;
-        PictureUpdate update;
+        union {
+                PictureUpdate update; /* of a unit */
+                MachineName name;     /* of a machine, for when its host name does not suffice */
+                bool is_shared; /* of a host name, which is `machine`; `why` is its first machine */
+        };
         char key[];
 } Entry;
 
@@ -23,10 +29,12 @@ static void key_make(char ret_key[static KEY_BYTES], PicturePart part, const cha
         bool has_unit = part == PICTURE_UNITS || part == PICTURE_JOBS ||
                         part == PICTURE_PLACEMENTS || part == PICTURE_STATES;
         bool has_machine = part == PICTURE_STATES || part == PICTURE_MACHINES ||
-                           part == PICTURE_DRAINS;
+                           part == PICTURE_DRAINS || part == PICTURE_HOSTNAMES;
 
         (void)snprintf(ret_key, KEY_BYTES, "%s/%s", has_unit ? unit : "",
                        has_machine ? machine : "");
+        for (char *c = ret_key; part == PICTURE_HOSTNAMES && *c; c++)
+                *c = (char)tolower((unsigned char)*c);
 }
 
 static Entry *entry_find(const Picture *picture, PicturePart part, const char *unit,
@@ -99,6 +107,31 @@ static int picture_set_request(Picture *picture, Event *event) {
         return r;
 }
 
+/* A host name that two machines have had stays shared: earlier news may be about either. */
+static int picture_note_hostname(Picture *picture, const char *hostname, const char *machine) {
+        Entry *entry = entry_find(picture, PICTURE_HOSTNAMES, NULL, hostname);
+        _cleanup_(event_done) Event first = { 0 };
+
+        if (entry) {
+                entry->is_shared |= !streq(entry->event.why, machine);
+                return 0;
+        }
+        first = (Event){ .machine = strdup(hostname), .why = strdup(machine) };
+        return first.machine && first.why ? picture_set(picture, PICTURE_HOSTNAMES, &first, true)
+                                          : -ENOMEM;
+}
+
+static int picture_set_machine(Picture *picture, Event *event) {
+        const char *machine = event->machine, *hostname = event->hostname;
+        int r = picture_set(picture, PICTURE_MACHINES, event, true);
+
+        if (r < 0)
+                return r;
+        entry_find(picture, PICTURE_MACHINES, NULL, machine)->name = machine_name(machine, hostname,
+                                                                                  true);
+        return hostname ? picture_note_hostname(picture, hostname, machine) : 0;
+}
+
 static void picture_miss_machine(Picture *picture, const Event *event) {
         Entry *entry = entry_find(picture, PICTURE_MACHINES, NULL, event->machine);
 
@@ -126,7 +159,7 @@ int picture_apply(Picture *picture, Event *event) {
                 return picture_set(picture, PICTURE_STATES, event, event->kind == EVENT_STATE);
         case EVENT_MEMBER:
         case EVENT_LEAVING:
-                return picture_set(picture, PICTURE_MACHINES, event, true);
+                return picture_set_machine(picture, event);
         case EVENT_GONE:
         case EVENT_EVICTED:
                 picture_miss_machine(picture, event);
@@ -165,7 +198,12 @@ bool picture_has_machine(const Picture *picture, const char *machine) {
 }
 
 const char *picture_machine_name(const Picture *picture, const char *machine) {
-        const Event *known = picture_find(picture, PICTURE_MACHINES, NULL, machine);
+        const Entry *known = entry_find(picture, PICTURE_MACHINES, NULL, machine), *host;
 
-        return known && known->hostname ? known->hostname : machine;
+        if (!known)
+                return machine;
+        if (!known->event.hostname)
+                return known->name.text;
+        host = entry_find(picture, PICTURE_HOSTNAMES, NULL, known->event.hostname);
+        return host && host->is_shared ? known->name.text : known->event.hostname;
 }

@@ -15,9 +15,10 @@ typedef enum PicturePart {
         PICTURE_STATES,     /* by unit and machine */
         /* By machine; lost (EVENT_GONE) and departed (EVENT_EVICTED) ones stay for their names. */
         PICTURE_MACHINES,
-        PICTURE_DRAINS,   /* by machine */
-        PICTURE_LEADER,   /* one at most */
-        PICTURE_RETAINED, /* one at most */
+        PICTURE_HOSTNAMES, /* private */
+        PICTURE_DRAINS,    /* by machine */
+        PICTURE_LEADER,    /* one at most */
+        PICTURE_RETAINED,  /* one at most */
         _PICTURE_PART_MAX,
 } PicturePart;
 
@@ -54,5 +55,5 @@ const PictureUpdate *picture_update(const Event *request);
 /* Is this machine in the cluster, even if it is leaving? */
 bool picture_has_machine(const Picture *picture, const char *machine);
 
-/* The machine's host name, or else `machine` itself. */
+/* The machine's name (lib/model/machine-name.h), or `machine` itself if it was never seen. */
 const char *picture_machine_name(const Picture *picture, const char *machine);

@@ -1,41 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The screen of top: a summary, three tables, and the keys. It shows no running clock, so that an idle
- * cluster causes no output. */
+/* The screen of top: a summary, three tables or a page of text, a line about the selected row, and the
+ * keys. It shows no running clock, so that an idle cluster causes no output once nothing is measured. */
 
 #include "fleetctl/top/frame.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "fleetctl/live/overview.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
+#include "fleetctl/top/rows.h"
 
 enum {
         LINE_MAX_BYTES = 16 * 1024 * 1024,
+        FIGURE_BYTES = 32,
         GAP_COLUMNS = 2,
         STATE_COLUMNS = 12,
+        NARROW_STATE_COLUMNS = 10,
         TIME_COLUMNS = 15,
+        MEMORY_COLUMNS = 4,
+        CPU_COLUMNS = 5,
+        PROGRESS_COLUMNS = 6,
         WIDE_COLUMNS = 110, /* from here on there is room for IDs and times */
-        PANE_HEAD_LINES = 2,
+        TALL_LINES = 30,    /* from here on there is always room for empty lines */
+        FOOT_LINES = 2,
+        SLOW_METER_MS = 30000, /* from this interval on, the time of a measurement is shown */
+        MIB_PER_GIB = 1024,
 };
 
 /* Parameters of SGR (ECMA-48 section 8.3.117). */
-static const char plain[] = "", bold[] = "1", faint[] = "2", heading[] = "7",
-                  alarming[] = "1;97;41";
+static const char plain[] = "", bold[] = "1", faint[] = "2", heading[] = "7", selected[] = "30;46",
+                  asking[] = "30;43", alarming[] = "1;97;41";
 static const char *const colours[_GROUP_MAX] = { "1;31", "33", "32", faint };
 
 typedef struct Frame {
+        const Live *live;
         const Overview *overview;
         View *view;
         StrList *lines;
         Buf line;
-        size_t column;          /* reached in `line` */
-        size_t n_name_columns;  /* of each table's first column */
-        size_t n_place_columns; /* of the second: a machine or an address */
-        size_t n_most_units;    /* on one machine */
-        int error;              /* the first; after it nothing is drawn */
+        size_t column;     /* reached in `line` */
+        const char *style; /* of all of `line`, or NULL */
+        Rows machines, units;
+        bool is_wide;
+        size_t n_name_columns;             /* of each table's first column */
+        size_t n_place_columns[_PANE_MAX]; /* of the second: an address, a machine or a time */
+        size_t n_state_columns;
+        size_t n_most_units; /* on one machine */
+        int error;           /* the first; after it nothing is drawn */
 } Frame;
 
 static size_t smaller(size_t a, size_t b) {
@@ -48,9 +62,11 @@ static size_t larger(size_t a, size_t b) {
 
 /* Draws text in `n_columns` columns, or in those that are left. */
 static void put(Frame *frame, const char *style, const char *text, size_t n_columns) {
-        bool is_styled = frame->view->has_colours && *style;
         int r = frame->error;
+        bool is_styled;
 
+        style = frame->style ?: style;
+        is_styled = frame->view->has_colours && *style;
         n_columns = smaller(n_columns, frame->view->n_columns - frame->column);
         frame->column += n_columns;
         if (r == 0 && is_styled)
@@ -65,6 +81,13 @@ static void put(Frame *frame, const char *style, const char *text, size_t n_colu
 static void put_cell(Frame *frame, const char *style, const char *text, size_t n_columns) {
         put(frame, style, text ?: "-", n_columns);
         put(frame, style == heading ? heading : plain, "", GAP_COLUMNS);
+}
+
+/* Aligned to the right, with a space before the next column. */
+static void put_figure(Frame *frame, const char *style, const char *text, size_t n_columns) {
+        put(frame, style, "", n_columns - smaller(n_columns, strlen(text)));
+        put(frame, style, text, smaller(n_columns, strlen(text)));
+        put(frame, style == heading ? heading : plain, "", 1);
 }
 
 __attribute__((format(printf, 3, 4))) static void put_words(Frame *frame, const char *style,
@@ -90,11 +113,32 @@ static void put_last(Frame *frame, const char *style, const char *text) {
                 frame->error = strlist_add_bytes(frame->lines, line->data ?: "", line->n_bytes);
         buf_clear(line);
         frame->column = 0;
+        frame->style = NULL;
+}
+
+/* Says why memory and CPU are missing, or how old they are if that may be much. */
+static void draw_meter(Frame *frame) {
+        const HashMap *parts = frame->live->picture.parts;
+        const Meter *meter = &frame->live->meter;
+        char when[NEWS_TIME_BYTES];
+
+        if (*meter->trouble.message) {
+                put_words(frame, faint, "Memory and CPU cannot be measured: ");
+                put_last(frame, faint, meter->trouble.message);
+        } else if (meter->measured_ms == 0 && meter->tried_ms > 0) {
+                put_last(frame, faint, "Memory and CPU are not measured until you press a key.");
+        } else if (meter->measured_ms > 0 &&
+                   meter_interval_ms(parts[PICTURE_MACHINES].n_nodes,
+                                     parts[PICTURE_STATES].n_nodes) >= SLOW_METER_MS) {
+                put_words(frame, faint, "Memory and CPU as of ");
+                put_last(frame, faint, news_time(meter->measured_ms, when));
+        }
 }
 
 static void draw_summary(Frame *frame) {
         const Overview *overview = frame->overview;
 
+        frame->style = overview->is_stale ? faint : NULL;
         put_words(frame, bold, "%zu machine%s", overview->n_present,
                   overview->n_present == 1 ? "" : "s");
         if (overview->n_lost > 0)
@@ -106,6 +150,8 @@ static void draw_summary(Frame *frame) {
         put_last(frame, plain, "");
         if (*overview->alarm.message)
                 put_last(frame, alarming, overview->alarm.message);
+        else if (frame->view->n_lines > 0)
+                draw_meter(frame);
 }
 
 /* A mark for each unit, or for several if the fullest machine would not fit. */
@@ -125,13 +171,54 @@ static void put_bar(Frame *frame, const OverviewMachine *machine) {
         }
 }
 
+/* At most MEMORY_COLUMNS long, up to petabytes. */
+static const char *memory_text(uint64_t mib, char text[static FIGURE_BYTES]) {
+        const char *unit = "MGT";
+        double amount = (double)mib;
+
+        for (; amount >= 999.5 && unit[1]; unit++)
+                amount /= MIB_PER_GIB;
+        (void)snprintf(text, FIGURE_BYTES, "%.*f%c", *unit != 'M' && amount < 9.95, amount, *unit);
+        return mib > 0 ? text : "-";
+}
+
+static void put_use(Frame *frame, const Use *use, bool has_total) {
+        char used[FIGURE_BYTES], total[FIGURE_BYTES], text[2 * FIGURE_BYTES];
+
+        (void)snprintf(text, sizeof(text), "%s%s%s", memory_text(use->memory_mib, used),
+                       use->total_mib > 0 ? "/" : "",
+                       use->total_mib > 0 ? memory_text(use->total_mib, total) : "");
+        put_figure(frame, plain, text, has_total ? 2 * MEMORY_COLUMNS + 1 : MEMORY_COLUMNS);
+        (void)snprintf(text, sizeof(text), "%" PRIu64 "%%", (use->cpu_permille + 5) / 10);
+        put_figure(frame, plain, use->has_cpu ? text : "-", CPU_COLUMNS);
+}
+
+static const char *restarts_heading(const Frame *frame) {
+        return frame->is_wide ? "RESTARTS" : " RST";
+}
+
+static void put_restarts(Frame *frame, uint64_t n) {
+        char text[FIGURE_BYTES];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64 "%s", n < 10000 ? n : n / 1000,
+                       n < 10000 ? "" : "k");
+        put_figure(frame, n > 0 ? colours[GROUP_UNSETTLED] : faint, text,
+                   strlen(restarts_heading(frame)));
+        put(frame, plain, "", 1);
+}
+
 static void draw_machine(Frame *frame, size_t i) {
-        const OverviewMachine *machine = &frame->overview->machines[i];
+        const OverviewMachine *machine = frame->machines.items[i].machine;
 
         put_cell(frame, plain, machine->name, frame->n_name_columns);
-        put_cell(frame, plain, machine->address, frame->n_place_columns);
-        put_cell(frame, colours[machine->verdict.health], machine->verdict.word, STATE_COLUMNS);
-        if (frame->view->n_columns >= WIDE_COLUMNS)
+        put_cell(frame, plain, machine->address, frame->n_place_columns[PANE_MACHINES]);
+        put_cell(frame, colours[machine->verdict.health], machine->verdict.word,
+                 frame->n_state_columns);
+        if (frame->view->n_lines > 0) {
+                put_use(frame, &machine->use, true);
+                put(frame, plain, "", 1);
+        }
+        if (frame->is_wide)
                 put_words(frame, faint, "%-*.*s", TIME_COLUMNS + GAP_COLUMNS, LABEL_ID_SHORT,
                           machine->id);
         put_words(frame, plain, "%5zu ", machine->n_all_units);
@@ -139,14 +226,67 @@ static void draw_machine(Frame *frame, size_t i) {
         put_last(frame, plain, "");
 }
 
+static void put_progress(Frame *frame, const OverviewGroup *group) {
+        const size_t n_updated = group->n_all - group->n_outdated;
+        const int n_marks = (int)(n_updated * PROGRESS_COLUMNS / group->n_all);
+
+        put_words(frame, colours[GROUP_UNSETTLED], "%zu/%zu updated [%.*s%.*s] ", n_updated,
+                  group->n_all, n_marks, "######", PROGRESS_COLUMNS - n_marks, "......");
+}
+
+static bool is_troubled(const OverviewUnit *unit) {
+        return unit->verdict.health < GROUP_ACTIVE;
+}
+
+/* A group has the state of its worst unit, and names that one unless all is well. */
+static void draw_group(Frame *frame, const OverviewGroup *group) {
+        const OverviewUnit *worst = group->units[0];
+        const bool is_updating = group->n_outdated > 0 && worst->verdict.health != GROUP_FAILING;
+        const bool is_open = view_is_open(frame->view, group->name);
+        const bool names_worst = is_troubled(worst) && !is_updating && !is_open;
+
+        put_words(frame, bold, is_open ? "- " : "+ ");
+        put_cell(frame, bold, group->label,
+                 frame->n_name_columns - smaller(frame->n_name_columns, GAP_COLUMNS));
+        put_cell(frame, plain, names_worst ? worst->machine_name : "",
+                 frame->n_place_columns[PANE_UNITS]);
+        put_cell(frame, colours[is_updating ? GROUP_UNSETTLED : worst->verdict.health],
+                 is_updating ? "updating" : worst->verdict.word, frame->n_state_columns);
+        put_use(frame, &group->use, false);
+        put_restarts(frame, group->n_restarts);
+        if (frame->is_wide)
+                put_cell(frame, plain, "", TIME_COLUMNS);
+        if (group->n_outdated > 0)
+                put_progress(frame, group);
+        if (names_worst && !worst->is_global)
+                put_words(frame, plain, "%.*s%s", (int)strcspn(strchrnul(worst->name, '@'), "."),
+                          strchrnul(worst->name, '@'), worst->verdict.why ? ": " : "");
+        put_last(frame, plain, names_worst ? worst->verdict.why ?: "" : "");
+}
+
+static size_t indent_of(const Row *row) {
+        return row->group ? 2 * GAP_COLUMNS : 0;
+}
+
 static void draw_unit(Frame *frame, size_t i) {
-        const OverviewUnit *unit = &frame->overview->units[i];
+        const Row *row = &frame->units.items[i];
+        const size_t n_indent = smaller(indent_of(row), frame->n_name_columns);
+        const OverviewUnit *unit = row->unit;
         char since[NEWS_TIME_BYTES];
 
-        put_cell(frame, plain, unit->name, frame->n_name_columns);
-        put_cell(frame, plain, unit->machine_name, frame->n_place_columns);
-        put_cell(frame, colours[unit->verdict.health], unit->verdict.word, STATE_COLUMNS);
-        if (frame->view->n_columns >= WIDE_COLUMNS)
+        if (row->is_group) {
+                draw_group(frame, row->group);
+                return;
+        }
+        put(frame, plain, "", n_indent);
+        put_cell(frame, plain, unit->name, frame->n_name_columns - n_indent);
+        put_cell(frame, plain, unit->machine_name, frame->n_place_columns[PANE_UNITS]);
+        put_cell(frame, colours[unit->verdict.health], unit->verdict.word, frame->n_state_columns);
+        if (frame->view->n_lines > 0) {
+                put_use(frame, &unit->use, false);
+                put_restarts(frame, unit->n_restarts);
+        }
+        if (frame->is_wide)
                 put_cell(frame, faint, news_time(unit->since_ms, since), TIME_COLUMNS);
         put_last(frame, plain, unit->verdict.why ?: "");
 }
@@ -158,7 +298,7 @@ static void draw_news(Frame *frame, size_t i) {
         put_cell(frame, news->health == GROUP_INACTIVE ? plain : colours[news->health],
                  news->subject, frame->n_name_columns);
         put_cell(frame, faint, news->at_ms > 0 ? news_time(news->at_ms, when) : "earlier",
-                 frame->n_place_columns);
+                 frame->n_place_columns[PANE_NEWS]);
         put_last(frame, plain, news->text);
 }
 
@@ -171,53 +311,100 @@ static const struct {
         [PANE_NEWS] = { "EVENT OF", "WHEN", "WHAT", draw_news },
 };
 
-static void draw_heading(Frame *frame, Pane pane, const char *position) {
-        size_t n_left;
+/* Without colours, a mark before the row shows the selection. */
+static void put_margin(Frame *frame, bool is_selected) {
+        if (!frame->view->has_colours && frame->view->n_lines > 0)
+                put(frame, plain, is_selected ? ">" : "", 1);
+}
 
-        put_last(frame, plain, "");
-        put_cell(frame, heading, panes[pane].name, frame->n_name_columns);
-        put_cell(frame, heading, panes[pane].second, frame->n_place_columns);
-        if (pane != PANE_NEWS)
-                put_cell(frame, heading, "STATE", STATE_COLUMNS);
-        if (pane != PANE_NEWS && frame->view->n_columns >= WIDE_COLUMNS)
-                put_cell(frame, heading, pane == PANE_UNITS ? "SINCE" : "ID", TIME_COLUMNS);
-        n_left = frame->view->n_columns - frame->column;
-        put(frame, heading, panes[pane].last, n_left - smaller(n_left, strlen(position)));
+static bool has_empty_lines(const Frame *frame) {
+        const size_t n_lines = frame->view->n_lines;
+
+        return n_lines == 0 || n_lines >= TALL_LINES ||
+               frame->machines.n_items + frame->units.n_items <= n_lines / 3;
+}
+
+/* Ends a heading with its last text, and with which of `n_all` rows are shown unless all are. */
+static void put_position(Frame *frame, const char *text, size_t first, size_t n, size_t n_all) {
+        const size_t n_left = frame->view->n_columns - frame->column;
+        char position[80] = "";
+
+        if (n < n_all)
+                (void)snprintf(position, sizeof(position), " %zu-%zu of %zu", first + 1, first + n,
+                               n_all);
+        put(frame, heading, text, n_left - smaller(n_left, strlen(position)));
         put_last(frame, heading, position);
+}
+
+static void put_headings(Frame *frame, Pane pane) {
+        put_margin(frame, false);
+        put_cell(frame, heading, panes[pane].name, frame->n_name_columns);
+        put_cell(frame, heading, panes[pane].second, frame->n_place_columns[pane]);
+        if (pane == PANE_NEWS)
+                return;
+        put_cell(frame, heading, "STATE", frame->n_state_columns);
+        if (frame->view->n_lines > 0) {
+                put_figure(frame, heading, "MEM",
+                           pane == PANE_UNITS ? MEMORY_COLUMNS : 2 * MEMORY_COLUMNS + 1);
+                put_figure(frame, heading, "CPU", CPU_COLUMNS);
+                put_words(frame, heading, "%s%s", pane == PANE_UNITS ? restarts_heading(frame) : "",
+                          pane == PANE_UNITS ? "  " : " ");
+        }
+        if (frame->is_wide)
+                put_cell(frame, heading, pane == PANE_UNITS ? "SINCE" : "ID", TIME_COLUMNS);
 }
 
 /* Draws a table that has `n_all` rows in room for `n_room`. */
 static void draw_pane(Frame *frame, Pane pane, size_t n_all, size_t n_room) {
-        size_t first = 0, n = smaller(n_all, n_room);
+        size_t first = 0, n = smaller(n_all, n_room), mark = SIZE_MAX;
         View *view = frame->view;
-        char position[80] = "";
 
         if (view->pane != PANE_ALL || pane == PANE_UNITS) {
-                first = view->first_row = smaller(view->first_row, n_all - n);
+                const Cursor *cursor = view_cursor(view);
+
+                first = view->first_row;
+                if (cursor && cursor->is_listed)
+                        mark = cursor->row;
+                if (mark != SIZE_MAX && cursor->has_moved)
+                        first = larger(smaller(first, mark), mark + 1 - smaller(mark + 1, n));
+                first = view->first_row = smaller(first, n_all - n);
                 view->n_page_rows = n;
         }
-        if (n < n_all)
-                (void)snprintf(position, sizeof(position), "%zu-%zu of %zu ", first + 1, first + n,
-                               n_all);
-        draw_heading(frame, pane, position);
-        for (size_t i = first; i < first + n; i++)
+        if (has_empty_lines(frame))
+                put_last(frame, plain, "");
+        put_headings(frame, pane);
+        put_position(frame, panes[pane].last, first, n, n_all);
+        for (size_t i = first; i < first + n; i++) {
+                if (i == mark)
+                        frame->style = frame->overview->is_stale ? "2;7" : selected;
+                else if (frame->overview->is_stale)
+                        frame->style = faint;
+                put_margin(frame, i == mark);
                 panes[pane].draw(frame, i);
+        }
 }
 
-/* Machines and news get a quarter of the room each, and what the units leave. */
+/* The lines that are left for rows, after `n_heads` more lines of headings. */
+static size_t room_for_rows(const Frame *frame, size_t n_heads) {
+        const size_t n_lines = frame->view->n_lines;
+
+        if (n_lines == 0)
+                return SIZE_MAX;
+        return n_lines - smaller(n_lines, frame->lines->n_items + n_heads + FOOT_LINES);
+}
+
+/* Machines get about 30 % of the room and news 20 %, and each what the units leave. */
 static void draw_panes(Frame *frame) {
-        const Overview *overview = frame->overview;
-        const size_t n_all[_PANE_MAX] = { 0, overview->n_machines, overview->n_units,
-                                          overview->n_news };
         const View *view = frame->view;
-        size_t n_taken = frame->lines->n_items + 1 +
-                         (size_t)PANE_HEAD_LINES * (view->pane == PANE_ALL ? 3 : 1);
-        size_t room = view->n_lines == 0 ? SIZE_MAX
-                                         : view->n_lines - smaller(view->n_lines, n_taken);
-        size_t n_news = smaller(n_all[PANE_NEWS], room / 4);
-        size_t n_units = smaller(n_all[PANE_UNITS],
-                                 room - n_news - smaller(n_all[PANE_MACHINES], room / 4));
-        size_t n_machines = smaller(n_all[PANE_MACHINES], room - n_news - n_units);
+        const size_t n_all[_PANE_MAX] = { 0, frame->machines.n_items, frame->units.n_items,
+                                          frame->overview->n_news };
+        const size_t room = room_for_rows(frame, (size_t)(has_empty_lines(frame) ? 2 : 1) *
+                                                         (view->pane == PANE_ALL ? 3 : 1));
+        const size_t n_news = smaller(n_all[PANE_NEWS], room / 5);
+        const size_t n_units = smaller(n_all[PANE_UNITS],
+                                       room - n_news -
+                                               smaller(n_all[PANE_MACHINES], room / 4 + room / 16));
+        const size_t n_machines = smaller(n_all[PANE_MACHINES], room - n_news - n_units);
 
         if (view->pane != PANE_ALL) {
                 draw_pane(frame, view->pane, n_all[view->pane], room);
@@ -229,56 +416,203 @@ static void draw_panes(Frame *frame) {
                 draw_pane(frame, PANE_NEWS, n_all[PANE_NEWS], room - n_machines - n_units);
 }
 
-static void draw_keys(Frame *frame) {
+/* How many bytes of a text go on a line: whole words if that wastes little, else whole characters. */
+static size_t bytes_that_fit(const char *text, size_t n_columns) {
+        size_t n = strnlen(text, n_columns);
+
+        if (!text[n])
+                return n;
+        for (size_t i = n; i > n_columns / 2; i--)
+                if (text[i] == ' ')
+                        return i;
+        while (n > 1 && ((unsigned char)text[n] & 0xc0) == 0x80)
+                n--;
+        return n;
+}
+
+static int wrap(const char *text, size_t n_columns, size_t n_indent, StrList *lines) {
+        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+        size_t n_spaces = 0;
+        int r;
+
+        do {
+                const size_t n = bytes_that_fit(text, n_columns - n_spaces);
+
+                buf_clear(&line);
+                r = buf_printf(&line, "%*s%.*s", (int)n_spaces, "", (int)n, text);
+                if (r == 0)
+                        r = strlist_add(lines, line.data ?: "");
+                text += n + strspn(text + n, " ");
+                n_spaces = smaller(n_indent, n_columns / 2);
+        } while (r == 0 && *text);
+        return r;
+}
+
+static void draw_page(Frame *frame) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        View *view = frame->view;
+        size_t n;
+
+        for (size_t i = 1; frame->error == 0 && i < view->page.n_items; i++)
+                frame->error = wrap(view->page.items[i], view->n_columns, view->n_indent, &lines);
+        n = view->n_page_rows = smaller(lines.n_items, room_for_rows(frame, 1));
+        view->first_line = smaller(view->first_line, lines.n_items - n);
+        put_position(frame, view->page.items[0], view->first_line, n, lines.n_items);
+        for (size_t i = 0; i < n; i++)
+                put_last(frame, plain, lines.items[view->first_line + i]);
+}
+
+/* The selected row in full, since a narrow table cuts names and reasons. */
+static void put_selection(Frame *frame) {
+        const Cursor *cursor = view_cursor(frame->view);
+        const Verdict *verdict;
+        const char *name;
+        const Row *row;
+
+        if (!cursor || cursor->target.kind == TARGET_NONE)
+                return;
+        if (!cursor->is_listed) {
+                put_words(frame, faint, "The selected row is no longer listed.");
+                return;
+        }
+        row = &(frame->view->pane == PANE_MACHINES ? &frame->machines : &frame->units)
+                       ->items[cursor->row];
+        if (row->is_group && !is_troubled(row->unit)) {
+                put_words(frame, bold, "%s", row->group->name);
+                put_words(frame, plain, ": %zu of %zu are up", row->group->n_up, row->group->n_all);
+                return;
+        }
+        name = row->machine ? row->machine->name : row->unit->name;
+        verdict = row->machine ? &row->machine->verdict : &row->unit->verdict;
+        put(frame, bold, name, strlen(name));
+        put_words(frame, colours[verdict->health], " %s", verdict->word);
+        if (verdict->why) {
+                put_words(frame, plain, ": ");
+                put(frame, plain, verdict->why, SIZE_MAX);
+        } else if (!row->machine && row->unit->machine_name) {
+                put_words(frame, plain, " on %s", row->unit->machine_name);
+        }
+}
+
+static const char *keys_of(const View *view) {
+        if (view->mode == VIEW_TYPING)
+                return "Esc show all  Enter keep";
+        if (view->mode == VIEW_READING)
+                return "q back  arrows scroll  Enter why  l journal  r restart  d drain";
+        if (*view->match)
+                return "Esc show all  ? help  Enter why  l journal  r restart  d drain";
+        if (view->pane == PANE_MACHINES)
+                return "q quit  ? help  / filter  Tab table  Enter why  d drain  u undrain";
+        if (view->pane == PANE_NEWS)
+                return "q quit  ? help  / filter  Tab table  arrows scroll";
+        if (view->units.target.kind == TARGET_GROUP)
+                return "q quit  ? help  / filter  Tab table  Enter open or close  l journal";
+        return "q quit  ? help  / filter  Tab table  Enter why  l journal  r restart  d drain";
+}
+
+/* A question or a notice covers as many lines above the last as it needs. */
+static void draw_notice(Frame *frame) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        const View *view = frame->view;
+        StrList *screen = frame->lines;
+
+        if (frame->error == 0)
+                frame->error = wrap(view->notice.message, view->n_columns, 0, &lines);
+        while (screen->n_items > 0 && screen->n_items + lines.n_items >= view->n_lines)
+                free(screen->items[--screen->n_items]);
+        for (size_t i = 0; i < lines.n_items; i++)
+                put_last(frame, view->mode == VIEW_CONFIRMING ? asking : bold, lines.items[i]);
+}
+
+static void draw_foot(Frame *frame) {
         const View *view = frame->view;
 
-        while (frame->error == 0 && frame->lines->n_items + 1 < view->n_lines)
+        while (frame->error == 0 && frame->lines->n_items + FOOT_LINES < view->n_lines)
                 put_last(frame, plain, "");
-        if (view->mode == VIEW_TYPING || *view->match) {
+        if (*view->notice.message) {
+                draw_notice(frame);
+        } else {
+                frame->style = frame->overview->is_stale ? faint : NULL;
+                if (view->mode != VIEW_READING)
+                        put_selection(frame);
+                put_last(frame, plain, "");
+        }
+
+        if (view->mode == VIEW_CONFIRMING) {
+                put_last(frame, bold, "y yes  any other key no");
+                return;
+        }
+        if (view->mode == VIEW_TYPING || (*view->match && view->mode == VIEW_BROWSING))
                 put_words(frame, bold, "/%s%s   ", view->match,
                           view->mode == VIEW_TYPING ? "_" : "");
-                put_words(frame, faint, "Esc show all   ");
-        }
-        put_words(frame, faint,
-                  view->mode == VIEW_TYPING ? "Enter keep"
-                                            : "q quit   / filter   Tab next table   arrows scroll");
-        put_last(frame, plain, "");
+        put_last(frame, faint, keys_of(view));
 }
 
 static void frame_measure(Frame *frame) {
         const Overview *overview = frame->overview;
-        size_t n_name = strlen(panes[PANE_NEWS].name), n_place = TIME_COLUMNS;
+        const size_t n_columns = frame->view->n_columns;
+        size_t n_name = strlen(panes[PANE_NEWS].name);
+        size_t n_host = strlen(panes[PANE_UNITS].second), n_address = n_host;
 
-        for (size_t i = 0; i < overview->n_units; i++)
-                n_name = larger(n_name, strlen(overview->units[i].name));
+        for (size_t i = 0; i < frame->units.n_items; i++) {
+                const Row *row = &frame->units.items[i];
+
+                n_name = larger(n_name, row->is_group ? GAP_COLUMNS + strlen(row->group->label)
+                                                      : indent_of(row) + strlen(row->unit->name));
+                n_host = larger(n_host, strlen(row->unit->machine_name ?: ""));
+        }
         for (size_t i = 0; i < overview->n_news; i++)
                 n_name = larger(n_name, strlen(overview->news[i]->subject));
         for (size_t i = 0; i < overview->n_machines; i++) {
                 const OverviewMachine *machine = &overview->machines[i];
 
                 n_name = larger(n_name, strlen(machine->name));
-                n_place = larger(n_place,
-                                 larger(strlen(machine->name), strlen(machine->address ?: "")));
+                n_host = larger(n_host, strlen(machine->name));
+                n_address = larger(n_address, strlen(machine->address ?: ""));
                 frame->n_most_units = larger(frame->n_most_units, machine->n_all_units);
         }
-        frame->n_name_columns = smaller(n_name, frame->view->n_columns / 3);
-        frame->n_place_columns = smaller(n_place, frame->view->n_columns / 4);
+        frame->is_wide = n_columns >= WIDE_COLUMNS;
+        if (frame->view->n_lines == 0)
+                n_host = n_address = larger(TIME_COLUMNS, larger(n_host, n_address));
+        frame->n_name_columns = smaller(n_name, n_columns / 3);
+        frame->n_place_columns[PANE_MACHINES] = smaller(n_address, n_columns / 4);
+        frame->n_place_columns[PANE_UNITS] = smaller(n_host, n_columns / (frame->is_wide ? 4 : 6));
+        frame->n_place_columns[PANE_NEWS] = TIME_COLUMNS;
+        frame->n_state_columns = frame->is_wide ? STATE_COLUMNS : NARROW_STATE_COLUMNS;
+}
+
+static int frame_list(Frame *frame, Overview *overview) {
+        View *view = frame->view;
+        int r = overview_make(frame->live, view->match, overview);
+
+        if (r == 0)
+                r = rows_of_machines(overview, &frame->machines);
+        if (r == 0)
+                r = rows_of_units(overview, view, &frame->units);
+        /* A table's first row is selected when the table first takes the keys. */
+        if (r == 0 && view->n_lines > 0 && view_cursor(view))
+                rows_seek(view->pane == PANE_MACHINES ? &frame->machines : &frame->units,
+                          view_cursor(view));
+        view->must_seek = false;
+        return r;
 }
 
 int frame_draw(const Live *live, View *view, StrList *lines) {
         _cleanup_(overview_done) Overview overview = { 0 };
-        Frame frame = { &overview, view, lines, buf_make(LINE_MAX_BYTES) };
+        Frame frame = { live, &overview, view, lines, buf_make(LINE_MAX_BYTES) };
 
-        frame.error = overview_make(live, view->match, &overview);
+        frame.error = frame_list(&frame, &overview);
         if (live->feed.state == FEED_STARTING) {
                 put_last(&frame, plain, "Reading the cluster...");
-        } else {
+        } else if (frame.error == 0) {
                 frame_measure(&frame);
                 draw_summary(&frame);
-                draw_panes(&frame);
+                (view->mode == VIEW_READING ? draw_page : draw_panes)(&frame);
         }
-        if (view->n_lines > 0)
-                draw_keys(&frame);
+        if (view->n_lines > 0 && frame.error == 0)
+                draw_foot(&frame);
+        free(frame.machines.items);
+        free(frame.units.items);
         buf_done(&frame.line);
         return frame.error;
 }

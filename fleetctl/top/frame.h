@@ -7,6 +7,7 @@
 #include "fleetctl/top/view.h"
 #include "lib/base/strlist.h"
 
-/* Append the lines, which fit the view; its position is kept within the table. Returns 0 or an error
+/* Append the lines, which fit the view; its position is kept within the table, and its cursors find their
+ * rows. Returns 0 or an error
  * of buf_append(). */
 int frame_draw(const Live *live, View *view, StrList *lines);

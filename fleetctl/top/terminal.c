@@ -5,6 +5,7 @@
 #include "fleetctl/top/terminal.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -27,31 +28,63 @@ bool terminal_is_there(void) {
                !streq_optional(getenv("TERM"), "dumb");
 }
 
+/* The client reports retries on stderr, which would scroll the screen. */
+static void terminal_mute(Terminal *terminal) {
+        int fd = isatty(STDERR_FILENO) ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+        int saved_fd = fd < 0 ? -1 : fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+
+        if (saved_fd >= 0) {
+                terminal->stderr_fd = saved_fd;
+                (void)dup2(fd, STDERR_FILENO);
+        }
+        if (fd >= 0)
+                (void)close(fd);
+}
+
+int terminal_take(Terminal *terminal) {
+        struct termios mode = terminal->saved;
+
+        mode.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+        mode.c_cc[VMIN] = 1;
+        if (tcsetattr(STDIN_FILENO, TCSANOW, &mode) < 0)
+                return -errno;
+        terminal_mute(terminal);
+
+        /* Without a cursor and without wrapping. */
+        (void)fputs("\033[?25l\033[?7l", stdout);
+        return 0;
+}
+
+void terminal_lend(Terminal *terminal) {
+        (void)fputs("\033[?7h\033[?25h", stdout);
+        (void)fflush(stdout);
+        (void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal->saved);
+        if (terminal->stderr_fd > 0) {
+                (void)dup2(terminal->stderr_fd, STDERR_FILENO);
+                (void)close(terminal->stderr_fd);
+        }
+        terminal->stderr_fd = 0;
+        terminal_forget(terminal);
+}
+
 int terminal_open(Terminal *terminal) {
         static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP };
         const struct sigaction action = { .sa_handler = on_signal, .sa_flags = SA_RESTART };
-        struct termios mode;
+        int r;
 
         for (size_t i = 0; i < ELEMENTSOF(signals); i++)
                 (void)sigaction(signals[i], &action, NULL);
         if (tcgetattr(STDIN_FILENO, &terminal->saved) < 0)
                 return -errno;
-        mode = terminal->saved;
-        mode.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
-        mode.c_cc[VMIN] = 1;
-        if (tcsetattr(STDIN_FILENO, TCSANOW, &mode) < 0)
-                return -errno;
-
-        /* The alternate screen, without a cursor and without wrapping. */
-        (void)fputs("\033[?1049h\033[?25l\033[?7l", stdout);
-        return 0;
+        r = terminal_take(terminal);
+        if (r == 0)
+                (void)fputs("\033[?1049h", stdout); /* the alternate screen */
+        return r;
 }
 
 void terminal_close(Terminal *terminal) {
-        (void)fputs("\033[?7h\033[?25h\033[?1049l", stdout);
-        (void)fflush(stdout);
-        (void)tcsetattr(STDIN_FILENO, TCSANOW, &terminal->saved);
-        terminal_forget(terminal);
+        (void)fputs("\033[?1049l", stdout);
+        terminal_lend(terminal);
 }
 
 void terminal_forget(Terminal *terminal) {
@@ -77,19 +110,19 @@ static void terminal_measure(Terminal *terminal, View *view) {
         view->n_columns = size.ws_col;
 }
 
-bool terminal_poll(Terminal *terminal, View *view) {
+bool terminal_poll(Terminal *terminal, View *view, char ret_keys[static TERMINAL_KEYS_BYTES]) {
         struct pollfd input = { .fd = STDIN_FILENO, .events = POLLIN };
-        char keys[4096] = "";
 
+        memset(ret_keys, 0, TERMINAL_KEYS_BYTES);
         if (must_suspend)
                 terminal_suspend(terminal);
-        if (must_end || (poll(&input, 1, 0) > 0 && read(STDIN_FILENO, keys, sizeof(keys) - 1) <= 0))
+        if (must_end ||
+            (poll(&input, 1, 0) > 0 && read(STDIN_FILENO, ret_keys, TERMINAL_KEYS_BYTES - 1) <= 0))
                 view->mode = VIEW_CLOSED;
-        if (strchr(keys, '\f'))
+        if (strchr(ret_keys, '\f'))
                 terminal_forget(terminal);
-        view_press(view, keys);
         terminal_measure(terminal, view);
-        return *keys || terminal->shown.n_items == 0;
+        return *ret_keys || terminal->shown.n_items == 0;
 }
 
 void terminal_show(Terminal *terminal, StrList *lines) {
@@ -101,4 +134,8 @@ void terminal_show(Terminal *terminal, StrList *lines) {
         terminal_forget(terminal);
         terminal->shown = *lines;
         *lines = (StrList){ 0 };
+}
+
+void terminal_say(const View *view, const char *text) {
+        (void)printf("\033[%zuH\033[K%s", view->n_lines, text);
 }

@@ -11,6 +11,7 @@
 /* The terminal; zero it first. */
 typedef struct Terminal {
         struct termios saved;
+        int stderr_fd; /* the real one, while messages are kept off the screen; else 0 */
         StrList shown; /* the lines on the screen */
 } Terminal;
 
@@ -21,12 +22,22 @@ bool terminal_is_there(void);
 int terminal_open(Terminal *terminal);
 void terminal_close(Terminal *terminal);
 
-/* Apply keys, signals and the window's size to the view, without waiting. Returns whether the screen
- * must be drawn. */
-bool terminal_poll(Terminal *terminal, View *view);
+/* Let other code print and read lines, as ssh does to ask about a host, until terminal_take(). That
+ * returns 0 or a negative errno. */
+void terminal_lend(Terminal *terminal);
+int terminal_take(Terminal *terminal);
+
+enum { TERMINAL_KEYS_BYTES = 4096 }; /* with the NUL */
+
+/* Apply signals and the window's size to the view, and read what was typed, without waiting. Returns
+ * whether the screen must be drawn. */
+bool terminal_poll(Terminal *terminal, View *view, char ret_keys[static TERMINAL_KEYS_BYTES]);
 
 /* Show these lines, and take them. Only those that have changed are sent. */
 void terminal_show(Terminal *terminal, StrList *lines);
+
+/* Write a text of our own over the last line, and leave the cursor after it. */
+void terminal_say(const View *view, const char *text);
 
 /* Send every line the next time: something else may have written to the screen. */
 void terminal_forget(Terminal *terminal);

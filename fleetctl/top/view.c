@@ -11,15 +11,84 @@
 enum {
         KEY_ESCAPE = 0x1b,
         KEY_DELETE = 0x7f,
+        HELP_INDENT = 18,
 };
+
+static const char help[] =
+        "Keys\n"
+        "Up Down k j       select a row; also PgUp b, PgDn Space, Home g, End G\n"
+        "Right Left + -    open or close a group, such as \"worker 17/18\" (17 are up)\n"
+        "Enter             why the unit or machine is as it is; opens or closes a group\n"
+        "l                 the unit's journal; again to read on\n"
+        "r                 restart the unit; a global unit, on that row's machine\n"
+        "d  u              drain or undrain the machine, or the unit's machine\n"
+        "/                 filter by unit, machine or state; Esc shows all again\n"
+        "Tab               one table after the other: machines, units, events\n"
+        "q                 leave a page, or quit\n"
+        "\n"
+        "r, d and u ask first, and need the role operate.\n"
+        "\n"
+        "MEM               memory in use; for a machine, also how much it has\n"
+        "CPU               a unit's share of one CPU, a machine's of all its CPUs\n"
+        "RST, RESTARTS     automatic restarts since the unit was last started\n"
+        "X ? | .           a machine's failing, unsettled, active and inactive units";
+
+void view_done(View *view) {
+        strlist_done(&view->toggled);
+        strlist_done(&view->page);
+}
+
+Cursor *view_cursor(View *view) {
+        if (view->pane == PANE_NEWS)
+                return NULL;
+        return view->pane == PANE_MACHINES ? &view->machines : &view->units;
+}
+
+bool view_is_open(const View *view, const char *group) {
+        return strlist_has(&view->toggled, group) == !*view->match;
+}
+
+int view_set_open(View *view, bool is_open) {
+        Target *target = &view->units.target;
+
+        if (view_cursor(view) != &view->units || !*target->group ||
+            view_is_open(view, target->group) == is_open)
+                return 0;
+        target->kind = TARGET_GROUP;
+        view->must_seek = true;
+        if (!strlist_has(&view->toggled, target->group))
+                return strlist_add(&view->toggled, target->group);
+        strlist_remove(&view->toggled, target->group);
+        return 0;
+}
+
+void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line) {
+        strlist_done(&view->page);
+        view->page = *lines;
+        *lines = (StrList){ 0 };
+        view->n_indent = n_indent;
+        view->first_line = first_line;
+        view->mode = VIEW_READING;
+}
+
+static void view_help(View *view) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+
+        for (const char *line = help, *end; *line; line = end + (*end != '\0')) {
+                end = strchrnul(line, '\n');
+                if (strlist_add_bytes(&lines, line, (size_t)(end - line)) < 0)
+                        return;
+        }
+        view_read(view, &lines, HELP_INDENT, 0);
+}
 
 /* Skips an escape sequence (ECMA-48 section 5.4). Returns the letter that does the same, or 0. */
 static char take_sequence(const char **keys) {
         static const struct {
                 const char *tail;
                 char letter;
-        } known[] = { { "A", 'k' }, { "B", 'j' },  { "5~", 'b' }, { "6~", ' ' },
-                      { "H", 'g' }, { "1~", 'g' }, { "F", 'G' },  { "4~", 'G' } };
+        } known[] = { { "C", '+' },  { "D", '-' }, { "A", 'k' },  { "B", 'j' }, { "5~", 'b' },
+                      { "6~", ' ' }, { "H", 'g' }, { "1~", 'g' }, { "F", 'G' }, { "4~", 'G' } };
         const char *tail = *keys + 2, *last = tail + strspn(tail, "0123456789;");
 
         *keys = *last ? last + 1 : last;
@@ -29,27 +98,100 @@ static char take_sequence(const char **keys) {
         return 0;
 }
 
-static void view_browse(View *view, char key) {
-        size_t step = key == 'j' || key == 'k' ? 1 : view->n_page_rows;
-
-        if (key == 'j' || key == ' ')
-                view->first_row += step;
-        else if (key == 'k' || key == 'b')
-                view->first_row -= step < view->first_row ? step : view->first_row;
-        else if (key == 'g' || key == 'G')
-                view->first_row = key == 'g' ? 0 : INT_MAX;
-        else if (key == '/')
-                view->mode = VIEW_TYPING;
-        else if (key == 'q')
-                view->mode = VIEW_CLOSED;
-        else if (key == '\t') {
-                view->pane = (view->pane + 1) % _PANE_MAX;
-                view->first_row = 0;
+/* How many rows down a key moves. */
+static int64_t rows_of_key(const View *view, char key) {
+        switch (key) {
+        case 'j':
+                return 1;
+        case 'k':
+                return -1;
+        case ' ':
+                return (int64_t)view->n_page_rows;
+        case 'b':
+                return -(int64_t)view->n_page_rows;
+        case 'G':
+                return INT_MAX;
+        case 'g':
+                return -INT_MAX;
+        default:
+                return 0;
         }
 }
 
+static Action action_of_key(char key) {
+        static const char keys[] = {
+                [ACTION_ENTER] = '\n',  [ACTION_OPEN] = '+',    [ACTION_CLOSE] = '-',
+                [ACTION_JOURNAL] = 'l', [ACTION_RESTART] = 'r', [ACTION_DRAIN] = 'd',
+                [ACTION_UNDRAIN] = 'u',
+        };
+        const char *found = memchr(keys, key == '\r' ? '\n' : key, sizeof(keys));
+
+        return found ? (Action)(found - keys) : ACTION_NONE;
+}
+
+static void scroll(size_t *first, int64_t n_down) {
+        *first = n_down > -(int64_t)*first ? (size_t)((int64_t)*first + n_down) : 0;
+}
+
+/* Moves add up until the table is drawn. INT_MAX stands for the way to either end. */
+static void cursor_move(Cursor *cursor, int64_t n_down) {
+        cursor->n_down = n_down == INT_MAX || n_down == -INT_MAX ? n_down : cursor->n_down + n_down;
+        cursor->has_moved = true;
+}
+
+static void view_move(View *view, int64_t n_down) {
+        Cursor *cursor = view_cursor(view);
+
+        if (view->mode == VIEW_READING) {
+                scroll(&view->first_line, n_down);
+        } else if (cursor) {
+                cursor_move(cursor, n_down);
+                view->must_seek = true;
+        } else {
+                scroll(&view->first_row, n_down);
+        }
+}
+
+static void view_browse(View *view, char key) {
+        if (rows_of_key(view, key) != 0) {
+                view_move(view, rows_of_key(view, key));
+        } else if (key == '?') {
+                view_help(view);
+        } else if (view->mode == VIEW_READING && (key == 'q' || key == KEY_ESCAPE || key == '-')) {
+                view->mode = VIEW_BROWSING;
+        } else if (key == 'q') {
+                view->mode = VIEW_CLOSED;
+        } else if (key == '/') {
+                view->mode = VIEW_TYPING;
+        } else if (key == '\t') {
+                view->mode = VIEW_BROWSING;
+                view->pane = (view->pane + 1) % _PANE_MAX;
+                view->first_row = 0;
+                view->must_seek = true;
+        } else {
+                view->action = action_of_key(key);
+        }
+}
+
+/* A new filter selects its first row. Without one, the selection is kept. */
+static void view_refilter(View *view) {
+        Target *target = &view->units.target;
+
+        view->first_row = 0;
+        view->must_seek = true;
+        strlist_done(&view->toggled);
+        if (*view->match) {
+                view->units = view->machines = (Cursor){ 0 };
+                return;
+        }
+        view->units.has_moved = view->machines.has_moved = true;
+        if (target->kind == TARGET_UNIT && *target->group)
+                (void)strlist_add(&view->toggled, target->group);
+}
+
 static void view_type(View *view, char key) {
-        size_t n = strlen(view->match);
+        const size_t n_before = strlen(view->match);
+        size_t n = n_before;
 
         if (key == KEY_ESCAPE)
                 n = 0;
@@ -58,18 +200,33 @@ static void view_type(View *view, char key) {
         else if (key >= ' ' && key < KEY_DELETE && n + 1 < sizeof(view->match))
                 view->match[n++] = key;
         view->match[n] = '\0';
-        view->first_row = 0;
+        if (n != n_before)
+                view_refilter(view);
         if (key == KEY_ESCAPE || key == '\n' || key == '\r')
                 view->mode = VIEW_BROWSING;
 }
 
-void view_press(View *view, const char *keys) {
-        while (*keys && view->mode != VIEW_CLOSED) {
-                if (begins_with(keys, "\033[") || begins_with(keys, "\033O"))
-                        view_browse(view, take_sequence(&keys));
-                else if (view->mode == VIEW_TYPING || *keys == KEY_ESCAPE)
-                        view_type(view, *keys++);
+const char *view_press(View *view, const char *keys) {
+        while (*keys && view->mode != VIEW_CLOSED && view->action == ACTION_NONE) {
+                const bool is_sequence = begins_with(keys, "\033[") || begins_with(keys, "\033O");
+                char key = *keys;
+
+                if (is_sequence)
+                        key = take_sequence(&keys);
                 else
-                        view_browse(view, *keys++);
+                        keys++;
+                view->notice = (Diag){ 0 };
+
+                if (view->mode == VIEW_CONFIRMING) {
+                        view->mode = VIEW_BROWSING;
+                        view->action = key == 'y' || key == 'Y' ? ACTION_CONFIRM : ACTION_NONE;
+                } else if (view->mode == VIEW_TYPING
+                                   ? !is_sequence
+                                   : view->mode == VIEW_BROWSING && key == KEY_ESCAPE) {
+                        view_type(view, key);
+                } else {
+                        view_browse(view, key);
+                }
         }
+        return keys;
 }

@@ -5,6 +5,11 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/diag.h"
+#include "lib/base/strlist.h"
+#include "lib/unit/unit-name.h"
 
 /* The tables; Tab goes through them. */
 typedef enum Pane {
@@ -15,24 +20,99 @@ typedef enum Pane {
         _PANE_MAX,
 } Pane;
 
-/* What keys do: scroll, edit the filter, or nothing once closed. */
+/* What keys do. */
 typedef enum ViewMode {
-        VIEW_BROWSING,
-        VIEW_TYPING,
+        VIEW_BROWSING,   /* move in a table */
+        VIEW_TYPING,     /* edit the filter */
+        VIEW_READING,    /* scroll a page of text */
+        VIEW_CONFIRMING, /* answer a question */
         VIEW_CLOSED,
 } ViewMode;
+
+/* What a key asks for that depends on the selected row (act.h). */
+typedef enum Action {
+        ACTION_NONE,
+        ACTION_ENTER,
+        ACTION_OPEN,
+        ACTION_CLOSE,
+        ACTION_JOURNAL,
+        ACTION_RESTART,
+        ACTION_DRAIN,
+        ACTION_UNDRAIN,
+        ACTION_CONFIRM,
+} Action;
+
+/* The kinds of rows that can be selected. */
+typedef enum TargetKind {
+        TARGET_NONE,
+        TARGET_UNIT,
+        TARGET_GROUP,
+        TARGET_MACHINE,
+} TargetKind;
+
+/* What a row stands for. The names are copies, which outlast the row; those that it lacks are empty. */
+typedef struct Target {
+        TargetKind kind;
+        char unit[UNIT_NAME_MAX_BYTES + 1];    /* for a group, its worst unit */
+        char group[UNIT_NAME_MAX_BYTES + 1];   /* that it is, or is in */
+        char machine[UNIT_NAME_MAX_BYTES + 1]; /* ID; that of `unit`, if there is one */
+        bool is_global;
+} Target;
+
+/* The selection in a table. It stays on its target, wherever that row goes. */
+typedef struct Cursor {
+        Target target;
+        size_t row;     /* where it was last listed */
+        int64_t n_down; /* rows to move, when the table is next drawn */
+        bool is_listed; /* when the table was last drawn */
+        /* The user has moved it. Until then the table does not scroll after it, so that failures stay
+         * on a screen that nobody touches. */
+        bool has_moved;
+} Cursor;
+
+/* A change that waits for the user's yes. */
+typedef struct Question {
+        Action action;
+        Target target;
+        uint64_t generation; /* of the unit's request when it was put */
+} Question;
 
 /* The view; initially zeroed, except for its size. */
 typedef struct View {
         ViewMode mode;
         Pane pane;
         size_t first_row;   /* of the pane; in PANE_ALL, of the units */
-        size_t n_page_rows; /* of that table, when it was last drawn */
+        size_t n_page_rows; /* of that table or of the page, when it was last drawn */
+        Cursor units, machines;
+        bool must_seek; /* keys have changed the rows or the cursor since they were drawn */
         char match[64];
+        /* The groups that are open; with a filter, those that are closed. */
+        StrList toggled;
+        Action action;     /* asked for, and not yet taken */
+        Question question; /* in VIEW_CONFIRMING */
+        Diag notice;       /* the question, or the outcome of an action; until the next key */
+        StrList page;      /* in VIEW_READING: a heading and lines, safe to show */
+        size_t n_indent;   /* of the rest of a line that is wrapped */
+        size_t first_line;
         size_t n_lines; /* of the terminal; 0 = there is none, and every row is shown */
         size_t n_columns;
         bool has_colours;
 } View;
 
-/* Act on what was typed. */
-void view_press(View *view, const char *keys);
+/* Free the members. */
+void view_done(View *view);
+
+/* Act on what was typed, up to the first key that sets `action`. Returns the keys that are left. */
+const char *view_press(View *view, const char *keys);
+
+/* The cursor of the table that keys move in; NULL for the events. */
+Cursor *view_cursor(View *view);
+
+/* Are the units of this group listed? */
+bool view_is_open(const View *view, const char *group);
+
+/* Open or close the group of the selected row. Returns 0 or -ENOMEM. */
+int view_set_open(View *view, bool is_open);
+
+/* Show these lines as a page, from its beginning or (INT_MAX) its end, and take them. */
+void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line);

@@ -21,6 +21,18 @@ static void check_screen(const Live *live, View *view) {
         }
 }
 
+/* Of the actions, only those that need no cluster are taken. */
+static void press(const Live *live, View *view, const char *keys) {
+        while (*keys && view->mode != VIEW_CLOSED) {
+                keys = view_press(view, keys);
+                if (view->action != ACTION_NONE) {
+                        check_screen(live, view);
+                        (void)view_set_open(view, view->action != ACTION_CLOSE);
+                }
+                view->action = ACTION_NONE;
+        }
+}
+
 static void check_page(const Live *live, const char *match) {
         _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
         json_t *json;
@@ -34,7 +46,8 @@ static void check_page(const Live *live, const char *match) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         _cleanup_(freep) char *text = fuzz_string(data, n_bytes);
         _cleanup_(live_done) Live live = { 0 };
-        View view = { .n_lines = 1 + n_bytes % 37, .n_columns = 1 + n_bytes % 151 };
+        _cleanup_(view_done)
+                View view = { .n_lines = 1 + n_bytes % 37, .n_columns = 1 + n_bytes % 151 };
 
         live_init(&live, NULL);
         live.feed.state = FEED_CURRENT;
@@ -45,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
                         fuzz_require(live.feed.on_event(&live.feed, &event) == 0,
                                      "an event is taken");
                 else
-                        view_press(&view, line);
+                        press(&live, &view, line);
         }
         check_screen(&live, &view);
         check_page(&live, view.match);

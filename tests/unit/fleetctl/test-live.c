@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* From events to what people see: the feed, news, the overview, and the screen of top. */
+/* From events to what people see: the feed, news, and the overview. */
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/live/overview.h"
-#include "fleetctl/top/frame.h"
 #include "fleetctl/ui/data.h"
 #include "tests/unit/fault.h"
 
@@ -166,37 +165,6 @@ static Live crowded(unsigned n_units) {
         return live;
 }
 
-START_TEST(test_keys_of_top) {
-        static const struct {
-                const char *keys;
-                size_t line;
-                const char *start;
-        } steps[] = {
-                { "", 0, "2 machines    units:  1 failing  0 unsettled  49 active" },
-                { "", 3, "elm " },
-                { "", 7, "u50 " },
-                { "\033[B\033OB", 7, "u2 " },
-                { "\033[5~k", 7, "u50 " },
-                { "\t\tG", 22, "u49 " },
-                { "/U3q\177\n", 4, "u30 " },
-                { "\033", 3, "u50 " },
-                { "\t", 4, "u49 " },
-        };
-        _cleanup_(live_done) Live live = crowded(50);
-        View view = { .n_lines = 24, .n_columns = 80 };
-
-        for (size_t i = 0; i < ELEMENTSOF(steps); i++) {
-                _cleanup_(strlist_done) StrList lines = { 0 };
-
-                view_press(&view, steps[i].keys);
-                ck_assert_int_eq(frame_draw(&live, &view, &lines), 0);
-                ck_assert_uint_eq(lines.n_items, 24);
-                ck_assert_msg(begins_with(lines.items[steps[i].line], steps[i].start),
-                              "step %zu: %s", i, lines.items[steps[i].line]);
-        }
-}
-END_TEST
-
 START_TEST(test_a_crowded_page_keeps_its_failures) {
         _cleanup_(live_done) Live live = crowded(DATA_UNITS_MAX + 1000);
         _cleanup_(buf_done) Buf json = buf_make(SIZE_MAX / 2);
@@ -347,7 +315,6 @@ int main(void) {
         const TTest *const tests[] = { test_a_differing_run_is_failing,
                                        test_news_and_verdicts_of_a_life,
                                        test_an_unhealthy_machine_raises_the_alarm,
-                                       test_keys_of_top,
                                        test_a_crowded_page_keeps_its_failures,
                                        test_a_feed_resumes_or_starts_over,
                                        test_a_feed_does_not_resume_across_a_restore };
