@@ -28,6 +28,7 @@
 #include "agent/units/exclusive.h"
 #include "agent/units/templates.h"
 #include "lib/base/log.h"
+#include "lib/host/facts.h"
 #include "lib/unit/quadlet.h"
 
 /* The schedule */
@@ -136,6 +137,8 @@ static void agent_set_assignment(AgentUnit *unit, const Record *record) {
         if (record->is_bad)
                 return;
 
+        if (unit->assignment.generation > 0 && unit->assignment.generation != assignment.generation)
+                host_reset_pull(unit->agent->host, unit->name);
         unit->is_prepared &= !record->is_deleted &&
                              record->schedule.generation == unit->assignment.generation;
         if (record->is_deleted || !streq(unit->assignment.file, assignment.file))

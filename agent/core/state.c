@@ -9,6 +9,9 @@
  * whenever it dies, is reported once a second with its latest state. Answers to requests, and the
  * first and last report of a unit, never wait for that.
  *
+ * Facts go with the state. If only they differ, as when a crash loop is back in the state that was
+ * reported, the report waits a few seconds for a change of state.
+ *
  * Each write compares the revision that this machine last wrote or read, so a delayed copy of a
  * report changes nothing. If a report is refused or its outcome is unknown, the states are listed
  * again (with the schedule) and any differences are sent again.
@@ -27,6 +30,7 @@
 #include "agent/core/step.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/host/facts.h"
 #include "lib/unit/health-check.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -46,6 +50,9 @@ enum {
          * pause. */
         STATE_UNIT_INTERVAL_US = US_PER_S,
         STATE_UNIT_BURST = 4,
+
+        STATE_FACTS_US = 4 * US_PER_S, /* how long new facts wait for a change of state */
+        DIGEST_FACTS_BITS = 24,        /* the low bits of a digest are those of the facts */
 };
 
 /* What a unit with `lacks` waits for. The next run of the daemon recognises this text and keeps
@@ -57,7 +64,7 @@ static const char *lack_text(const AgentUnit *unit) {
 }
 
 /* What is reported of a unit that has restarted unexpectedly since its last request, even if it is up
- * again. */
+ * again, and if the cause is not known. */
 static const char restarted_text[] = "it did not keep running: systemd had to start it again";
 
 /* What the unit waits for if no feature makes it wait; or NULL. */
@@ -96,6 +103,20 @@ static const char *unit_why(const AgentUnit *unit) {
         return host_check_reason(unit->agent->host, unit->name);
 }
 
+/* A failure for good needs no second reason beside `why`. */
+static const char *unit_fell(const AgentUnit *unit, const HostUnit *host_unit) {
+        if (host_unit->n_auto_restarts != unit->n_auto_restarts)
+                return host_unit_failure(host_unit) ?: restarted_text;
+        return streq(host_unit->active, "failed") && !unit->why ? host_unit_failure(host_unit)
+                                                                : NULL;
+}
+
+/* The reverse: has the unit been restarted since its last request? */
+static bool state_has_restarts(const StateRecord *state) {
+        return state->fell && (!streq(state->active, "failed") || state->facts.n_restarts > 0 ||
+                               state->facts.result == UNIT_RESULT_NONE);
+}
+
 /* The current state; its strings are borrowed. */
 static StateRecord unit_state(const AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
@@ -114,11 +135,11 @@ static StateRecord unit_state(const AgentUnit *unit) {
                 .generation = unit->done_generation,
                 .why = unit_why(unit),
                 .is_stuck = unit->is_stuck,
-                .fell = is_there && host_unit->n_auto_restarts != unit->n_auto_restarts
-                                ? restarted_text
-                                : NULL,
+                .fell = is_there ? unit_fell(unit, host_unit) : NULL,
+                .facts = is_there ? host_unit_facts(host_unit) : (UnitFacts){ 0 },
         };
 
+        state.facts.pull_ms = host_pull_ms(unit->agent->host, unit->name);
         if (is_there)
                 memcpy(state.hash, host_unit->hash, sizeof(state.hash));
 
@@ -138,10 +159,13 @@ static uint64_t digest_string(uint64_t digest, const char *string) {
         return text_digest(digest, string ? string : "", string ? strlen(string) + 1 : 1);
 }
 
-/* FNV-1a over the fields; never 0. */
+/* FNV-1a over the fields; never 0. The words of `fell` follow from the facts. */
 static uint64_t state_digest(const StateRecord *state) {
         uint64_t digest = UINT64_C(0xcbf29ce484222325);
+        UnitFacts facts = state->facts;
 
+        /* It goes with the answer to the request, and is worth no report of its own. */
+        facts.pull_ms = 0;
         digest = digest_string(digest, state->load);
         digest = digest_string(digest, state->active);
         digest = digest_string(digest, state->sub);
@@ -150,12 +174,14 @@ static uint64_t state_digest(const StateRecord *state) {
         digest = digest_string(digest, state->why);
         digest = text_digest(digest, &state->is_stuck, state->is_stuck);
         digest = text_digest(digest, &state->is_differing, state->is_differing);
-        digest = digest_string(digest, state->fell);
+        digest = digest_string(digest, state->fell ? "fell" : NULL);
         digest = text_digest(digest, &state->endpoint, sizeof(state->endpoint));
         digest = text_digest(digest, &state->is_stale, sizeof(state->is_stale));
         digest = text_digest(digest, &state->is_provisional, sizeof(state->is_provisional));
         digest = text_digest(digest, &state->state, sizeof(state->state));
         digest = text_digest(digest, &state->generation, sizeof(state->generation));
+        digest = digest << DIGEST_FACTS_BITS | (text_digest(digest, &facts, sizeof(facts)) &
+                                                ((UINT64_C(1) << DIGEST_FACTS_BITS) - 1));
         return digest ? digest : 1;
 }
 
@@ -177,7 +203,8 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
                 unit->done_generation = state->generation;
                 unit->reached = state->state;
                 /* This run's host counts from 0. */
-                unit->n_auto_restarts = state->fell ? UINT32_MAX : 0;
+                unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
+                host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
                 free(TAKE(unit->why));
                 unit->why = state->why && !begins_with(state->why, HEALTH_CHECK_REASON)
                                     ? strdup(state->why)
@@ -267,13 +294,36 @@ static bool report_is_unsolicited(const AgentUnit *unit) {
                unit->done_generation == unit->generation && unit_has_state(unit);
 }
 
+/* Would it only bring the facts of a unit that has ended, or of a timer, up to date? */
+static bool report_has_only_facts(const AgentUnit *unit, const HostUnit *host_unit) {
+        StateRecord state;
+        uint64_t difference;
+
+        if (!host_unit || !host_unit->facts || (unit_uses(unit) & AGENT_USES_NO_STATE))
+                return false;
+        state = unit_state(unit);
+        difference = state_digest(&state) ^ unit->digest;
+        return difference != 0 && difference >> DIGEST_FACTS_BITS == 0;
+}
+
+/* The earliest time at which the unit may be reported if it has only changed by itself. */
+static uint64_t unit_paced_us(const AgentUnit *unit, const HostUnit *host_unit) {
+        const uint64_t facts_us = unit->state_since_us + STATE_FACTS_US;
+
+        if (!report_is_unsolicited(unit) || unit->agent->is_closing)
+                return 0;
+        return facts_us > unit->pace.due_us && report_has_only_facts(unit, host_unit)
+                       ? facts_us
+                       : unit->pace.due_us;
+}
+
 /* The earliest time at which the unit may be reported. */
 static uint64_t unit_due_us(const AgentUnit *unit) {
-        bool is_in_progress = unit->op || (unit_uses(unit) & AGENT_USES_TIME);
+        const HostUnit *host_unit = agent_host_unit(unit);
+        bool is_in_progress = unit->op || (unit_uses(unit) & AGENT_USES_TIME) ||
+                              (host_unit && host_unit->awaits_facts && !unit->agent->is_closing);
         uint64_t middle_us = is_in_progress ? unit->state_since_us + STATE_TIMEOUT_US : 0;
-        uint64_t pace_us = report_is_unsolicited(unit) && !unit->agent->is_closing
-                                   ? unit->pace.due_us
-                                   : 0;
+        uint64_t pace_us = unit_paced_us(unit, host_unit);
 
         /* Clients are being sent to it. The pace still limits how often it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
@@ -406,6 +456,8 @@ static uint64_t states_send(Agent *agent) {
 void agent_write_states(Agent *agent) {
         uint64_t next_us = 0;
 
+        if (agent->was_synced && !agent->is_closing)
+                host_check_facts(agent->host);
         if (agent->lease == 0 || !agent->was_synced || !agent->follow.is_synced ||
             list_is_empty(&agent->states_due) || registry_write_is_pending(&agent->write) ||
             !host_is_ready(agent->host))

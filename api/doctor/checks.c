@@ -272,6 +272,7 @@ static void check_settled(Findings *findings, const DoctorView *view,
         const char *name = assignment->unit->name, *machine = assignment->machine->name.text;
         Expectation expectation = expectation_of(view, assignment);
         Health health = health_judge(state, expectation).health;
+        const char *fell = state->fell ?: "", *colon = *fell ? ": " : "";
 
         if (strcmp(state->hash, assignment->record.file) != 0)
                 findings_add(findings, name, "look at journalctl -u fleet there",
@@ -280,12 +281,13 @@ static void check_settled(Findings *findings, const DoctorView *view,
                 findings_add(findings, name,
                              "fleetctl status and fleetctl journal say why; a run that succeeds "
                              "clears it, and so does fleetctl unload",
-                             "its last run has failed on machine %s", machine);
+                             "its last run has failed on machine %s%s%s", machine, colon, fell);
         else if (health == HEALTH_FAILED)
                 findings_add(findings, name,
                              "fleetctl status and fleetctl journal say why; fleetctl start "
                              "starts it again",
-                             "it has failed on machine %s after it was started", machine);
+                             "it has failed on machine %s after it was started%s%s", machine, colon,
+                             fell);
         else if (health == HEALTH_ENDED)
                 findings_add(
                         findings, name, NULL,
@@ -293,9 +295,10 @@ static void check_settled(Findings *findings, const DoctorView *view,
                         "somebody stopped it there",
                         machine);
         else if (health == HEALTH_RESTARTING)
-                findings_add(findings, name, "fleetctl status and fleetctl journal say why",
-                             "it does not keep running on machine %s: systemd keeps restarting it",
-                             machine);
+                findings_add(
+                        findings, name, "fleetctl status and fleetctl journal say why",
+                        "it does not keep running on machine %s: systemd keeps restarting it%s%s",
+                        machine, *fell ? "; " : "", fell);
         else if (state->fell)
                 findings_add(findings, name, NULL, "on machine %s, since it was last asked for: %s",
                              machine, state->fell);
@@ -330,7 +333,8 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                              state->why ?: state->fell);
         else if (state->why)
                 findings_add(findings, name, "fix the cause, then fleetctl start it again",
-                             "on machine %s: %s", machine, state->why);
+                             "on machine %s: %s%s%s", machine, state->why, state->fell ? "; " : "",
+                             state->fell ?: "");
         else if (state->is_differing)
                 findings_add(findings, name,
                              /* A restart would launch a unit that is only loaded. */

@@ -31,15 +31,17 @@ typedef enum HostVerb {
 struct HostOp {
         HostRequest *request; /* borrowed from the caller */
         HostVerb verb;
-        bool has_begun;   /* it was passed to the backend */
-        HostQueue *queue; /* borrowed; NULL once the operation has ended */
-        ListNode node;    /* in the queue of its unit */
-        ListNode ready;   /* in Host.ready: begins in the next turn */
-        char *origin;     /* owned; the Quadlet unit requested (files/origin.h), or NULL */
-        char *text;       /* owned; the unit file to load, the sources to prepare, or NULL */
-        size_t n_bytes;   /* of `text` */
-        int status;       /* its result */
-        char *why;        /* owned; why it failed, or NULL */
+        bool has_begun;    /* it was passed to the backend */
+        bool has_run;      /* a start or restart: the unit has begun to run since */
+        HostQueue *queue;  /* borrowed; NULL once the operation has ended */
+        ListNode node;     /* in the queue of its unit */
+        ListNode ready;    /* in Host.ready: begins in the next turn */
+        char *origin;      /* owned; the Quadlet unit requested (files/origin.h), or NULL */
+        char *text;        /* owned; the unit file to load, the sources to prepare, or NULL */
+        size_t n_bytes;    /* of `text` */
+        uint64_t began_us; /* loop_now_us() when it was passed to the backend */
+        int status;        /* its result */
+        char *why;         /* owned; why it failed, or NULL */
 };
 
 /* The operations of one unit name; exists only while it has any. */
@@ -53,7 +55,6 @@ struct HostQueue {
 struct HostEntry {
         HostUnit unit;
         ListNode changed; /* in Host.changed: to be reported */
-        bool is_gone;     /* removed from the map; freed once that was reported */
 };
 
 /* The backend's functions. Its structures for an operation and for a unit start with HostOp and
@@ -100,6 +101,9 @@ typedef struct HostVtable {
 
         /* See host_check_reason(). Only called for a unit whose check is failing. */
         const char *(*check_reason)(const Host *host, const char *name);
+
+        /* See host_check_facts(). NULL if the backend cannot find out. */
+        void (*check_facts)(Host *host);
 
         /* See host_stamp_us() and host_set_stamp(). */
         uint64_t (*stamp_us)(const Host *host, const char *name);

@@ -12,7 +12,7 @@
  * because of the change. A vanished unit stays in memory until that was reported. No callback of
  * the host's user ever runs from the stack of a backend.
  *
- * The front-end knows nothing of files, systemd or time.
+ * The front-end knows nothing of files or systemd.
  */
 
 #include "lib/host/host.h"
@@ -24,6 +24,7 @@
 
 #include "lib/base/text.h"
 #include "lib/host/backend.h"
+#include "lib/host/facts.h"
 #include "lib/host/files/origin.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/utf8.h"
@@ -104,9 +105,10 @@ bool host_unit_is_restarting(const HostUnit *unit) {
 void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const char *active,
                            const char *sub) {
         bool was_restarting = host_unit_is_restarting(&entry->unit);
-        bool is_changed = state_assign(&entry->unit.load, load);
+        const HostPhase former = host_unit_phase(&entry->unit);
+        bool is_changed = false;
 
-        assert(!entry->is_gone);
+        assert(!entry->unit.is_gone);
 
         if (state_assign(&entry->unit.active, active)) {
                 is_changed = true;
@@ -122,6 +124,9 @@ void host_entry_set_states(Host *host, HostEntry *entry, const char *load, const
                 host->n_auto_restarts++;
         }
         if (is_changed)
+                host_facts_follow(host, entry, former);
+        is_changed |= state_assign(&entry->unit.load, load);
+        if (is_changed)
                 host_entry_changed(host, entry);
 }
 
@@ -133,15 +138,16 @@ void host_note_cancelled_job(Host *host, const char *name) {
 }
 
 void host_entry_remove(Host *host, HostEntry *entry) {
-        assert(!entry->is_gone);
+        assert(!entry->unit.is_gone);
 
         hash_map_remove(&host->units, &entry->unit.node);
         host->vtable->forget(host, entry);
 
-        entry->is_gone = true;
+        entry->unit.is_gone = true;
         entry->unit.load = entry->unit.active = entry->unit.sub = "";
         entry->unit.hash[0] = '\0';
         entry->unit.check = HOST_CHECK_NONE;
+        host_facts_done(&entry->unit);
         host_entry_changed(host, entry);
         if (!list_node_is_linked(&entry->changed))
                 free(entry);
@@ -162,7 +168,7 @@ static void host_report_changes(Host *host) {
                         host->listener.on_unit(origin ? host_origin_show(host, origin)
                                                       : &entry->unit,
                                                host->listener.userdata);
-                if (entry->is_gone)
+                if (entry->unit.is_gone)
                         free(entry);
         }
 }
@@ -239,6 +245,7 @@ static void host_on_begin(LoopDeferred *deferred) {
                 HostOp *op = container_of(node, HostOp, ready);
 
                 op->has_begun = true;
+                op->began_us = loop_now_us(host->loop);
                 host->vtable->begin(host, op);
         }
 }
@@ -290,6 +297,8 @@ void host_op_end(HostOp *op, int status, const char *format, ...) {
                         cut_reason(op->why);
         }
 
+        if (op->verb == HOST_VERB_PREPARE && op->has_begun)
+                host_facts_add_pull(host, op->origin, op->began_us);
         op->status = status;
         op->queue = NULL;
         list_remove(&op->node);
@@ -630,6 +639,7 @@ static void host_free_entries(Host *host) {
                 HostEntry *entry = container_of(node, HostEntry, unit.node);
 
                 node = hash_map_next(&host->units, node);
+                host_facts_done(&entry->unit);
                 free(entry);
         }
         hash_map_done(&host->units);

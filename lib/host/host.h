@@ -24,6 +24,7 @@
 #include "lib/unit/unit-file.h"
 
 typedef struct Host Host;
+typedef struct HostFacts HostFacts;
 typedef struct HostRequest HostRequest;
 typedef struct HostUnit HostUnit;
 
@@ -84,7 +85,12 @@ struct HostUnit {
         /* host_unit_reload() was interrupted, and there was no load since: what runs may have read
          * other attached files than the unit's file names. */
         bool is_reload_open : 1;
-        uint32_t n_auto_restarts; /* seen so far, by Restart= or for its check */
+        bool is_gone : 1;               /* it has vanished, and is freed once that was reported */
+        bool awaits_facts : 1;          /* it may have changed unnoticed; see host_check_facts() */
+        bool was_reported_inactive : 1; /* before that */
+        uint32_t n_auto_restarts;       /* seen so far, by Restart= or for its check */
+        uint32_t since_s;               /* see facts.h */
+        HostFacts *facts;               /* likewise; NULL if it has no others */
 };
 
 /* Has the unit ended, and is the service manager about to start it again (Restart=)? */

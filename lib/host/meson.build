@@ -1,4 +1,5 @@
 host = static_library('host', [
+    'facts.c',
     'health.c',
     'host.c',
     'memory-use.c',
@@ -22,6 +23,7 @@ host = static_library('host', [
     'systemd/call.c',
     'systemd/checks.c',
     'systemd/end.c',
+    'systemd/facts.c',
     'systemd/files.c',
     'systemd/helper.c',
     'systemd/job.c',
@@ -47,5 +49,5 @@ host = static_library('host', [
   c_args: ['-DFLEET_AWAIT="@0@"'.format(guard_dir / 'fleet-await'),
     '-DFLEET_ISOLATION_CONF="@0@"'.format(guard_dir / 'isolation.conf'), '-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet')],
   dependencies: libsystemd,
-  link_with: [base, loop, unit],
+  link_with: [base, loop, unit, model],
   include_directories: root)

@@ -38,12 +38,16 @@ HealthVerdict health_judge(const StateRecord *state, Expectation expectation) {
         if (state->fell && is_watched(expectation))
                 return (HealthVerdict){ HEALTH_FAILED, state->fell };
         if (streq(active, "failed"))
-                return (HealthVerdict){ HEALTH_FAILED,
-                                        "it was started and has failed; see: fleetctl journal" };
+                return (HealthVerdict){
+                        HEALTH_FAILED,
+                        state->fell ?: "it was started and has failed; see: fleetctl journal"
+                };
         /* systemd 254 adds "auto-restart-queued". */
         if (state->sub && begins_with(state->sub, "auto-restart"))
-                return (HealthVerdict){ is_watched(expectation) ? HEALTH_FAILED : HEALTH_RESTARTING,
-                                        "it has ended, and systemd will start it again" };
+                return (HealthVerdict){
+                        is_watched(expectation) ? HEALTH_FAILED : HEALTH_RESTARTING,
+                        state->fell ?: "it has ended, and systemd will start it again"
+                };
 
         /* A copy that waits for its successor is still up. */
         if (active_state_is_up(active) && state->fell)

@@ -91,6 +91,9 @@ const HostUnit *host_origin_show(const Host *host, HostOrigin *origin) {
         unit->is_hopeless = service->is_hopeless;
         unit->is_reload_open = service->is_reload_open;
         unit->n_auto_restarts = service->n_auto_restarts;
+        unit->awaits_facts = service->awaits_facts;
+        unit->since_s = service->since_s;
+        unit->facts = service->facts;
         unit->is_outdated = origin->prepared[0] != '\0' && !streq(origin->prepared, service->hash);
         return unit;
 }

@@ -13,6 +13,7 @@ typedef struct HostOrigin {
         char traced[UNIT_HASH_BYTES];   /* hash of the service from which unit.hash was found */
         char prepared[UNIT_HASH_BYTES]; /* hash of the service that was prepared last, or empty */
         bool has_service;               /* the entry of that name, if there is one, is its own */
+        uint32_t pull_ms;               /* see host_pull_ms() */
         char name[];
 } HostOrigin;
 

@@ -11,6 +11,7 @@
 #include "lib/base/foreach.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
+#include "lib/host/facts.h"
 #include "lib/host/files/check.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/checks.h"
@@ -63,14 +64,16 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
         is_changed = check != entry->unit.check || is_hopeless != entry->unit.is_hopeless ||
                      !streq_optional(reason, checked->reason);
 
+        entry->unit.check = check;
         /* The failure may be over before it is reported; a rollout must still learn of it. */
         if (result.n_restarts > checked->n_restarts) {
                 entry->unit.n_auto_restarts += result.n_restarts - checked->n_restarts;
                 host->base.n_auto_restarts += result.n_restarts - checked->n_restarts;
+                host_facts_add_check_restarts(&host->base, entry,
+                                              result.n_restarts - checked->n_restarts);
                 is_changed = true;
         }
         checked->n_restarts = result.n_restarts;
-        entry->unit.check = check;
         entry->unit.is_hopeless = is_hopeless;
         if (!is_changed)
                 return;

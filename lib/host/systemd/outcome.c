@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "lib/host/files/drop-in.h"
+#include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/once.h"
 #include "lib/unit/unit-name.h"
@@ -85,6 +86,7 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
                 { "InactiveEnterTimestampMonotonic", "t", &ended_us },
         };
         HostEntry *entry;
+        SystemdBefore before;
 
         (void)ret_error;
         if (systemd_reply_is_void(host))
@@ -99,8 +101,10 @@ static int on_failed_unit(sd_bus_message *reply, void *userdata, sd_bus_error *r
         entry = host_entry_find(&host->base, name);
         if (!entry)
                 return 0;
+        before = systemd_before(&entry->unit);
         host_entry_set_states(&host->base, entry, NULL, intern_word(&host->intern, active),
                               intern_word(&host->intern, sub));
+        systemd_facts_read(host, entry, &before, reply, reply);
         /* A stop that takes too long has the same result. */
         entry->unit.has_timed_out = streq(result, "timeout") && !entry->unit.was_interrupted &&
                                     ended_us > began_us && ended_us - began_us >= limit_us;

@@ -16,6 +16,7 @@
  *                why.c       explaining a failure
  *   state        refresh.c   reading the states of units; outcome.c adds how a oneshot service ended
  *                files.c     unit files changed by others
+ *                facts.c     how runs have ended, and when timers fire
  *                checks.c    health checks
  *                timer.c     keeping timers from firing because of a reload
  *   calls        call.c      sending calls, and what their errors mean
@@ -212,6 +213,11 @@ struct HostSystemd {
         sd_bus_slot *timer_slot; /* owned; the call in flight of timer.c, or NULL */
         char *timer_name;        /* owned; the timer that it asks about, or NULL */
         uint64_t startup_us;     /* when systemd started, on the monotonic clock; 0 = not asked */
+
+        sd_bus_message *own_signal; /* owned; the first of a unit's two signals, or NULL */
+        StrList unchecked;          /* units whose facts must be asked for, from the last one */
+        sd_bus_slot *facts_slot;    /* owned; the call in flight of facts.c, or NULL */
+        bool are_facts_checked;     /* each unit with `awaits_facts` is in `unchecked` */
 
         uint64_t quiet_at_us;   /* until then, others may still be changing files (files.c) */
         uint64_t reload_by_us;  /* when the reload stops waiting for files; 0 = none waits */

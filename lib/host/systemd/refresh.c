@@ -13,6 +13,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/unit-name.h"
 
@@ -35,7 +36,7 @@ static void refresh_add(HostSystemd *host, SystemdUnit *unit) {
 }
 
 void systemd_refresh_unit(HostSystemd *host, SystemdUnit *unit) {
-        assert(!unit->base.is_gone);
+        assert(!unit->base.unit.is_gone);
 
         if (!systemd_name_can_be_loaded(unit->base.unit.name))
                 return;
@@ -57,9 +58,13 @@ static void read_states(HostSystemd *host, sd_bus_message *reply) {
         while (r > 0 && (r = sd_bus_message_read(reply, "(ssssssouso)", &name, NULL, &load, &active,
                                                  &sub, NULL, NULL, NULL, NULL, NULL)) > 0) {
                 HostEntry *entry = host_entry_find(&host->base, name);
+                HostPhase former;
 
-                if (entry)
-                        systemd_set_states(host, entry, load, active, sub);
+                if (!entry)
+                        continue;
+                former = host_unit_phase(&entry->unit);
+                systemd_set_states(host, entry, load, active, sub);
+                systemd_facts_miss(host, entry, former);
         }
 }
 

@@ -10,12 +10,13 @@
  * bus), signals may have been lost, so we treat it as a lost connection.
  *
  *   JobRemoved         a job has ended: job.c
- *   PropertiesChanged  ActiveState and SubState of a unit
+ *   PropertiesChanged  ActiveState and SubState of a unit, and its facts: facts.c
  *   Reloading          any reload may change LoadState: all states are read again
  */
 
 #include <errno.h>
 
+#include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/unit-name.h"
 
@@ -28,8 +29,7 @@ static const char *const match_rules[] = {
         "interface='org.freedesktop.systemd1.Manager',member='Reloading'",
         "type='signal',sender='org.freedesktop.systemd1',path_namespace='/org/freedesktop/systemd1/"
         "unit',"
-        "interface='org.freedesktop.DBus.Properties',member='PropertiesChanged',"
-        "arg0='org.freedesktop.systemd1.Unit'",
+        "interface='org.freedesktop.DBus.Properties',member='PropertiesChanged'",
         "type='signal',sender='org.freedesktop.DBus',path='/org/freedesktop/DBus',"
         "interface='org.freedesktop.DBus',member='NameOwnerChanged',arg0='org.freedesktop."
         "systemd1'",
@@ -73,26 +73,37 @@ static bool unit_name_from_path(const char *path, char ret_name[UNIT_NAME_MAX_BY
 }
 
 static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *own = TAKE(host->own_signal);
         char name[UNIT_NAME_MAX_BYTES + 1];
         const char *interface, *active = NULL, *sub = NULL;
         const SystemdProperty wanted[] = { { "ActiveState", "s", &active },
                                            { "SubState", "s", &sub } };
         HostEntry *entry;
+        SystemdBefore before;
 
         if (!unit_name_from_path(sd_bus_message_get_path(signal), name))
                 return;
         entry = host_entry_find(&host->base, name);
-        if (!entry || sd_bus_message_read_basic(signal, 's', &interface) <= 0 ||
-            !streq(interface, systemd_unit_interface) ||
-            systemd_read_properties(signal, wanted, ELEMENTSOF(wanted)) < 0)
+        if (!entry || sd_bus_message_read_basic(signal, 's', &interface) <= 0)
                 return;
+        /* The properties of the unit's type come first. Most changes need none of them. */
+        if (!streq(interface, systemd_unit_interface)) {
+                host->own_signal = sd_bus_message_ref(signal);
+                return;
+        }
+        if (systemd_read_properties(signal, wanted, ELEMENTSOF(wanted)) < 0)
+                return;
+        if (own && !streq(sd_bus_message_get_path(own), sd_bus_message_get_path(signal)))
+                own = sd_bus_message_unref(own);
 
         /* systemd forgets a unit that has ended, and will not find it again if its file is gone. */
         if (streq_optional(active, "inactive") && !streq(entry->unit.active, "inactive") &&
             entry->unit.hash[0] == '\0')
                 systemd_refresh_unit(host, container_of(entry, SystemdUnit, base));
 
+        before = systemd_before(&entry->unit);
         systemd_set_states(host, entry, NULL, active, sub);
+        systemd_facts_read(host, entry, &before, signal, own);
         if (streq_optional(active, "inactive") && systemd_timer_release(host, name))
                 entry->unit.has_old_times = true;
 }

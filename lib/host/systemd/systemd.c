@@ -41,6 +41,7 @@
 #include "lib/host/files/secret-files.h"
 #include "lib/host/files/stamp.h"
 #include "lib/host/systemd/checks.h"
+#include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/names.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/quadlet.h"
@@ -253,6 +254,7 @@ static void connection_drop(HostSystemd *host) {
         if (host->is_end_asked)
                 host_end_is(&host->base, HOST_END_UNKNOWN);
         systemd_end_drop(host);
+        systemd_facts_drop(host);
         systemd_ping_drop(host);
         systemd_reboot_drop(host);
         loop_defer_cancel(&host->flush);
@@ -591,6 +593,7 @@ static const HostVtable host_systemd_vtable = {
         .address = systemd_address,
         .resolve_alias = systemd_resolve_alias,
         .check_reason = systemd_checks_reason,
+        .check_facts = systemd_facts_check,
         .stamp_us = host_systemd_stamp_us,
         .set_stamp = host_systemd_set_stamp,
         .ask_end = systemd_end_begin,

@@ -4,7 +4,7 @@
  *
  * JobRemoved only says "failed". The unit's own Result and, for a service, the exit status of its
  * main process say more. They are read one after the other, since failures are rare. If the unit
- * restarts by itself, it may have reset them by then; that leaves only "failed". For a Quadlet unit,
+ * restarts by itself, it may have reset them by then; that leaves its facts. For a Quadlet unit,
  * fleet-quadlet then looks for podman's error line.
  */
 
@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "lib/host/facts.h"
 #include "lib/host/files/generated.h"
 #include "lib/host/systemd/checks.h"
 #include "lib/host/systemd/private.h"
@@ -177,12 +178,26 @@ static bool end_by_check(SystemdOp *op) {
         return last;
 }
 
+/* What the signals have said of a run that the operation has started, and that has failed. */
+static UnitFacts failed_run(SystemdOp *op) {
+        const SystemdUnit *unit = systemd_op_unit(op);
+        UnitFacts facts = unit && op->base.has_run ? host_unit_facts(&unit->base.unit)
+                                                   : (UnitFacts){ 0 };
+
+        facts.n_restarts = 0;
+        return unit_result_is_failure(facts.result) ? facts : (UnitFacts){ 0 };
+}
+
 /* `line` is podman's, or empty. */
 static void end_with_line(SystemdOp *op, const char *line) {
         const char *name = host_op_name(&op->base), *colon = *line ? ": " : "";
         char text[256] = "it did not become healthy in time (TimeoutStartSec=)";
+        const UnitFacts run = failed_run(op);
+        char words[UNIT_FACTS_TEXT_BYTES];
 
-        if (!was_never_healthy(op))
+        if (run.result != UNIT_RESULT_NONE && streq_optional(op->failure.result, "success"))
+                (void)snprintf(text, sizeof(text), "it %s", unit_facts_describe(&run, words));
+        else if (!was_never_healthy(op))
                 describe(&op->failure, text, sizeof(text));
         if (op->failure.is_after_job)
                 host_op_end(&op->base, HOST_E_JOB,
@@ -237,7 +252,8 @@ static void on_result(SystemdOp *op, sd_bus_message *reply) {
             sd_bus_message_read(reply, "v", "s", &result) >= 0)
                 op->failure.result = intern_word(&host->intern, result);
 
-        if (op->failure.is_after_job && streq_optional(op->failure.result, "success")) {
+        if (op->failure.is_after_job && streq_optional(op->failure.result, "success") &&
+            failed_run(op).result == UNIT_RESULT_NONE) {
                 host_op_end(&op->base, 0, NULL);
                 return;
         }

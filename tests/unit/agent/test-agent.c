@@ -578,6 +578,30 @@ START_TEST(test_a_fall_is_reported) {
 }
 END_TEST
 
+static void fall_and_revive(Sim *sim) {
+        fake_machine_unit_fall(sim->machines[0].fake, "a.service");
+        fake_machine_unit_revive(sim->machines[0].fake, "a.service");
+}
+
+/* The loop is always back in the state that was reported, so only its facts differ. */
+START_TEST(test_facts_alone_are_reported_late) {
+        Sim sim;
+
+        set_up(&sim);
+        set_row(&sim, "a.service", plain, LAUNCHED, 1);
+        fall_and_revive(&sim);
+        rig_run_ms(&sim.rig, 2000);
+        for (int i = 0; i < 3; i++) {
+                fall_and_revive(&sim);
+                rig_run_ms(&sim.rig, 1000);
+                expect_state(&sim, "a.service", "\"restarts\":1,");
+        }
+        rig_run_ms(&sim.rig, 1500);
+        expect_state(&sim, "a.service", "\"restarts\":4,");
+        sim_done(&sim);
+}
+END_TEST
+
 /* A program that fails each time systemd starts it looks well in between. Its start has failed all the
  * same, until it keeps running. */
 START_TEST(test_a_start_fails_again_and_again) {
@@ -727,6 +751,7 @@ int main(void) {
                 test_reports_are_gathered,
                 test_restart_loop_is_damped,
                 test_a_fall_is_reported,
+                test_facts_alone_are_reported_late,
                 test_a_start_fails_again_and_again,
                 test_states_of_other_machines_stay,
                 test_close_reports_first,

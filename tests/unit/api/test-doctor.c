@@ -139,6 +139,8 @@ START_TEST(test_failed_run_of_a_loaded_unit) {
         expect_part(f, "\"findings\":[]");
         put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ""));
         expect_part(f, "its last run has failed on machine web1");
+        put(f, "/fleet/state/m1/a.service", STATE("failed", HASH, 4, ",\"fell\":\"it timed out\""));
+        expect_part(f, "its last run has failed on machine web1: it timed out");
         expect_part(f, "\"name\":\"units\",\"problems\":1");
         fixture_free(f);
 }

@@ -125,7 +125,7 @@ void fake_tell_states(FakeSystemd *systemd, const char *name, const char *active
 
         if (!systemd->bus)
                 return;
-        /* The signal of the service interface comes first, and the host must ignore it. */
+        /* The signal of the service interface comes first, and the host must take no state from it. */
         fake_sent(sd_bus_emit_signal(systemd->bus, path, "org.freedesktop.DBus.Properties",
                                      "PropertiesChanged", "sa{sv}as",
                                      "org.freedesktop.systemd1.Service", 1, "ActiveState", "s",
