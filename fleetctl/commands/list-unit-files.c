@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/listing-facts.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/text.h"
@@ -103,6 +103,7 @@ static const Column columns[] = {
         { "unit", .offset = offsetof(Unit, name) },
         { "used", listing_append_used },
         { "why", .offset = offsetof(Unit, why) },
+        LISTING_FACT_COLUMNS,
 };
 
 /* A substring search is enough: no other field's name contains "tmachine". */
@@ -194,7 +195,8 @@ static int run(Cli *cli) {
 
 static const Flag rows[] = {
         LISTING_FIELDS_FLAG("unit,hash,dstate,state,target",
-                            "active, desc, dstate, global, hash, reserved, set, state, target, "
+                            "active, desc, dstate, ended, exit, global, hash, reserved, restarts, "
+                            "result, set, since, state, target, "
                             "unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,

@@ -4,7 +4,7 @@
  * machine. */
 
 #include "fleetctl/client/local.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/listing-facts.h"
 
 static int append_hash(Buf *cell, const void *row, const void *context) {
         return listing_append_hash(cell, ((const UnitState *)row)->hash, context);
@@ -29,6 +29,7 @@ static const Column columns[] = {
         { "unit", .offset = offsetof(UnitState, name) },
         { "used", listing_append_used },
         { "why", .offset = offsetof(UnitState, why) },
+        LISTING_FACT_COLUMNS,
 };
 
 static const char *reason(const void *row, const char **ret_name) {
@@ -59,9 +60,9 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG(
-                "unit,machine,active,sub",
-                "active, hash, hostname, load, machine, reserved, sub, unit, used, why"),
+        LISTING_FIELDS_FLAG("unit,machine,active,sub",
+                            "active, ended, exit, hash, hostname, load, machine, reserved, "
+                            "restarts, result, since, sub, unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "state",
@@ -86,6 +87,10 @@ const Command cmd_list_units = {
                        "list-unit-files. UNIT restricts the list to units of that name, or\n"
                        "that match a pattern like 'web@*'. The columns reserved and used\n"
                        "show memory, for which all machines are asked.\n"
+                       "\n"
+                       "since is the last change of state, and restarts counts the automatic\n"
+                       "ones. result, exit and ended describe the last run that has ended,\n"
+                       "even if the unit runs again. With one of these, JSON has them all.\n"
                        "\n"
                        "With --local, the machine that answers lists its own units, as it\n"
                        "knows them at that moment. That works while the store is away.\n",

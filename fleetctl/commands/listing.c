@@ -16,6 +16,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
 #include "fleetctl/client/sort.h"
+#include "fleetctl/commands/listing-facts.h"
 #include "fleetctl/print/label.h"
 #include "lib/unit/unit-file.h"
 
@@ -150,6 +151,7 @@ typedef struct ListRun {
         Filter filter;
         bool is_complete; /* also show rows that the server's list lacks */
         bool has_reasons; /* they are shown: in JSON, in a column, or after the table */
+        bool has_facts;   /* a column shows facts of states */
         ListKind fetched; /* what to ask for: the listing's kind, or that with sets or facts */
 } ListRun;
 
@@ -182,6 +184,8 @@ static int fetch(const ListRun *run, Page *page, Diag *diag) {
                 r = run->listing->complete(run->cli->client, page, diag);
         if (r == 0)
                 page_select(run->listing->kind, &run->filter, page);
+        if (r == 0 && run->listing->join)
+                r = run->listing->join(run->cli->client, page, diag);
         if (r == 0 && run->has_reasons && run->listing->explain)
                 r = run->listing->explain(run->cli->client, page, diag);
         return r;
@@ -190,13 +194,17 @@ static int fetch(const ListRun *run, Page *page, Diag *diag) {
 /* --- as JSON --- */
 
 static int print_json(const ListRun *run, Diag *diag) {
-        _cleanup_(page_done) Page page = { 0 };
+        const bool has_states = run->has_facts && run->listing->kind == LIST_UNITS;
+        _cleanup_(page_done) Page page = { 0 }, states = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(JSON_MAX_BYTES);
         int r;
 
         r = fetch(run, &page, diag);
+        if (r == 0 && has_states)
+                r = client_list(run->cli->client, LIST_STATES, run_scope(run), &states, diag);
         if (r == 0)
-                r = page_encode_array(&page, &text);
+                r = has_states ? listing_encode_with_states(&page, &states, &text)
+                               : page_encode_array(&page, &text);
         if (r < 0)
                 return r;
 
@@ -268,7 +276,9 @@ static int fetch_context(const ListRun *run, const Table *table, const Page *pag
                                    table_has_column(table, "hostname") ? LIST_MACHINES_AND_FACTS
                                                                        : LIST_MACHINES,
                                    page, machines, diag);
-        if (r == 0 && states_column && table_has_column(table, states_column))
+        if (r == 0 && ((states_column && table_has_column(table, states_column)) ||
+                       (run->listing->kind == LIST_UNITS &&
+                        (run->has_facts || table_has_column(table, "why")))))
                 r = client_list(run->cli->client, LIST_STATES, run_scope(run), states, diag);
         if (run->listing->kind == LIST_MACHINES && states->n_states > 0)
                 qsort(states->states, states->n_states, sizeof(UnitState), sort_states_by_machine);
@@ -292,6 +302,8 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
         r = fetch(run, &page, diag);
         if (r == 0)
                 r = fetch_context(run, table, &page, &machines, &states, diag);
+        if (r == 0 && run->has_reasons)
+                r = listing_explain_failures(&page, &states);
         if (r == 0 && (table_has_column(table, "reserved") || table_has_column(table, "used")))
                 r = client_memory(run->cli->client, &usages, diag);
         if (r == 0 && table_has_column(table, "store"))
@@ -331,6 +343,9 @@ int listing_run(Cli *cli, const Listing *listing) {
         run.is_complete = cli->options.is_json || table_has_column(&table, "state");
         run.has_reasons = cli->options.is_json || table_has_column(&table, "why") ||
                           (!cli->options.no_legend && isatty(STDOUT_FILENO));
+        run.has_facts = listing->join || listing_shows_facts(&table);
+        if (run.has_facts)
+                client_want_facts(cli->client);
         run.fetched = kind_to_fetch(&run, &table);
 
         r = cli->options.local ? client_go_local(cli->client, &diag) : 0;

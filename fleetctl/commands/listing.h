@@ -52,6 +52,8 @@ typedef struct Listing {
         /* Add rows that the server's list lacks. Called only where the user can tell them apart: in
          * JSON, and if the column "state" is shown. May be NULL. */
         int (*complete)(Client *client, Page *page, Diag *diag);
+        /* Select rows, and add to their facts from other lists. May be NULL. */
+        int (*join)(Client *client, Page *page, Diag *diag);
         /* Add reasons that the server's rows lack. Called only if reasons are shown. May be NULL. */
         int (*explain)(Client *client, Page *page, Diag *diag);
         /* Why the row is not where it should be, or NULL. */

@@ -106,6 +106,7 @@ COMMANDS = [
     ("view", "journal web", "Started"),
     ("view", "events", "web.service"),
     ("view", "secret list", "UNITS"),
+    ("view", "list-timers", "UNIT"),
     ("view", "list-endpoints", "NAME"),
     ("view", "top", "web.service"),
     ("view", "ui", "http://127.0.0.1:"),

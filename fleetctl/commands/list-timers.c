@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* list-timers: lists the timers of all machines. A row is the state of a timer, which says when it
+ * fires, with the end of the last run from the state of its service on the same machine. */
+
+#include <errno.h>
+
+#include "fleetctl/commands/listing-facts.h"
+#include "fleetctl/rollout/snapshot.h"
+#include "lib/base/text.h"
+#include "lib/unit/activation.h"
+
+static bool is_running(const UnitState *timer) {
+        return streq_optional(timer->sub, "running");
+}
+
+static int append_duration(Buf *cell, const void *row, const void *context) {
+        const UnitState *timer = row;
+        char text[SPAN_TEXT_BYTES];
+
+        (void)context;
+        if (is_running(timer) || timer->facts.run_ms == 0)
+                return 0;
+        return buf_append_string(cell, span_format(timer->facts.run_ms, text));
+}
+
+static int append_hostname(Buf *cell, const void *row, const void *context) {
+        return listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
+}
+
+static int append_last(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return listing_append_time(cell, ((const UnitState *)row)->facts.last_run_s);
+}
+
+static int append_machine(Buf *cell, const void *row, const void *context) {
+        return listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
+}
+
+static int append_next(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return listing_append_time(cell, ((const UnitState *)row)->facts.next_run_s);
+}
+
+static int append_result(Buf *cell, const void *row, const void *context) {
+        return is_running(row) ? buf_append_string(cell, "running")
+                               : listing_append_result(cell, row, context);
+}
+
+static const Column columns[] = {
+        { "active", .offset = offsetof(UnitState, active) },
+        { "duration", append_duration },
+        { "ended", listing_append_ended },
+        { "exit", listing_append_exit },
+        { "hostname", append_hostname },
+        { "last", append_last },
+        { "machine", append_machine },
+        { "next", append_next },
+        { "result", append_result },
+        { "sub", .offset = offsetof(UnitState, sub) },
+        { "unit", .offset = offsetof(UnitState, name) },
+        { "why", .offset = offsetof(UnitState, why) },
+};
+
+/* --- joining timers and services --- */
+
+static void keep_timers(Page *page) {
+        size_t n_kept = 0;
+
+        for (size_t i = 0; i < page->n_states; i++)
+                if (streq_optional(strrchr(page->states[i].name ?: "", '.'), ".timer"))
+                        page->states[n_kept++] = page->states[i];
+                else
+                        unit_state_done(&page->states[i]);
+        page->n_states = n_kept;
+}
+
+/* Adds the service of each timer, in their order; an empty name if the timer's content is not known. */
+static int read_services(Client *client, const StrList *timers, StrList *services, Diag *diag) {
+        _cleanup_(freep) Unit *units = calloc(timers->n_items, sizeof(*units));
+        int r = units ? client_get_units(client, timers, units, diag) : -ENOMEM;
+
+        if (r == -ENODATA)
+                r = 0;
+        for (size_t i = 0; units && i < timers->n_items; i++) {
+                _cleanup_(freep) char *service = NULL;
+
+                if (r == 0 && units[i].options)
+                        r = unit_activates(units[i].options, timers->items[i], &service);
+                if (r == 0)
+                        r = strlist_add(services, service ?: "");
+                unit_done(&units[i]);
+        }
+        return r;
+}
+
+static int take_run(UnitState *timer, const UnitState *service) {
+        const UnitFacts own = timer->facts;
+        char words[UNIT_FACTS_TEXT_BYTES];
+
+        if (!service || service->facts.result == UNIT_RESULT_NONE)
+                return 0;
+
+        timer->facts = service->facts;
+        timer->facts.since_s = own.since_s;
+        timer->facts.next_run_s = own.next_run_s;
+        timer->facts.last_run_s = own.last_run_s;
+        if (timer->why || !unit_result_is_failure(timer->facts.result))
+                return 0;
+        timer->why = text_format("%s %s", service->name,
+                                 unit_facts_describe(&service->facts, words));
+        return timer->why ? 0 : -ENOMEM;
+}
+
+/* The page is sorted, so the copies of a global timer follow each other. */
+static bool is_first_copy(const Page *page, size_t i) {
+        return i == 0 || !streq(page->states[i].name, page->states[i - 1].name);
+}
+
+static int join_services(Client *client, Page *page, Diag *diag) {
+        _cleanup_(strlist_done) StrList timers = { 0 }, services = { 0 };
+        _cleanup_(page_done) Page states = { 0 };
+        size_t n_timers = 0;
+        int r = 0;
+
+        keep_timers(page);
+        for (size_t i = 0; r == 0 && i < page->n_states; i++)
+                if (is_first_copy(page, i))
+                        r = strlist_add(&timers, page->states[i].name);
+        if (r < 0 || timers.n_items == 0)
+                return r;
+
+        r = read_services(client, &timers, &services, diag);
+        if (r == 0)
+                r = client_list(client, LIST_STATES, (ListScope){ .units = &services }, &states,
+                                diag);
+        for (size_t i = 0; r == 0 && i < page->n_states; i++) {
+                UnitState *timer = &page->states[i];
+
+                n_timers += is_first_copy(page, i);
+                r = take_run(timer, states_find(&states, services.items[n_timers - 1],
+                                                timer->machine_id ?: ""));
+        }
+        return r;
+}
+
+/* --- the command --- */
+
+/* A name without a suffix means a timer here. */
+static int init_filter(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < words->n_items; i++) {
+                const char *word = words->items[i];
+                const bool is_whole = streq_optional(strrchr(word, '.'), ".timer") ||
+                                      (*word && word[strlen(word) - 1] == '*');
+
+                r = strlist_addf(&names, "%s%s", word, is_whole ? "" : ".timer");
+        }
+        return r < 0 ? r : filter_init_units(filter, options, &names, diag);
+}
+
+static const char *reason(const void *row, const char **ret_name) {
+        *ret_name = ((const UnitState *)row)->name;
+        return ((const UnitState *)row)->why;
+}
+
+static int run(Cli *cli) {
+        static const Listing listing = {
+                .kind = LIST_STATES,
+                .columns = columns,
+                .n_columns = ELEMENTSOF(columns),
+                .machine_columns = { "hostname", "machine" },
+                .init_filter = init_filter,
+                .join = join_services,
+                .reason = reason,
+                .report_error = listing_report_units_error,
+        };
+
+        return listing_run(cli, &listing);
+}
+
+static const Flag rows[] = {
+        LISTING_FIELDS_FLAG("unit,hostname,next,last,result,duration",
+                            "active, duration, ended, exit, hostname, last, machine, next, result, "
+                            "sub, unit, why"),
+        LISTING_FULL_FLAG("Do not shorten machine IDs"),
+        LISTING_NO_LEGEND_FLAG,
+        LISTING_MACHINE_FLAG,
+        OUTPUT_FLAG(OUTPUT_HELP),
+};
+static const FlagTable flags = { rows, ELEMENTSOF(rows) };
+
+const Command cmd_list_timers = {
+        .name = "list-timers",
+        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--machine=LIST] [TIMER...]",
+        .summary = "List the timers of all machines, with their next and last runs",
+        .description = "Shows a row for each timer on each machine: when it fires next, when\n"
+                       "it fired last, and the result and duration of the last run of its\n"
+                       "service there. Times are local. TIMER restricts the list to timers of\n"
+                       "that name, or that match a pattern like 'backup@*'. Machines with\n"
+                       "fleetd 2.0.0 report no runs.\n",
+        .flags = &flags,
+        .args = COMMAND_ARGS_UNITS,
+        .max_args = COMMAND_ARGS_ANY,
+        .run = run,
+};

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/commands/listing-facts.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+
+#include "fleetctl/print/date.h"
+#include "fleetctl/rollout/snapshot.h"
+#include "lib/base/text.h"
+
+/* A unit that has just moved may still have a state on its former machine. */
+static bool is_copy_of(const UnitState *state, const Unit *unit) {
+        return !unit->machine_id || streq_optional(state->machine_id, unit->machine_id);
+}
+
+static bool is_of_more_interest(const UnitFacts *a, const UnitFacts *b) {
+        if (unit_result_is_failure(a->result) != unit_result_is_failure(b->result))
+                return unit_result_is_failure(a->result);
+        return a->ended_s > b->ended_s;
+}
+
+static UnitFacts facts_of(const void *row, const ListContext *context) {
+        const Unit *unit = row;
+        const UnitState *states;
+        UnitFacts facts = { 0 };
+        uint32_t since_s = 0, n_restarts = 0;
+        size_t n_states;
+
+        if (context->kind == LIST_STATES)
+                return ((const UnitState *)row)->facts;
+
+        states = states_of_unit(context->states, unit->name, &n_states);
+        for (size_t i = 0; i < n_states; i++) {
+                if (!is_copy_of(&states[i], unit))
+                        continue;
+                if (is_of_more_interest(&states[i].facts, &facts))
+                        facts = states[i].facts;
+                if (states[i].facts.since_s > since_s)
+                        since_s = states[i].facts.since_s;
+                n_restarts += states[i].facts.n_restarts;
+        }
+        facts.since_s = since_s;
+        facts.n_restarts = n_restarts;
+        return facts;
+}
+
+int listing_append_time(Buf *cell, uint32_t at_s) {
+        const time_t at = at_s;
+        char text[DATE_BYTES];
+        struct tm local;
+
+        if (at_s == 0 || !localtime_r(&at, &local) ||
+            strftime(text, sizeof(text), "%F %T", &local) == 0)
+                return 0;
+        return buf_append_string(cell, text);
+}
+
+int listing_append_ended(Buf *cell, const void *row, const void *context) {
+        return listing_append_time(cell, facts_of(row, context).ended_s);
+}
+
+int listing_append_since(Buf *cell, const void *row, const void *context) {
+        return listing_append_time(cell, facts_of(row, context).since_s);
+}
+
+int listing_append_result(Buf *cell, const void *row, const void *context) {
+        return buf_append_string(cell, unit_result_to_string(facts_of(row, context).result));
+}
+
+int listing_append_exit(Buf *cell, const void *row, const void *context) {
+        const UnitFacts facts = facts_of(row, context);
+        const char *name = facts.signal <= UINT8_MAX ? sigabbrev_np((int)facts.signal) : NULL;
+
+        if (facts.signal > 0)
+                return name ? buf_printf(cell, "SIG%s", name)
+                            : buf_printf(cell, "SIG%" PRIu32, facts.signal);
+        if (facts.exit_status > 0 || facts.result == UNIT_RESULT_SUCCESS)
+                return buf_printf(cell, "%" PRIu32, facts.exit_status);
+        return 0;
+}
+
+/* A state without a time is from a daemon that does not count. */
+int listing_append_restarts(Buf *cell, const void *row, const void *context) {
+        const UnitFacts facts = facts_of(row, context);
+
+        return facts.since_s > 0 || facts.n_restarts > 0
+                       ? buf_printf(cell, "%" PRIu32, facts.n_restarts)
+                       : 0;
+}
+
+bool listing_shows_facts(const Table *table) {
+        static const Column columns[] = { LISTING_FACT_COLUMNS };
+
+        for (size_t i = 0; i < ELEMENTSOF(columns); i++)
+                if (table_has_column(table, columns[i].name))
+                        return true;
+        return false;
+}
+
+static int add_reason(const char **why, const char *fell) {
+        const char *both;
+
+        if (!fell)
+                return 0;
+        both = *why ? text_format("%s; %s", *why, fell) : strdup(fell);
+        if (!both)
+                return -ENOMEM;
+        free_text(*why);
+        *why = both;
+        return 0;
+}
+
+static int explain_unit(Unit *unit, const Page *page) {
+        size_t n_states, n_fallen = 0;
+        const UnitState *states = states_of_unit(page, unit->name, &n_states);
+        _cleanup_(freep) char *counted = NULL;
+        const char *fell = NULL;
+
+        for (size_t i = 0; i < n_states; i++)
+                if (states[i].fell && is_copy_of(&states[i], unit)) {
+                        fell = fell ?: states[i].fell;
+                        n_fallen++;
+                }
+        if (!fell || unit->machine_id)
+                return add_reason(&unit->why, fell);
+        counted = text_format("on %zu of %zu machines, %s%s", n_fallen, n_states,
+                              n_fallen > 1 ? "for example, " : "", fell);
+        return counted ? add_reason(&unit->why, counted) : -ENOMEM;
+}
+
+int listing_explain_failures(Page *page, const Page *states) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < page->n_states; i++)
+                r = add_reason(&page->states[i].why, page->states[i].fell);
+        for (size_t i = 0; r == 0 && i < page->n_units; i++)
+                r = explain_unit(&page->units[i], states);
+        return r;
+}
+
+static int encode_unit(const Unit *unit, const Page *page, Buf *out) {
+        _cleanup_(buf_done) Buf object = buf_make(out->max_bytes);
+        Page own = { 0 };
+        int r = unit_encode(unit, &object);
+
+        own.states = (UnitState *)states_of_unit(page, unit->name, &own.n_states);
+        if (r == 0)
+                r = buf_append_string(out, "{\"states\":");
+        if (r == 0)
+                r = page_encode_array(&own, out);
+        /* It has at least a name. */
+        return r < 0 ? r : buf_printf(out, ",%s", object.data + 1);
+}
+
+int listing_encode_with_states(const Page *page, const Page *states, Buf *out) {
+        int r = buf_append_string(out, "[");
+
+        for (size_t i = 0; r == 0 && i < page->n_units; i++) {
+                r = buf_append_string(out, i > 0 ? "," : "");
+                if (r == 0)
+                        r = encode_unit(&page->units[i], states, out);
+        }
+        return r < 0 ? r : buf_append_string(out, "]");
+}
