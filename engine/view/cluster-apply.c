@@ -440,7 +440,8 @@ static int cluster_apply_placement(Cluster *cluster, const Record *record) {
         if (r == 0)
                 r = take_placed_hostname(cluster, &record->placement);
         /* These describe one write, and are no reason for another. */
-        placement.reason = placement.previous = NULL;
+        placement.reason = placement.previous = placement.hostname = NULL;
+        placement.shares_hostname = false;
         return r < 0 ? r : placement_record_assign(&placement, &unit->stored);
 }
 
