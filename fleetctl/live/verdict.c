@@ -66,8 +66,7 @@ Verdict verdict_of_state(const Picture *picture, const Event *state) {
                 return (Verdict){ GROUP_FAILING, "differs", health_why_differs };
         switch (health.health) {
         case HEALTH_FAILED:
-                return (Verdict){ GROUP_FAILING, "failed",
-                                  state->why ?: "it did not keep running; its journal says why" };
+                return (Verdict){ GROUP_FAILING, "failed", state->why ?: health.why };
         case HEALTH_RESTARTING:
                 return (Verdict){ GROUP_FAILING, "restarting", health.why };
         case HEALTH_WAITING:
