@@ -16,12 +16,13 @@
 #define KEEPS    "\"keepRunning\":true,"
 #define ONCE     "\"startOnce\":true,"
 
-/* The unit's record, which has no members that need to be freed. */
+/* The unit's record without its author, so that nothing needs to be freed. */
 static UnitRecord stored(Fixture *f) {
         _cleanup_(freep) char *json = get(f, "/fleet/unit/a.service");
         UnitRecord record;
 
         ck_assert_int_eq(unit_record_decode(json, strlen(json), &record, NULL), 0);
+        free_text(TAKE(record.by));
         return record;
 }
 
