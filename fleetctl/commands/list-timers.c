@@ -195,7 +195,7 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_list_timers = {
         .name = "list-timers",
         .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--machine=LIST] [TIMER...]",
-        .summary = "List the timers of all machines, with their next and last runs",
+        .summary = "List the timers, with their next and last runs",
         .description = "Shows a row for each timer on each machine: when it fires next, when\n"
                        "it fired last, and the result and duration of the last run of its\n"
                        "service there. Times are local. TIMER restricts the list to timers of\n"

@@ -277,8 +277,7 @@ static int fetch_context(const ListRun *run, const Table *table, const Page *pag
                                                                        : LIST_MACHINES,
                                    page, machines, diag);
         if (r == 0 && ((states_column && table_has_column(table, states_column)) ||
-                       (run->listing->kind == LIST_UNITS &&
-                        (run->has_facts || table_has_column(table, "why")))))
+                       (run->listing->kind == LIST_UNITS && run->has_facts)))
                 r = client_list(run->cli->client, LIST_STATES, run_scope(run), states, diag);
         if (run->listing->kind == LIST_MACHINES && states->n_states > 0)
                 qsort(states->states, states->n_states, sizeof(UnitState), sort_states_by_machine);
