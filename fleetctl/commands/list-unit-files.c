@@ -93,17 +93,21 @@ static const Column columns[] = {
         { "active", append_active },
         { "desc", append_desc },
         { "dstate", .offset = offsetof(Unit, desired_state) },
+        { "ended", listing_append_ended },
+        { "exit", listing_append_exit },
         { "global", append_global },
         { "hash", append_hash },
         { "reserved", listing_append_reserved },
+        { "restarts", listing_append_restarts },
+        { "result", listing_append_result },
         { "set", .offset = offsetof(Unit, set) },
+        { "since", listing_append_since },
         { "state", append_state },
         { "target", append_target },
         { "tmachine", append_target },
         { "unit", .offset = offsetof(Unit, name) },
         { "used", listing_append_used },
         { "why", .offset = offsetof(Unit, why) },
-        LISTING_FACT_COLUMNS,
 };
 
 /* A substring search is enough: no other field's name contains "tmachine". */
@@ -196,8 +200,7 @@ static int run(Cli *cli) {
 static const Flag rows[] = {
         LISTING_FIELDS_FLAG("unit,hash,dstate,state,target",
                             "active, desc, dstate, ended, exit, global, hash, reserved, restarts, "
-                            "result, set, since, state, target, "
-                            "unit, used, why"),
+                            "result, set, since, state, target, unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "state",

@@ -20,16 +20,20 @@ static int append_machine(Buf *cell, const void *row, const void *context) {
 
 static const Column columns[] = {
         { "active", .offset = offsetof(UnitState, active) },
+        { "ended", listing_append_ended },
+        { "exit", listing_append_exit },
         { "hash", append_hash },
         { "hostname", append_hostname },
         { "load", .offset = offsetof(UnitState, load) },
         { "machine", append_machine },
         { "reserved", listing_append_reserved },
+        { "restarts", listing_append_restarts },
+        { "result", listing_append_result },
+        { "since", listing_append_since },
         { "sub", .offset = offsetof(UnitState, sub) },
         { "unit", .offset = offsetof(UnitState, name) },
         { "used", listing_append_used },
         { "why", .offset = offsetof(UnitState, why) },
-        LISTING_FACT_COLUMNS,
 };
 
 static const char *reason(const void *row, const char **ret_name) {

@@ -91,10 +91,10 @@ int listing_append_restarts(Buf *cell, const void *row, const void *context) {
 }
 
 bool listing_shows_facts(const Table *table) {
-        static const Column columns[] = { LISTING_FACT_COLUMNS };
+        static const char *const names[] = { "ended", "exit", "restarts", "result", "since" };
 
-        for (size_t i = 0; i < ELEMENTSOF(columns); i++)
-                if (table_has_column(table, columns[i].name))
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                if (table_has_column(table, names[i]))
                         return true;
         return false;
 }

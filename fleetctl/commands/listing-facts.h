@@ -7,17 +7,7 @@
 
 #include "fleetctl/commands/listing.h"
 
-/* The rows of a table of columns; and their names, for help. */
-/* clang-format off */
-#define LISTING_FACT_COLUMNS                    \
-        { "ended", listing_append_ended },      \
-        { "exit", listing_append_exit },        \
-        { "restarts", listing_append_restarts }, \
-        { "result", listing_append_result },    \
-        { "since", listing_append_since }
-/* clang-format on */
-
-/* Column.append() of those. */
+/* Column.append() of the columns with these names. */
 int listing_append_ended(Buf *cell, const void *row, const void *context);
 int listing_append_exit(Buf *cell, const void *row, const void *context);
 int listing_append_restarts(Buf *cell, const void *row, const void *context);

@@ -1328,7 +1328,7 @@ class Lists(CommandTest):
         self.check("list-unit-files", out="UNIT\tHASH\tDSTATE\tSTATE\tTARGET\n")
 
     def test_fields(self):
-        self.check("list-units --fields=bogus", err='Invalid key in output format: "bogus"\nThe fields are: active, hash, hostname, load, machine, reserved, sub, unit, used, why\n', code=1)
+        self.check("list-units --fields=bogus", err='Invalid key in output format: "bogus"\nThe fields are: active, ended, exit, hash, hostname, load, machine, reserved, restarts, result, since, sub, unit, used, why\n', code=1)
         self.check("list-units --fields=", err="Must define output format\n", code=1)
 
     def test_lists_errors(self):
