@@ -14,6 +14,7 @@
 enum {
         KEY_BYTES = 2 * (UNIT_NAME_MAX_BYTES + 1),
         CAUSES_MAX = 3, /* so many changes of the cause each begin a new entry */
+        FIRST_REPORT_S = 10,
 };
 
 typedef struct Repeat {
@@ -199,6 +200,10 @@ static int add_first(Repeats *repeats, Batches *batches, const char *key, const 
         if (!repeat)
                 return -ENOMEM;
         repeat->n_causes = n_causes;
+        /* The first report of a fast loop may come only after some restarts. */
+        if (n_causes == 0 && event->facts.ended_s > 0 &&
+            event->facts.ended_s < (uint64_t)event->facts.restarts_since_s + FIRST_REPORT_S)
+                repeat->n_uncounted = 0;
         note_change(repeats, repeat, 0);
         return is_passed_on(repeat) ? batches_add(batches, event) : 0;
 }
