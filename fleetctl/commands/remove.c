@@ -40,7 +40,7 @@ typedef struct Remove {
         Removal removal;
         bool was_in_store; /* it was a member of the replicated store... */
         bool is_taken_out;
-        bool keeps_units; /* the drain has left some, and --force goes on */
+        bool keeps_units; /* the drain has left some, and --force continues */
         bool has_left;    /* ...and left the cluster when it was taken out */
         Page units;       /* that it kept while it was missing */
 } Remove;

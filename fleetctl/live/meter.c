@@ -61,7 +61,7 @@ Use meter_read(const Meter *meter, const char *unit, const char *machine) {
         const uint64_t from_ms = entry_of(&meter->before, NULL, machine)->uptime_ms;
         Use use = { now->used_mib, now->total_mib };
 
-        /* A restart or a reboot begins the count anew. */
+        /* A restart or a reboot resets the count. */
         use.has_cpu = was->cpu_ms > 0 && now->cpu_ms >= was->cpu_ms && from_ms > 0 &&
                       to_ms > from_ms;
         if (use.has_cpu)

@@ -19,7 +19,7 @@ static bool pause_until(Maintenance *maintenance, const Deadline *deadline) {
 int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction action) {
         const Deadline deadline = deadline_begin(maintenance->options->timeout_ms);
         const uint64_t down_ms = DOWN_FACTOR * maintenance->options->request_timeout_ms;
-        Deadline patience = deadline_begin(down_ms);
+        Deadline down_deadline = deadline_begin(down_ms);
         Diag why = { 0 }, told = { 0 };
 
         do {
@@ -35,7 +35,7 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
                 case QUORUM_TOO_FEW:
                         return diag_set(&maintenance->diag, -EDOM, "%s", why.message);
                 case QUORUM_DAMAGED:
-                        if (deadline_has_passed(&patience))
+                        if (deadline_has_passed(&down_deadline))
                                 return diag_set(&maintenance->diag, -EPERM, "%s", why.message);
                         break;
                 case QUORUM_LATER:
@@ -44,7 +44,7 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
                                                   maintenance_name(maintenance, id).text,
                                                   why.message);
                         told = why;
-                        patience = deadline_begin(down_ms);
+                        down_deadline = deadline_begin(down_ms);
                         break;
                 }
         } while (pause_until(maintenance, &deadline));

@@ -339,7 +339,7 @@ static void advise_waiting(Story *story) {
                 if (strstr(why, lines_format(&story->lines, " %s", awaited.items[i])))
                         lines_add(&story->lines, "Try", "fleetctl why %s", awaited.items[i]);
         if (!wait_for_is_reason(why))
-                lines_add(&story->lines, "Try", "fleetctl doctor, if it goes on waiting");
+                lines_add(&story->lines, "Try", "fleetctl doctor, if it keeps waiting");
 }
 
 static void advise_reported(Story *story) {

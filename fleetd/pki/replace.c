@@ -73,7 +73,7 @@ static int restart_member(Diag *diag) {
         return peer_is_here() ? restart("fleet-etcd.service", diag) : 0;
 }
 
-/* Other members would go on signing with the former keys, and trusting them. */
+/* Other members would keep signing with the former keys, and trusting them. */
 static int check_alone(Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         int r = peer_is_here() ? cluster_get(&cluster, diag) : 0;

@@ -116,7 +116,7 @@ static int call_step(const Round *round, Call *call, int fd, Peer *peer) {
         return r;
 }
 
-/* Returns whether any call goes on. */
+/* Returns whether any call is still open. */
 static bool round_turn(Round *round, Peers *peers, uint64_t began_us) {
         bool goes_on = false;
         uint64_t passed_us;
