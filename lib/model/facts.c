@@ -58,12 +58,14 @@ const char *span_format(uint64_t span_ms, char text[static SPAN_TEXT_BYTES]) {
         return text;
 }
 
-/* Does the end of the main process say more than the result? */
+/* Does the end of the main process say more than the result? To systemd, SIGTERM and a few other
+ * signals are a success, like the statuses of SuccessExitStatus=. */
 static bool is_told_by_process(const UnitFacts *facts) {
         return (facts->exit_status > 0 || facts->signal > 0) &&
                (facts->result == UNIT_RESULT_EXIT_CODE || facts->result == UNIT_RESULT_SIGNAL ||
                 facts->result == UNIT_RESULT_CORE_DUMP ||
-                facts->result == UNIT_RESULT_START_LIMIT_HIT);
+                facts->result == UNIT_RESULT_START_LIMIT_HIT ||
+                (facts->result == UNIT_RESULT_SUCCESS && facts->n_restarts > 0));
 }
 
 static void print_cause(const UnitFacts *facts, char *text, size_t n_bytes) {

@@ -93,7 +93,7 @@ static void read_end(HostSystemd *host, HostEntry *entry, const Times *times, sd
             end.result != UNIT_RESULT_CORE_DUMP)
                 end.exit_status = (uint32_t)status;
         else if ((code == CLD_KILLED || code == CLD_DUMPED) && status > 0 &&
-                 end.result != UNIT_RESULT_EXIT_CODE && end.result != UNIT_RESULT_SUCCESS)
+                 end.result != UNIT_RESULT_EXIT_CODE)
                 end.signal = (uint32_t)status;
 
         /* The pause before a restart counts as activating. */

@@ -98,7 +98,10 @@ START_TEST(test_which_process_explains_a_result) {
                 int code, status;
                 UnitFacts facts;
         } rows[] = {
-                { "success", CLD_KILLED, SIGTERM, { .result = UNIT_RESULT_SUCCESS } },
+                { "success",
+                  CLD_KILLED,
+                  SIGTERM,
+                  { .result = UNIT_RESULT_SUCCESS, .signal = SIGTERM } },
                 { "exec-condition", 0, 0, { .result = UNIT_RESULT_SUCCESS } },
                 { "oom-kill",
                   CLD_KILLED,

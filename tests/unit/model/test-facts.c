@@ -31,6 +31,10 @@ START_TEST(test_facts_in_words) {
                   "exited with status 1, restarted 5 times in 1 s, then hit its start limit" },
                 { { .result = UNIT_RESULT_SUCCESS, .n_restarts = 2 },
                   "exited with status 0, restarted 2 times" },
+                { { .result = UNIT_RESULT_SUCCESS, .signal = 15, .n_restarts = 2 },
+                  "was killed by signal 15/TERM, restarted 2 times" },
+                { { .result = UNIT_RESULT_SUCCESS, .exit_status = 7, .n_restarts = 1 },
+                  "exited with status 7, restarted once" },
                 /* The clock was set back. */
                 { { .n_restarts = 2, .restarts_since_s = 9, .ended_s = 8 },
                   "was restarted 2 times" },
