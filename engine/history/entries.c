@@ -23,6 +23,7 @@ typedef struct KnownMachine {
         HashNode node;
         char *hostname;  /* owned, or NULL */
         uint64_t digest; /* of its last entry; 0 = none */
+        uint64_t boot;   /* digest of its boot ID; 0 = not known */
         enum { MACHINE_GONE, MACHINE_MEMBER, MACHINE_LEAVING } state;
         bool is_unhealthy;
         char id[];
@@ -78,9 +79,30 @@ static uint64_t digest_of(const MachineRecord *record) {
         return digest;
 }
 
+static uint64_t boot_of(const MachineRecord *record) {
+        return record->boot_id ? text_digest(1, record->boot_id, strlen(record->boot_id)) : 0;
+}
+
+/* A machine that is back before its lease ends keeps its record. */
+static const char *member_change(const KnownMachine *machine, const Record *record) {
+        const MachineRecord *now = &record->machine;
+
+        if (record->create_revision == record->mod_revision)
+                return "joined";
+        if (machine->boot != 0 && now->boot_id && machine->boot != boot_of(now))
+                return "rebooted";
+        if (machine->is_unhealthy && !now->unhealthy)
+                return "healthy";
+        if (machine->state != MACHINE_MEMBER || machine->digest == 0 || now->unhealthy)
+                return NULL;
+        return machine->hostname && now->hostname && !streq(machine->hostname, now->hostname)
+                       ? "renamed"
+                       : "changed";
+}
+
 /* Applies the record, and completes its event. A machine writes its record for many reasons that are no
- * news. */
-static int machine_apply(Entries *entries, const Record *record, Event *event) {
+ * news. The caller frees `*ret_former`, the host name that this replaces. */
+static int machine_apply(Entries *entries, const Record *record, Event *event, char **ret_former) {
         KnownMachine *machine = machine_get(entries, record->key.machine);
         const uint64_t digest = record->is_deleted ? 0 : digest_of(&record->machine);
 
@@ -90,10 +112,8 @@ static int machine_apply(Entries *entries, const Record *record, Event *event) {
                 event->change = machine->state == MACHINE_LEAVING ? "left" : "lost";
         else if (digest == machine->digest)
                 event->kind = EVENT_UNKNOWN;
-        else if (event->kind == EVENT_MEMBER && record->create_revision == record->mod_revision)
-                event->change = "joined";
-        else if (event->kind == EVENT_MEMBER && machine->is_unhealthy && !event->why)
-                event->change = "healthy";
+        else if (event->kind == EVENT_MEMBER)
+                event->change = member_change(machine, record);
 
         entries->head.n_machines -= machine->state != MACHINE_GONE;
         machine->state = record->is_deleted           ? MACHINE_GONE
@@ -101,10 +121,11 @@ static int machine_apply(Entries *entries, const Record *record, Event *event) {
                                                       : MACHINE_MEMBER;
         entries->head.n_machines += machine->state != MACHINE_GONE;
         machine->digest = digest;
+        machine->boot = record->is_deleted ? 0 : boot_of(&record->machine);
         machine->is_unhealthy = event->why;
         if (!event->hostname || streq_optional(event->hostname, machine->hostname))
                 return 0;
-        free(machine->hostname);
+        *ret_former = machine->hostname;
         machine->hostname = strdup(event->hostname);
         return machine->hostname ? 0 : -ENOMEM;
 }
@@ -119,7 +140,8 @@ void entries_forget_members(Entries *entries) {
 
 int entries_list_machine(Entries *entries, const Record *record, bool is_ahead) {
         Event event = event_of_record(record);
-        int r = machine_apply(entries, record, &event);
+        _cleanup_(freep) char *former = NULL;
+        int r = machine_apply(entries, record, &event, &former);
 
         if (r == 0 && is_ahead)
                 machine_find(entries, record->key.machine)->digest = 0;
@@ -213,10 +235,11 @@ static void set_time(Entries *entries, const Record *record, Event *event, uint6
 
 int entries_add(Entries *entries, const Record *record, uint64_t now_ms) {
         Event event = event_of_record(record);
+        _cleanup_(freep) char *former = NULL;
 
         switch (record->key.kind) {
         case RECORD_MACHINE:
-                if (machine_apply(entries, record, &event) < 0)
+                if (machine_apply(entries, record, &event, &former) < 0)
                         return -ENOMEM;
                 break;
         case RECORD_REMOVED: /* comes before the deletion of the unit */
@@ -245,7 +268,7 @@ int entries_add(Entries *entries, const Record *record, uint64_t now_ms) {
         if (event.kind == EVENT_DESTROYED && entries->removal_at == record->mod_revision)
                 event.by = entries->removal.by;
         event.hostname = hostname_of(entries, event.machine);
-        event.from_hostname = hostname_of(entries, event.from);
+        event.from_hostname = former ?: hostname_of(entries, event.from);
         set_time(entries, record, &event, now_ms);
         return repeats_add(&entries->repeats, &entries->batches, &event);
 }

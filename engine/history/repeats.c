@@ -32,6 +32,11 @@ static bool is_down(const Event *state) {
         return state->why || streq(state->active, "failed") || streq(state->sub, "auto-restart");
 }
 
+/* systemd passes through "inactive" before and after the pause of a restart. */
+static bool is_between_runs(const Event *state) {
+        return is_down(state) || (streq(state->active, "inactive") && state->facts.ended_s > 0);
+}
+
 /* Is it down, or up again after a failure that may not have been reported? The facts also describe a
  * run that failed long ago. An older daemon has only `fell`. */
 static bool shows_failure(const Event *state) {
@@ -47,10 +52,11 @@ static bool is_new_failure(const Repeat *repeat, const Event *state) {
         const Event *last = repeat->after.kind == EVENT_STATE ? &repeat->after : &repeat->failure;
 
         if (is_down(state) && !is_down(last))
-                return true;
+                return !is_between_runs(last) || state->why || !shows_failure(last) ||
+                       state->facts.ended_s != last->facts.ended_s;
         return shows_failure(state) &&
                (state->facts.ended_s != last->facts.ended_s ||
-                (!is_down(last) && state->facts.n_restarts > last->facts.n_restarts));
+                (!is_between_runs(last) && state->facts.n_restarts > last->facts.n_restarts));
 }
 
 static bool is_quiet(const Repeat *repeat, uint64_t now_ms) {
@@ -120,7 +126,7 @@ static Repeat *repeat_new(Repeats *repeats, const char *key, const Event *failur
         }
 
         repeat->n_seen = failure->count ?: 1;
-        repeat->n_uncounted = (int64_t)failure->facts.n_restarts + is_down(failure) -
+        repeat->n_uncounted = (int64_t)failure->facts.n_restarts + is_between_runs(failure) -
                               repeat->n_seen;
         repeat->is_open = repeats->n_open < REPEATS_OPEN_MAX;
         repeats->n_open += repeat->is_open;
@@ -183,8 +189,8 @@ static int repeat_continue(Repeat *repeat, const Event *state) {
 static bool has_other_cause(const Repeat *repeat, const Event *state) {
         const UnitResult before = repeat->failure.facts.result, now = state->facts.result;
 
-        return repeat->n_causes < CAUSES_MAX && before != now && unit_result_is_failure(before) &&
-               unit_result_is_failure(now) && now != UNIT_RESULT_START_LIMIT_HIT &&
+        return repeat->n_causes < CAUSES_MAX && before != now && before != UNIT_RESULT_NONE &&
+               now != UNIT_RESULT_NONE && now != UNIT_RESULT_START_LIMIT_HIT &&
                is_new_failure(repeat, state);
 }
 

@@ -232,6 +232,78 @@ START_TEST(test_crash_loop_is_one_entry) {
 }
 END_TEST
 
+static void report_end(Sim *sim, const char *active, const char *sub, const char *result,
+                       unsigned n_restarts, unsigned ended) {
+        char value[300];
+
+        (void)snprintf(value, sizeof(value),
+                       "{\"active\":\"%s\",\"sub\":\"%s\",\"state\":\"launched\",\"generation\":1,"
+                       "\"result\":\"%s\",\"restarts\":%u,\"ended\":%u,\"since\":%u}",
+                       active, sub, result, n_restarts, ended, ended);
+        rig_set(&sim->rig, "state/other/a.service", value);
+        rig_run_ms(&sim->rig, 1000);
+}
+
+/* One death by a signal, then clean exits, of whose steps each combination is reported. */
+START_TEST(test_each_end_counts_once) {
+        enum { N_EXITS = 8 };
+        unsigned n_killed = 0, n_exits = 0;
+        Sim sim;
+
+        set_up(&sim, 1);
+        report_end(&sim, "activating", "auto-restart", "signal", 0, 1000);
+        report_end(&sim, "active", "running", "signal", 1, 1000);
+        for (unsigned i = 1; i <= N_EXITS; i++) {
+                if (i & 1)
+                        report_end(&sim, "inactive", "dead", "success", i, 1000 + i);
+                if (i & 2)
+                        report_end(&sim, "activating", "auto-restart", "success", i, 1000 + i);
+                if (i & 4)
+                        report_end(&sim, "inactive", "dead", "success", i + 1, 1000 + i);
+                report_end(&sim, "active", "running", "success", i + 1, 1000 + i);
+        }
+        rig_run_ms(&sim.rig, 2UL * MINUTE_MS);
+
+        HISTORY(history, &sim);
+        for (size_t i = 0; i < history.n_entries; i++) {
+                const Event *entry = &history.entries[i];
+
+                if (entry->facts.result == UNIT_RESULT_SIGNAL && streq(entry->sub, "auto-restart"))
+                        n_killed += entry->count ?: 1;
+                else
+                        n_exits += entry->count;
+        }
+        ck_assert_uint_eq(n_killed, 1);
+        ck_assert_uint_eq(n_exits, N_EXITS);
+        sim_done(&sim);
+}
+END_TEST
+
+START_TEST(test_changes_of_a_member) {
+        static const char *const rows[][4] = { { "a", "1", "10.0.0.1", "joined" },
+                                               { "b", "1", "10.0.0.1", "renamed" },
+                                               { "b", "2", "10.0.0.1", "rebooted" },
+                                               { "b", "2", "10.0.0.2", "changed" } };
+        char value[200];
+        Sim sim;
+
+        set_up(&sim, 1);
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                (void)snprintf(value, sizeof(value),
+                               "{\"hostname\":\"%s\",\"bootID\":\"%s\",\"address\":\"%s\"}",
+                               rows[i][0], rows[i][1], rows[i][2]);
+                rig_set(&sim.rig, "machine/other", value);
+                rig_run_ms(&sim.rig, 5000);
+
+                HISTORY(history, &sim);
+                const Event *entry = sim_history_last(&history, EVENT_MEMBER, NULL);
+                ck_assert_pstr_eq(entry->change, rows[i][3]);
+                ck_assert_pstr_eq(entry->from_hostname, i == 1 ? "a" : NULL);
+        }
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_many_crash_loops) {
         enum { N_UNITS = 2 * REPEATS_OPEN_MAX };
         char unit[32];
@@ -355,6 +427,8 @@ int main(void) {
                 test_compaction_is_a_gap_only_if_something_is_missing,
                 test_copied_store_has_a_gap,
                 test_crash_loop_is_one_entry,
+                test_each_end_counts_once,
+                test_changes_of_a_member,
                 test_many_crash_loops,
                 test_pause_near_the_quota,
                 test_size,
