@@ -10,8 +10,10 @@
 #include "lib/base/text.h"
 #include "lib/unit/activation.h"
 
+/* A success with a reason is from take_remaining(). */
 static bool is_running(const UnitState *timer) {
-        return streq_optional(timer->sub, "running");
+        return streq_optional(timer->sub, "running") &&
+               !(timer->facts.result == UNIT_RESULT_SUCCESS && timer->why);
 }
 
 static int append_duration(Buf *cell, const void *row, const void *context) {
@@ -94,10 +96,21 @@ static int read_services(Client *client, const StrList *timers, StrList *service
         return r;
 }
 
+/* With RemainAfterExit=, systemd calls the timer running for as long as its service stays active. */
+static int take_remaining(UnitState *timer, const UnitState *service) {
+        timer->facts.result = UNIT_RESULT_SUCCESS;
+        timer->facts.ended_s = service->facts.since_s;
+        if (!timer->why)
+                timer->why = text_format("it does not fire while %s stays active", service->name);
+        return timer->why ? 0 : -ENOMEM;
+}
+
 static int take_run(UnitState *timer, const UnitState *service) {
         const UnitFacts own = timer->facts;
         char words[UNIT_FACTS_TEXT_BYTES];
 
+        if (service && streq_optional(service->sub, "exited") && is_running(timer))
+                return take_remaining(timer, service);
         if (!service || service->facts.result == UNIT_RESULT_NONE)
                 return 0;
 
@@ -200,7 +213,8 @@ const Command cmd_list_timers = {
                        "it fired last, and the result and duration of the last run of its\n"
                        "service there. Times are local. TIMER restricts the list to timers of\n"
                        "that name, or that match a pattern like 'backup@*'. Machines with\n"
-                       "fleetd 2.0.0 report no runs.\n",
+                       "fleetd 2.0.0 report no runs. The timers of a missing machine are not\n"
+                       "listed; 'fleetctl why TIMER' explains them.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .max_args = COMMAND_ARGS_ANY,

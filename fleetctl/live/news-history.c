@@ -98,19 +98,31 @@ static void describe_repeats(const Event *event, const Verdict *verdict, Words *
                 add(words, "; ", "then it ran again");
 }
 
+/* To systemd, an end by SIGTERM is a success. */
+static void describe_end(const Event *event, Words *words) {
+        const UnitFacts killed = { .result = UNIT_RESULT_SIGNAL, .signal = event->facts.signal };
+        char span[SPAN_TEXT_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
+
+        begin(words, GROUP_INACTIVE, killed.signal > 0 ? "ended" : "finished");
+        add_machine(words, " on ", event->machine, event->hostname);
+        if (event->facts.run_ms > 0)
+                add(words, " after ", span_format(event->facts.run_ms, span));
+        if (killed.signal > 0)
+                add(words, ": ", unit_facts_describe(&killed, cause));
+}
+
 static void describe_state(const Event *event, Words *words) {
         Verdict verdict = verdict_of_state(&empty, event);
-        char span[SPAN_TEXT_BYTES], cause[UNIT_FACTS_TEXT_BYTES];
+        char cause[UNIT_FACTS_TEXT_BYTES];
 
         if (event->count > 1) {
                 describe_repeats(event, &verdict, words);
                 return;
         }
-        if (verdict.health == GROUP_INACTIVE && event->facts.result == UNIT_RESULT_SUCCESS) {
-                begin(words, GROUP_INACTIVE, "finished");
-                add_machine(words, " on ", event->machine, event->hostname);
-                if (event->facts.run_ms > 0)
-                        add(words, " after ", span_format(event->facts.run_ms, span));
+        /* A stop keeps the facts of the run before. */
+        if (verdict.health == GROUP_INACTIVE && event->facts.result == UNIT_RESULT_SUCCESS &&
+            event->facts.since_s <= event->facts.ended_s) {
+                describe_end(event, words);
                 return;
         }
         if (streq(event->sub, "running") && streq_optional(strrchr(event->unit, '.'), ".timer"))
@@ -129,10 +141,22 @@ static void describe_machine(const Event *event, Words *words) {
         else if (event->kind == EVENT_GONE)
                 begin(words, GROUP_FAILING, "is lost: it has stopped renewing its lease");
         else if (event->why)
-                begin(words, GROUP_FAILING, "is unhealthy");
+                begin(words, GROUP_FAILING,
+                      is_change(event, "rebooted") ? "has rebooted, and is unhealthy"
+                                                   : "is unhealthy");
+        else if (is_change(event, "rebooted"))
+                begin(words, GROUP_UNSETTLED, "has rebooted");
+        else if (is_change(event, "renamed"))
+                begin(words, GROUP_ACTIVE, "was renamed");
+        else if (is_change(event, "changed"))
+                begin(words, GROUP_ACTIVE, "is a member");
         else
                 begin(words, GROUP_ACTIVE,
                       is_change(event, "healthy") ? "is healthy again" : "has joined");
+        if (is_change(event, "changed"))
+                add(words, ", now at ", event->address);
+        add(words, is_change(event, "renamed") ? " from " : ", formerly named ",
+            event->from_hostname);
         add(words, ": ", event->why);
 }
 

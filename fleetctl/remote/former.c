@@ -29,6 +29,7 @@ void formers_done(Formers *formers) {
         for (size_t i = 0; i < formers->n_items; i++) {
                 free(formers->items[i].unit);
                 free(formers->items[i].machine);
+                free(formers->items[i].hostname);
         }
         free(formers->items);
         *formers = (Formers){ 0 };
@@ -43,6 +44,7 @@ void formers_drop(Formers *formers, const StrList *units) {
                 if (strlist_has(units, former.unit)) {
                         free(former.unit);
                         free(former.machine);
+                        free(former.hostname);
                 } else
                         formers->items[n_kept++] = former;
         }
@@ -56,7 +58,21 @@ void former_limit(const Former *former, LogsRequest *logs) {
         logs->follows = false;
 }
 
+static const char *hostname_of(const Search *search, const char *machine) {
+        const Event *last = NULL;
+
+        for (size_t i = 0; i < search->n_events; i++) {
+                const Event *event = &search->events[i];
+
+                if (event->hostname && streq_optional(event->machine, machine) &&
+                    (!last || event->at_ms > last->at_ms))
+                        last = event;
+        }
+        return last ? last->hostname : NULL;
+}
+
 static int add_former(const Search *search, const char *machine, const Stay *stay) {
+        const char *hostname = hostname_of(search, machine);
         Former *former;
 
         if (stay->to_ms < search->since_ms)
@@ -71,8 +87,8 @@ static int add_former(const Search *search, const char *machine, const Stay *sta
                 return -ENOMEM;
         *former = (Former){ strdup(search->events->unit), strdup(machine),
                             stay->from_ms > search->since_ms ? stay->from_ms : search->since_ms,
-                            stay->to_ms };
-        return former->unit && former->machine ? 0 : -ENOMEM;
+                            stay->to_ms, hostname ? strdup(hostname) : NULL };
+        return former->unit && former->machine && (!hostname || former->hostname) ? 0 : -ENOMEM;
 }
 
 /* The history is up to a second behind, so a unit that has just left still seems to be there. Asking

@@ -11,6 +11,7 @@ typedef struct Former {
         char *unit;
         char *machine; /* an ID */
         uint64_t from_ms, to_ms;
+        char *hostname; /* the last that the history gives the machine, or NULL */
 } Former;
 
 /* A list of them, by unit, and oldest first. Zeroed, it is empty. */

@@ -111,6 +111,15 @@ Place places_get(const Places *places, const char *id) {
                 if (machine->id && streq(machine->id, id))
                         return place_of(places, machine);
         }
+        /* Another machine may have its host name now. */
+        for (size_t i = 0; i < places->formers.n_items; i++) {
+                const Former *former = &places->formers.items[i];
+
+                if (former->hostname && streq(former->machine, id))
+                        return (Place){ .id = id,
+                                        .name = former->hostname,
+                                        .label = machine_name(id, former->hostname, true) };
+        }
         return (Place){ .id = id, .label = machine_name(id, NULL, false) };
 }
 

@@ -41,7 +41,8 @@ int place_check(const Place *place, Diag *diag);
  * printing the error. */
 int places_read(Cli *cli, Places *places);
 
-/* The place of a machine, which borrows `id`. One that has left the cluster has nothing but that. */
+/* The place of a machine, which borrows `id`. One that has left the cluster has nothing but that,
+ * and the host name in `formers`. */
 Place places_get(const Places *places, const char *id);
 
 /* Append a short label for lines of output: its name, or without a host name the shortened ID.

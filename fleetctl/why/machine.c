@@ -8,12 +8,22 @@
 
 enum { EVENTS_MAX = 5 };
 
+/* A new name or address does not change what it is. */
+static const Event *last_change(const HistoryPage *history) {
+        for (size_t i = history->n_events; i-- > 0;) {
+                const Event *event = &history->events[i];
+
+                if (event->kind == EVENT_LEAVING || event->kind == EVENT_GONE ||
+                    (event->kind == EVENT_MEMBER && !streq_optional(event->change, "renamed") &&
+                     !streq_optional(event->change, "changed")))
+                        return event;
+        }
+        return NULL;
+}
+
 /* When it became what it is; 0 = not known. */
 static uint64_t since_ms(const Evidence *evidence, const Machine *machine) {
-        const Event *event = evidence_last(
-                evidence,
-                HISTORY_KIND(EVENT_MEMBER) | HISTORY_KIND(EVENT_LEAVING) | HISTORY_KIND(EVENT_GONE),
-                NULL);
+        const Event *event = last_change(&evidence->history);
         const bool is_missing = !machine || machine->missing_since_s > 0;
 
         if (event && (event->kind == EVENT_GONE) == is_missing)

@@ -82,6 +82,16 @@ static uint64_t last_ms(const Story *story, uint32_t kinds) {
 
 /* --- the present */
 
+/* With RemainAfterExit=, the run of a timer's service has succeeded, and systemd calls the timer
+ * running for as long as the service stays active. */
+static bool is_held_by_service(const Story *story) {
+        const UnitState *other = state_on(&story->evidence->activated_states, story->machine);
+
+        return other && streq_optional(other->sub, "exited") &&
+               streq_optional(story->state->sub, "running") &&
+               streq_optional(strrchr(story->name, '.'), ".timer");
+}
+
 static void add_reported(Story *story) {
         const UnitState *state = story->state;
         Lines *lines = &story->lines;
@@ -90,6 +100,8 @@ static void add_reported(Story *story) {
         *verdict = lines_judge(lines, state, story->expectation);
         if (verdict->health == GROUP_INACTIVE && story->evidence->activator)
                 verdict->word = "idle";
+        if (streq(verdict->word, "running") && is_held_by_service(story))
+                verdict->word = "active";
         lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
                   lines_machine(lines, story->machine),
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));
@@ -193,13 +205,15 @@ static void add_waits(Story *story) {
 /* "succeeded after 3 s"; empty if no run has ended. */
 static const char *describe_run(Lines *lines, const UnitFacts *facts) {
         char cause[UNIT_FACTS_TEXT_BYTES], span[SPAN_TEXT_BYTES];
+        UnitFacts end = *facts;
 
         if (facts->result == UNIT_RESULT_NONE)
                 return "";
+        if (end.result == UNIT_RESULT_SUCCESS && end.signal > 0)
+                end.result = UNIT_RESULT_SIGNAL;
         return lines_format(lines, "%s%s%s",
-                            unit_result_is_failure(facts->result)
-                                    ? unit_facts_describe(facts, cause)
-                                    : "succeeded",
+                            unit_result_is_failure(end.result) ? unit_facts_describe(&end, cause)
+                                                               : "succeeded",
                             facts->run_ms > 0 ? " after " : "",
                             facts->run_ms > 0 ? span_format(facts->run_ms, span) : "");
 }
@@ -221,6 +235,13 @@ static void add_runs(Story *story) {
                                   ? ", which is idle"
                                   : lines_format(lines, ", which is %s",
                                                  lines_judge(lines, other, EXPECT_FINISH).word));
+        if (other && is_held_by_service(story)) {
+                if (other->facts.since_s > 0)
+                        lines_add(lines, "Last run", "%s succeeded",
+                                  lines_time(lines, (uint64_t)other->facts.since_s * 1000));
+                lines_add(lines, "Next run", "none, while %s stays active", other->name);
+                return;
+        }
         if (other && facts->last_run_s > other->facts.ended_s)
                 lines_add(lines, "Last run", "%s",
                           lines_time(lines, (uint64_t)facts->last_run_s * 1000));
@@ -236,6 +257,8 @@ static void add_runs(Story *story) {
                 lines_add(lines, "Next run", "%s (in %s)",
                           lines_time(lines, (uint64_t)facts->next_run_s * 1000),
                           span_format((uint64_t)facts->next_run_s * 1000 - evidence->now_ms, span));
+        else if (streq_optional(story->state->sub, "elapsed"))
+                lines_add(lines, "Next run", "none, it has elapsed");
 }
 
 /* --- the past */
@@ -291,6 +314,22 @@ static const char *machine_trouble(Lines *lines, const Machine *machine) {
         return machine->is_leaving ? ", is leaving" : machine->is_drained ? ", is drained" : "";
 }
 
+/* The last reboot or return of its machine since that time explains a start that nobody asked for. */
+static void add_return(Story *story, uint64_t after_ms) {
+        const HistoryPage *history = &story->evidence->history;
+
+        for (size_t i = history->n_events; i-- > 0 && history->events[i].at_ms > after_ms;) {
+                const Event *event = &history->events[i];
+
+                if (event->kind == EVENT_MEMBER && (streq_optional(event->change, "rebooted") ||
+                                                    streq_optional(event->change, "joined"))) {
+                        lines_add(&story->lines, "Machine", "%s",
+                                  lines_event(&story->lines, event));
+                        return;
+                }
+        }
+}
+
 static void add_placement(Story *story) {
         const Evidence *evidence = story->evidence;
         const Event *placed = evidence_last(evidence, HISTORY_KIND(EVENT_PLACED), story->name);
@@ -304,6 +343,7 @@ static void add_placement(Story *story) {
         else if (placed && (!story->machine || streq_optional(placed->machine, story->machine)))
                 lines_add(lines, story->machine ? "Machine" : "Before", "%s",
                           lines_event(lines, placed));
+        add_return(story, placed ? placed->at_ms : last_ms(story, REQUEST_KINDS));
         if (evidence->is_exclusive && story->standing != STANDING_INACTIVE &&
             story->verdict.health != GROUP_ACTIVE)
                 lines_add(lines, "Exclusive",

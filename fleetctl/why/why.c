@@ -65,10 +65,11 @@ static int read_history(Client *client, const HistoryQuery *query, Evidence *evi
         return 0;
 }
 
-/* Two queries, lest the many states push out the last request. */
+/* Several queries, lest the many states push out the last request. */
 static int read_unit_history(Client *client, Evidence *evidence) {
         _cleanup_(strlist_done) StrList units = { 0 };
         const char *name = evidence->name, *at = strchr(name, '@');
+        char *own = evidence->only ?: (char *)evidence->unit.machine_id;
         HistoryQuery query = { .units = &units,
                                .kinds = HISTORY_KIND(EVENT_REQUESTED) |
                                         HISTORY_KIND(EVENT_DESTROYED) |
@@ -86,7 +87,15 @@ static int read_unit_history(Client *client, Evidence *evidence) {
         query.machines = evidence->only ? &(StrList){ &evidence->only, 1 } : NULL;
         query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED);
         query.limit = STATES_MAX;
-        return r < 0 ? r : read_history(client, &query, evidence);
+        if (r == 0)
+                r = read_history(client, &query, evidence);
+        if (r < 0 || !own)
+                return r;
+        return read_history(client,
+                            &(HistoryQuery){ .machines = &(StrList){ &own, 1 },
+                                             .kinds = HISTORY_KIND(EVENT_MEMBER),
+                                             .limit = OTHERS_MAX },
+                            evidence);
 }
 
 /* --- a unit */

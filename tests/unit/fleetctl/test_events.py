@@ -57,6 +57,16 @@ class History(CommandTest):
         lines = self.run_raw("events", "--since=@1").stdout.splitlines()
         self.assertEqual([line.split()[5] for line in lines], ["activating", "restarting", "activating", "fired"])
 
+    def test_ends_and_changes_of_a_member(self):
+        down = {"name": "a.service", "systemdActiveState": "inactive", "systemdSubState": "dead", "result": "success", "ended": 9, "runMs": 8000, **ON_OLD}
+        for members, text in ((event(1, "state", **down, since=9), "finished on m4 after 8 s"), (event(1, "state", **down, since=11), "stopped on m4"),
+                              (event(1, "state", **down, since=9, signal=15), "ended on m4 after 8 s: was killed by signal 15/TERM"),
+                              (event(1, "member", **ON_OLD, change="renamed", fromHostname="db"), "was renamed from db"),
+                              (event(1, "member", **ON_OLD, change="changed", primaryIP="10.0.0.2"), "is a member, now at 10.0.0.2"),
+                              (event(1, "member", **ON_OLD, change="rebooted"), "has rebooted")):
+            self.serve(members)
+            self.assertEqual(self.run_raw("events", "--since=@1").stdout.split(None, 5)[5], text + "\n")
+
     def test_a_reused_host_name_gets_the_id(self):
         events = event(1, "gone", **ON_OLD), event(2, "member", machineID=NEW, hostname="m4")
         self.serve(*events)

@@ -57,6 +57,11 @@ class Facts(RequestTest):
             self.assertEqual(self.rows("list-timers --fields=next,last,why " + name),
                              [["2026-02-15 12:00:00", "2026-02-14 12:00:00", "dump.service exited with status 2"]])
 
+    def test_the_run_of_a_service_that_remains_active_has_ended(self):
+        self.cluster.add("a.timer", "[Timer]\nOnCalendar=daily\n", "launched")
+        self.cluster.states = [state("a.service", 0, "exited", since=NOON), state("a.timer", 0, "running", lastRun=NOON)]
+        self.assertEqual(self.rows("list-timers --fields=result,why"), [["success", "it does not fire while a.service stays active"]])
+
 
 if __name__ == "__main__":
     test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))

@@ -129,6 +129,23 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.cluster.states[1].update(systemdActiveState="inactive", systemdSubState="dead", result="success")
         self.says("b", "b.service: idle on m1", "Waits: for b.timer to start it", "Last run: Mar 01 03:12:03 succeeded after 3 s")
 
+    def test_why_a_timer_does_not_fire_again(self):
+        self.place("b.timer", M1, "[Timer]\nOnCalendar=daily\n")
+        self.state("b.timer", M1, "active", "running", lastRun=NIGHT)
+        self.state("b.service", M1, "active", "exited", since=NIGHT + 3)
+        self.says("b.timer", "b.timer: active on m1", "Last run: Mar 01 03:12:03 succeeded", "Next run: none, while b.service stays active")
+        self.cluster.states[0].update(systemdSubState="elapsed")
+        self.says("b.timer", "Next run: none, it has elapsed")
+
+    def test_why_after_a_reboot_and_a_new_name(self):
+        self.place("a.service", M2)
+        self.state("a.service", M2, "active", "running")
+        self.event(0, "placed", "a.service", M2)
+        self.event(5, "member", machine=M2, change="rebooted")
+        self.event(9, "member", machine=M2, change="renamed", fromHostname="db")
+        self.says("a", "Mar 01 03:12:05 has rebooted")
+        self.says("m2", "member since Mar 01 03:12:05", "Mar 01 03:12:09 was renamed from db")
+
     def test_why_of_many_copies(self):
         self.cluster.add("g.service", GLOBAL, "launched")
         self.cluster.add("w@.service", PLAIN)
@@ -178,6 +195,10 @@ class Previous(WhyTest):
         self.event(50, "removed", "a.service", M2)
         self.check("journal -o cat --machine=m2 a", out=self.lines("", -2, 52))
         self.assertRegex(self.why("a"), r"Journal: .*1 of .*\n {11}.*2 of .*\n\Z")
+
+    def test_a_missing_machine_is_named(self):
+        del self.cluster.machines[1]
+        self.assertIn("the machine m2 (1d2e3f4a) is not in the cluster now", self.run_raw("journal", "--previous", "a").stderr)
 
     def test_previous_refuses(self):
         self.check("journal --previous b", err="The history does not show that b has left a machine.\n", code=1)
