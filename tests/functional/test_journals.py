@@ -156,7 +156,8 @@ class Journals(LockedTest):
         m1, m2 = self.machines
         move_to(m1)
         move_to(m2)
-        wait_for(lambda: "removed from m1" in self.cluster.fleetctl("events", "--machine=m1", "moved").ok())
+        wait_for(lambda: any((event["event"], event.get("name"), event.get("machineID")) == ("removed", "moved.service", m1.id)
+                             for event in m1.api("GET", "/fleet/v1/history").body.get("events", [])), what="the history has the end of its stay")
         let_pass(2.5)  # the margin of a stay
         m1.exec("systemd-run", "--wait", "--unit=moved", "echo", "private").ok()
         wait_for(lambda: "]: private" in m1.journal("moved.service"))
