@@ -67,7 +67,7 @@ class Rollout(ClusterTest):
         self.cluster.put_unit("weak.service", text)
         rc, out, err = self.cluster.fleetctl("start", "--healthy-for=3", "weak.service")
         self.assertEqual((rc, self.launched(out)), (1, []), err)
-        self.assertRegex(err, "systemd had to start it again|it was started and has failed", "whichever the reports showed")
+        self.assertRegex(err, "it exited with status 3|restarted once", "whichever the reports showed")
         wait_for(lambda: self.cluster.active_on("weak.service"))
         self.cluster.fleetctl("start", "--healthy-for=1", "weak.service").ok()
 
