@@ -12,7 +12,7 @@ pki_parts = static_library('pki-parts',
   'serve.c',
   'signer.c',
   'source.c',
-  link_with: [pki, model, base], include_directories: root)
+  link_with: [pki, model, unit, base], include_directories: root)
 fleet_pki = executable('fleet-pki', 'main.c',
   include_directories: root,
   link_with: [restore_parts, join_parts, members_parts, backup_parts, pki_parts, fleetd_parts, pki, model, unit, base],
