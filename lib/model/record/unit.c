@@ -170,21 +170,31 @@ static bool edit_equals(const void *a, const void *b) {
 
 static const FieldOps edit_ops = { edit_read, edit_write, .equals = edit_equals };
 
-/* "claimed" is a bit, which has no offset. */
+/* An author whom only the client names is in "byClaim": version 2.0.0 takes "by" for verified. */
 
-static int claimed_read(const json_t *object, const char *key, void *value, Diag *diag) {
-        bool is_claimed = false;
-        int r = json_in_get_bool(object, key, &is_claimed, diag);
+static int author_read(const json_t *object, const char *key, void *by, Diag *diag) {
+        UnitRecord *record = container_of((const char **)by, UnitRecord, by);
 
-        ((UnitRecord *)value)->is_claimed = is_claimed;
-        return r;
+        record->is_claimed = !json_in_get(object, key) && json_in_get(object, "byClaim");
+        return json_in_get_string(object, record->is_claimed ? "byClaim" : key, by, diag);
 }
 
-static void claimed_write(JsonOut *out, const char *key, const void *value) {
-        json_out_true(out, key, ((const UnitRecord *)value)->is_claimed);
+static void author_write(JsonOut *out, const char *key, const void *by) {
+        const UnitRecord *record = (const void *)((const char *)by - offsetof(UnitRecord, by));
+
+        json_out_string(out, record->is_claimed ? "byClaim" : key, record->by);
 }
 
-static const FieldOps claimed_ops = { claimed_read, claimed_write };
+static int author_copy(const void *by, void *ret_copy) {
+        *(const char **)ret_copy = NULL;
+        return text_copy(*(const char *const *)by, ret_copy);
+}
+
+static bool author_equals(const void *a, const void *b) {
+        return streq_optional(*(const char *const *)a, *(const char *const *)b);
+}
+
+static const FieldOps author_ops = { author_read, author_write, freep, author_copy, author_equals };
 
 /* "restarts" is an object of generations by machine. */
 
@@ -244,9 +254,8 @@ static const FieldOps restarts_ops = { restarts_read, restarts_write, restarts_f
 
 static const Field unit_fields[] = {
         { "at", MEMBER(UnitRecord, at_s) },
-        { "by", MEMBER(UnitRecord, by) },
+        { "by", offsetof(UnitRecord, by), .ops = &author_ops },
         { "change", .ops = &edit_ops },
-        { "claimed", .ops = &claimed_ops },
         { "desired", MEMBER(UnitRecord, desired) },
         { "file", MEMBER(UnitRecord, file), FIELD_REQUIRED },
         { "former", offsetof(UnitRecord, rollout), .ops = &rollout_ops },

@@ -165,9 +165,8 @@ START_TEST(test_author_and_time) {
         ck_assert_int_eq(reply.status, 204);
         reply_free(&reply);
         value = get(f, "/fleet/unit/a.service");
-        ck_assert_msg(
-                begins_with(value, "{\"at\":1767225600,\"by\":\"anna@laptop\",\"claimed\":true,"),
-                "%s", value);
+        ck_assert_msg(begins_with(value, "{\"at\":1767225600,\"byClaim\":\"anna@laptop\","), "%s",
+                      value);
         fixture_free(f);
 }
 END_TEST
