@@ -14,7 +14,6 @@
  */
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -28,7 +27,7 @@
 enum {
         EXPEL_US = 500 * US_PER_MS,
         RETRY_US = 5 * US_PER_S,
-        AUTHORITIES_MAX_BYTES = 4096,
+
 };
 
 typedef enum ListState {
@@ -54,22 +53,6 @@ struct KeyWatch {
         char repaired[FINGERPRINT_BYTES]; /* the key that these are about */
 };
 
-static int state_path(const char *name, char ret_path[static PATH_MAX]) {
-        _cleanup_(state_done) State state = { 0 };
-        int r = state_init(&state, getenv("STATE_DIRECTORY"));
-
-        if (r == 0 && snprintf(ret_path, PATH_MAX, "%s/%s", state.directory, name) >= PATH_MAX)
-                return -ENAMETOOLONG;
-        return r;
-}
-
-static int state_read(const char *name, size_t max_bytes, char **ret_text, size_t *ret_n_bytes) {
-        char path[PATH_MAX];
-        int r = state_path(name, path);
-
-        return r < 0 ? r : file_read(path, max_bytes, ret_text, ret_n_bytes);
-}
-
 static void work_in(KeyWatch *watch, uint64_t delay_us) {
         if (!watch->daemon->is_closing && (delay_us == 0 || !timer_is_set(&watch->work)))
                 timer_set_in(watch->daemon->loop, &watch->work, delay_us);
@@ -77,40 +60,17 @@ static void work_in(KeyWatch *watch, uint64_t delay_us) {
 
 /* The copy on disk */
 
-static int sync_path(const char *path) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC), r;
-
-        if (fd < 0)
-                return -errno;
-        r = fsync(fd) < 0 ? -errno : 0;
-        (void)close(fd);
-        return r;
-}
-
-static int save_file(const char *name, const char *next_name, const Buf *text) {
-        char directory[PATH_MAX], path[PATH_MAX], fresh[PATH_MAX];
-        int r = state_path("", directory);
-
-        r = r ?: state_path(name, path);
-        r = r ?: state_path(next_name, fresh);
-        r = r ?: file_write(fresh, text->data, text->n_bytes, 0600);
-        r = r ?: sync_path(fresh);
-        if (r == 0 && rename(fresh, path) < 0)
-                r = -errno;
-        return r ?: sync_path(directory);
-}
-
 /* Waits for the disk. */
 static int save(const Daemon *daemon) {
         _cleanup_(buf_done) Buf keys = buf_make(KEY_TABLE_TEXT_MAX_BYTES),
                                 cluster = buf_make(RECORD_MAX_BYTES);
         int r = key_table_format(&daemon->keys, &keys);
 
-        r = r ?: save_file("keys", "keys.next", &keys);
+        r = r ?: state_write(STATE_KEY_TABLE, keys.data, NULL);
         if (r < 0 || !daemon->is_cluster_current)
                 return r;
         r = schema_append(&cluster_record_schema, &daemon->cluster, &cluster);
-        return r ?: save_file(CLUSTER_FILE, CLUSTER_FILE ".next", &cluster);
+        return r ?: state_write(STATE_CLUSTER, cluster.data, NULL);
 }
 
 static void saver_run(int fd, void *userdata) {
@@ -151,7 +111,8 @@ static void saver_start(KeyWatch *watch) {
 static void load(KeyTable *table) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes = 0;
-        int r = state_read("keys", KEY_TABLE_TEXT_MAX_BYTES, &text, &n_bytes);
+        int r = file_read(state_path(STATE_KEY_TABLE).text, KEY_TABLE_TEXT_MAX_BYTES, &text,
+                          &n_bytes);
 
         if (r == -ENOENT)
                 return;
@@ -388,10 +349,7 @@ const char *daemon_keys_fault(const Daemon *daemon) {
 }
 
 bool daemon_has_authority(const Daemon *daemon) {
-        char path[PATH_MAX];
-
-        return *daemon->config->api_listen && state_path("authority", path) == 0 &&
-               access(path, F_OK) == 0;
+        return *daemon->config->api_listen && state_has(STATE_AUTHORITY);
 }
 
 /* Any other member may be down. */
@@ -408,27 +366,17 @@ static int add_connected_member(const Daemon *daemon, const ClusterRecord *clust
 int daemon_read_authority(char ret_pin[static FINGERPRINT_BYTES], StrList *addresses,
                           void *userdata) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(freep) char *pin = NULL, *text = NULL;
-        char path[PATH_MAX];
-        char *rest = NULL;
-        int r = state_read("pki/pin", FINGERPRINT_BYTES + 1, &pin, NULL);
+        _cleanup_(freep) char *pin = NULL;
+        int r = state_read(STATE_PIN, &pin, NULL);
 
         if (r == 0 && fingerprint_is_valid(text_trim(pin)))
                 memcpy(ret_pin, text_trim(pin), FINGERPRINT_BYTES);
-        if (r == 0)
-                r = state_read("pki/authorities", AUTHORITIES_MAX_BYTES, &text, NULL);
-        if (r < 0)
+        r = r ?: state_read_lines(STATE_AUTHORITIES, addresses, NULL);
+        if (r < 0 || cluster_record_load(&cluster, NULL) < 0 || cluster.n_members == 0)
                 return r == -ENOMEM ? r : 0;
 
-        for (const char *word = strtok_r(text, " \t\n", &rest); r == 0 && word;
-             word = strtok_r(NULL, " \t\n", &rest))
-                r = strlist_add(addresses, word);
-        if (r < 0 || state_path("", path) < 0 || cluster_record_load(path, &cluster, NULL) < 0 ||
-            cluster.n_members == 0)
-                return r;
-
         /* The file begins with the authority that has signed last, which may have been removed since. */
-        if (state_path("authority", path) == 0 && access(path, F_OK) < 0) {
+        if (!state_has(STATE_AUTHORITY)) {
                 strlist_done(addresses);
                 r = add_connected_member(userdata, &cluster, addresses);
         }

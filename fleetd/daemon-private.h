@@ -21,7 +21,7 @@
 #include "fleetd/notify.h"
 #include "fleetd/output.h"
 #include "fleetd/renewal.h"
-#include "fleetd/setup/state.h"
+#include "lib/base/state.h"
 #include "lib/base/strlist.h"
 #include "lib/builtin/builtin.h"
 #include "lib/http/server.h"
@@ -46,6 +46,12 @@ typedef struct Certificate {
         bool is_authority;
         uint64_t expires_s; /* since 1970 */
 } Certificate;
+
+/* A file system, counted as df does: without the blocks that are reserved for root. */
+typedef struct StateDisk {
+        uint64_t size_bytes;
+        uint64_t free_bytes;
+} StateDisk;
 
 /* What the daemon is doing, as shown by the service manager; the texts are in phase_text(). */
 typedef enum DaemonPhase {
@@ -252,7 +258,7 @@ void daemon_delete_backups(const Daemon *daemon);
 
 /* Put the file that `fleetd restore` has left in place of the built-in store's, if there is one. Returns 0
  * or a negative errno; logs errors. */
-int daemon_take_restored_store(const State *state);
+int daemon_take_restored_store(void);
 
 /* On a machine that has joined by token, believe only stores of its epoch or a higher one. Returns 0 or
  * -ENOMEM. */

@@ -6,11 +6,7 @@
 #include "lib/base/log.h"
 
 bool daemon_is_own_certificate(const char *path) {
-        _cleanup_(state_done) State state = { 0 };
-
-        return *path && state_init(&state, getenv("STATE_DIRECTORY")) == 0 &&
-               begins_with(path, state.directory) &&
-               streq(path + strlen(state.directory), "/pki/machine.pem");
+        return state_is_path(STATE_MACHINE_CERTIFICATE, path);
 }
 
 bool daemon_has_joined(const Config *config) {

@@ -8,13 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
-#include "fleetd/setup/state.h"
 #include "fleetd/store-choice.h"
 #include "lib/base/log.h"
+#include "lib/base/state.h"
 #include "lib/builtin/builtin.h"
 #include "lib/etcd/client.h"
 
@@ -22,43 +23,38 @@
 
 /* Does the built-in store have records that a user made? If it cannot be read, assume so: they must
  * not be left behind. */
-static bool has_records(const State *state) {
-        const BuiltinOptions options = { .path = state->store_path };
+static bool has_records(void) {
+        const StatePath path = state_path(STATE_STORE);
+        const BuiltinOptions options = { .path = path.text };
         bool has = true;
         Diag diag = { 0 };
 
-        if (access(state->store_path, F_OK) < 0 && errno == ENOENT)
+        if (!state_has(STATE_STORE))
                 return false;
         if (builtin_has_lasting(&options, "/" HISTORY_WORD, &has, &diag) < 0)
                 log_line(LOG_WARNING, "Cannot read the built-in store: %s", diag.message);
         return has;
 }
 
-static StoreChoice daemon_choose_store(const Config *config, const State *state,
-                                       char **remembered) {
+static StoreChoice daemon_choose_store(const Config *config, const char *remembered) {
         StoreFacts facts = {
                 .mode = config->store,
                 .serves = config->store_listen.n_items > 0,
                 .names_etcd = config->etcd_servers.n_items > 0 || *config->etcd_username,
+                .remembered = remembered,
         };
-        Diag diag = { 0 };
-        int r = state_recall(state, remembered, &diag);
 
-        if (r < 0 && r != -ENOENT)
-                log_line(LOG_WARNING, "Cannot determine which store was used last: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
-        facts.remembered = *remembered;
         if (config->store == STORE_MODE_AUTO && !facts.names_etcd && !facts.serves) {
                 facts.answering = store_find_local_etcd();
-                facts.has_records = facts.answering && *remembered && has_records(state);
+                facts.has_records = facts.answering && remembered && has_records();
         }
         return store_choose(&facts);
 }
 
-static void daemon_remember_store(const State *state, const StoreChoice *choice) {
+static void daemon_remember_store(const StoreChoice *choice) {
+        char *name = (char *)(choice->is_builtin ? STORE_BUILTIN_NAME : choice->server);
         Diag diag = { 0 };
-        int r = state_remember(state, choice->is_builtin ? STORE_BUILTIN_NAME : choice->server,
-                               &diag);
+        int r = state_write_lines(STATE_STORE_CHOICE, &(StrList){ &name, 1 }, &diag);
 
         if (r < 0)
                 log_line(LOG_WARNING,
@@ -188,14 +184,15 @@ static int serve_builtin(Daemon *daemon) {
         return 0;
 }
 
-static int make_builtin(Daemon *daemon, const State *state, const StoreChoice *choice) {
-        const BuiltinOptions options = { .path = state->store_path };
+static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
+        const StatePath path = state_path(STATE_STORE);
+        const BuiltinOptions options = { .path = path.text };
         int r;
 
         daemon->store_name = "the built-in store";
-        log_line(LOG_NOTICE, "Store: built-in, %s (%s)", state->store_path, choice->why);
+        log_line(LOG_NOTICE, "Store: built-in, %s (%s)", path.text, choice->why);
         cpu_slice_shorten();
-        r = daemon_take_restored_store(state);
+        r = daemon_take_restored_store();
         r = r ?: builtin_new(&daemon->sqlite, daemon->loop, &options);
         if (r == 0)
                 r = builtin_client_new(&daemon->store, daemon->sqlite);
@@ -207,25 +204,20 @@ static int make_builtin(Daemon *daemon, const State *state, const StoreChoice *c
 /* ---- for the other files */
 
 int daemon_make_store(Daemon *daemon) {
-        _cleanup_(state_done) State state = { 0 };
-        _cleanup_(freep) char *remembered = NULL;
+        _cleanup_(freep) char *remembered = store_recall();
         StoreChoice choice;
         int r;
 
-        r = state_init(&state, getenv("STATE_DIRECTORY"));
-        if (r < 0)
-                return r;
-
         daemon_load_cluster(daemon);
-        choice = daemon_choose_store(daemon->config, &state, &remembered);
-        r = choice.is_builtin ? make_builtin(daemon, &state, &choice) : make_etcd(daemon, &choice);
+        choice = daemon_choose_store(daemon->config, remembered);
+        r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);
         if (r < 0)
                 return r;
 
         if (choice.warning)
                 log_line(LOG_WARNING, "%s", choice.warning);
         if (choice.is_remembered)
-                daemon_remember_store(&state, &choice);
+                daemon_remember_store(&choice);
         return 0;
 }
 
@@ -252,7 +244,15 @@ int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
 }
 
 StateDisk daemon_store_disk(const Daemon *daemon) {
-        return daemon->sqlite ? state_measure_disk(getenv("STATE_DIRECTORY")) : (StateDisk){ 0 };
+        struct statvfs disk;
+
+        if (!daemon->sqlite || statvfs(state_path(STATE_STORE).text, &disk) < 0)
+                return (StateDisk){ 0 };
+        return (StateDisk){
+                .size_bytes = (uint64_t)(disk.f_blocks - disk.f_bfree + disk.f_bavail) *
+                              disk.f_frsize,
+                .free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize,
+        };
 }
 
 /* Clients have had all the answers that they will get; they repeat unanswered requests later. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/state.h"
 
 enum { ANSWER_MS = 100 };
 
@@ -106,4 +107,11 @@ const char *store_find_local_etcd(void) {
                 if (answers(local_ports[i]))
                         return store_local_servers[i];
         return NULL;
+}
+
+char *store_recall(void) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+
+        (void)state_read_lines(STATE_STORE_CHOICE, &lines, NULL);
+        return lines.n_items > 0 ? strdup(lines.items[0]) : NULL;
 }

@@ -43,3 +43,7 @@ StoreChoice store_choose(const StoreFacts *facts);
 /* The first local URL that accepts a connection, or NULL. Waits up to 0.1 s for each, far longer
  * than the loopback needs. */
 const char *store_find_local_etcd(void);
+
+/* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The caller frees
+ * it. */
+char *store_recall(void);

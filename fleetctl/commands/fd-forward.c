@@ -15,23 +15,10 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/ssh/unix-socket.h"
+#include "lib/base/file.h"
 #include "lib/base/macro.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
-
-static int write_all(int fd, const char *bytes, size_t n_bytes) {
-        while (n_bytes > 0) {
-                ssize_t n = write(fd, bytes, n_bytes);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0)
-                        return -errno;
-                bytes += n;
-                n_bytes -= (size_t)n;
-        }
-        return 0;
-}
 
 /* Forwards the data that is available. Returns the number of bytes, 0 at the end, or a negative
  * errno. */
@@ -45,7 +32,7 @@ static ssize_t forward(int from, int to) {
         while (n < 0 && errno == EINTR);
         if (n <= 0)
                 return n < 0 ? -errno : 0;
-        r = write_all(to, chunk, (size_t)n);
+        r = file_write_all(to, chunk, (size_t)n);
         return r < 0 ? r : n;
 }
 

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/file.h"
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
 
@@ -33,17 +34,6 @@ static void make_parents(char *path) {
         }
 }
 
-static int write_all(int fd, const Buf *content) {
-        for (size_t n_done = 0; n_done < content->n_bytes;) {
-                ssize_t n = write(fd, content->data + n_done, content->n_bytes - n_done);
-
-                if (n < 0)
-                        return -errno;
-                n_done += (size_t)n;
-        }
-        return 0;
-}
-
 int disk_create(const char *folder, const char *name, const Buf *content, DiskMode mode,
                 Diag *diag) {
         const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
@@ -59,7 +49,7 @@ int disk_create(const char *folder, const char *name, const Buf *content, DiskMo
         }
         if (fd < 0)
                 return cannot_write(name, -errno, diag);
-        r = write_all(fd, content);
+        r = file_write_all(fd, content->data, content->n_bytes);
         if (close(fd) < 0 && r == 0)
                 r = -errno;
         return r < 0 ? cannot_write(name, r, diag) : 0;

@@ -5,13 +5,11 @@
 
 #include "fleetd/backup/authority.h"
 
-#include <dirent.h>
 #include <sys/stat.h>
 
 #include "fleetd/pki/machine.h"
 #include "lib/base/text.h"
 #include "lib/loop/cipher.h"
-#include "lib/pki/files.h"
 
 #define FOLDER "authority/"
 
@@ -20,13 +18,12 @@ extern const CipherEngine fleet_cipher_engine;
 /* The caller frees the result. */
 static int run_job(const CipherJob *job, CipherResult **ret_result, Diag *diag) {
         CipherResult *result = calloc(1, sizeof(*result) + CIPHER_DATA_MAX_BYTES + 1);
-        char path[PATH_MAX];
         int r;
 
         *ret_result = result;
         if (!result)
                 return -ENOMEM;
-        r = fleet_cipher_engine.run(job, keyring_path(machine_directory(), path), result);
+        r = fleet_cipher_engine.run(job, state_path(STATE_SECRETS_KEY).text, result);
         return r < 0 ? diag_set(diag, r, "cannot %s %s: %s",
                                 job->verb == CIPHER_ENCRYPT ? "encrypt" : "decrypt", job->name,
                                 result->why.message)
@@ -38,18 +35,16 @@ static bool is_file_name(const char *name) {
                !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789.-_")];
 }
 
-static int write_file(BackupWriter *writer, const char *file, Diag *diag) {
-        _cleanup_(freep) char *name = text_format(FOLDER "%s", file), *value = NULL;
+static int write_file(BackupWriter *writer, StateFile file, Diag *diag) {
+        const char *name = state_name(file);
+        _cleanup_(freep) char *value = NULL;
         _cleanup_(pki_secret_freep) char *text = NULL;
         _cleanup_(freep) CipherResult *result = NULL;
         BackupEntry entry;
-        int r = name ? pki_file_read(machine_directory(), name, &text, diag) : -ENOMEM;
+        int r = state_read(file, &text, diag);
 
-        /* The first: the temporary file of a write. */
-        if (r == -ENOENT || r == -EISDIR)
-                return 0;
         if (r < 0)
-                return r;
+                return r == -ENOENT ? 0 : r;
         r = run_job(
                 &(CipherJob){ CIPHER_ENCRYPT, name, .input = text, .n_input_bytes = strlen(text) },
                 &result, diag);
@@ -63,18 +58,11 @@ static int write_file(BackupWriter *writer, const char *file, Diag *diag) {
 }
 
 int backup_authority_write(BackupWriter *writer, Diag *diag) {
-        char path[PATH_MAX];
-        DIR *folder;
         int r = 0;
 
-        (void)snprintf(path, sizeof(path), "%s/" FOLDER, machine_directory());
-        folder = opendir(path);
-        if (!folder)
-                return diag_set(diag, -errno, "cannot read %s: %s", path, strerror(errno));
-        for (const struct dirent *item; r == 0 && (item = readdir(folder));)
-                if (is_file_name(item->d_name))
-                        r = write_file(writer, item->d_name, diag);
-        (void)closedir(folder);
+        for (StateFile file = 0; r == 0 && file < _STATE_FILE_MAX; file++)
+                if (begins_with(state_name(file), FOLDER))
+                        r = write_file(writer, file, diag);
         return r;
 }
 

@@ -21,10 +21,10 @@
 #include "fleetd/backup/self.h"
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/cluster.h"
+#include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/setup/config.h"
 #include "lib/model/entity/entity.h"
-#include "lib/pki/files.h"
 
 enum {
         AGAIN_S = 60,      /* for the first unit, or for the store */
@@ -64,26 +64,18 @@ static int lock(Run *run, Diag *diag) {
         return run->lock_fd >= 0 ? 0 : backup_folder_lock(&run->lock_fd, diag);
 }
 
-static bool has_joined(void) {
-        _cleanup_(freep) char *text = NULL;
-
-        return pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &text, NULL) == 0;
-}
-
 /* ---- making */
 
 /* The newest backup would then restore keys that are no longer valid, or need one that is gone. */
 static bool have_keys_changed(const Run *run) {
-        static const char names[][32] = { AUTHORITY_MACHINES, "authority/peers.key",
-                                          MACHINE_KEYRING };
+        static const StateFile names[] = { STATE_AUTHORITY_MACHINES, STATE_AUTHORITY_PEERS,
+                                           STATE_SECRETS_KEY };
         struct stat backup, key;
-        char path[PATH_MAX];
 
         if (stat(run->path, &backup) < 0)
                 return false;
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
-                (void)snprintf(path, sizeof(path), "%s/%s", machine_directory(), names[i]);
-                if (stat(path, &key) == 0 && key.st_mtime > backup.st_mtime &&
+                if (stat(state_path(names[i]).text, &key) == 0 && key.st_mtime > backup.st_mtime &&
                     (uint64_t)key.st_mtime <= machine_now_s())
                         return true;
         }
@@ -100,7 +92,7 @@ static int make_if_due(Run *run, Diag *diag) {
                 return 0;
         }
         if (!run->is_forced)
-                r = backup_ask("units", &page_schema, &page, diag);
+                r = local_get("units", &page_schema, &page, 0, diag);
         if (r == 0 && !run->is_forced && page.n_units == 0) {
                 run->delay_s = AGAIN_S;
                 return 0;
@@ -222,7 +214,7 @@ static int do_what_is_due(Run *run, Diag *diag) {
         bool makes = false;
         int r = find_newest(run, diag);
 
-        if (r == 0 && !run->has_store && has_joined())
+        if (r == 0 && !run->has_store && state_has(STATE_AUTHORITIES))
                 r = cluster_get(&run->cluster, diag);
         r = r ?: is_maker(run, &makes, diag);
         if (r < 0)
@@ -256,22 +248,18 @@ int command_backups(int argc, char **argv, Diag *diag) {
 static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
-        _cleanup_(freep) char *text = NULL;
         int r = config_load(&config, NULL, environ, &notices, diag);
 
         if (r < 0)
                 return r;
-        if (has_joined() && !authority_is_here())
+        if (state_has(STATE_AUTHORITIES) && !authority_is_here())
                 return diag_set(diag, -EPERM,
                                 "this machine lacks the keys of the authorities: run it on one "
                                 "that has the store, or run 'fleetctl backup FILE'");
-        if (authority_is_here() &&
-            (pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, NULL) < 0 ||
-             pki_certificate_read(text, certificate) < 0))
-                return diag_set(diag, -EBADMSG, "cannot read %s/" MACHINE_CERTIFICATE,
-                                machine_directory());
+        if (authority_is_here())
+                r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, certificate, NULL, diag);
         run->n_kept = config.backup_generations;
-        return make(run, diag);
+        return r ?: make(run, diag);
 }
 
 int command_backup(int argc, char **argv, Diag *diag) {

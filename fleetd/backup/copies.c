@@ -10,7 +10,6 @@
 #include "fleetd/pki/cluster.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/keyring.h"
-#include "lib/pki/files.h"
 
 #define LIST "list"
 
@@ -82,13 +81,8 @@ static int not_understood(Diag *diag) {
 static int read_authorities(const ClusterRecord *cluster, StrList *authorities, Diag *diag) {
         const ClusterMember *maker = cluster_record_member(cluster, cluster->backup.machine ?: "");
         _cleanup_(cluster_record_done) ClusterRecord only = { 0 };
-        _cleanup_(freep) char *text = NULL;
-        char *rest = NULL;
-        int r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &text, diag);
+        int r = state_read_lines(STATE_AUTHORITIES, authorities, diag);
 
-        for (char *word = r == 0 ? strtok_r(text, " \n", &rest) : NULL; word && r == 0;
-             word = strtok_r(NULL, " \n", &rest))
-                r = strlist_add(authorities, word);
         if (r < 0 || !maker)
                 return r ?: cluster_record_authorities(cluster, authorities);
 
@@ -100,22 +94,9 @@ static int read_authorities(const ClusterRecord *cluster, StrList *authorities, 
 
 static int ask(const StrList *authorities, const char *name, uint64_t offset, PkiGrant *ret_grant,
                Diag *diag) {
-        _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
-        _cleanup_(pki_secret_freep) char *key = NULL;
-        int r = pki_file_read(machine_directory(), MACHINE_KEY, &key, diag);
+        const PkiRequest request = { .authorities = authorities, .backup = name, .offset = offset };
+        const int r = machine_request(request, ret_grant, diag);
 
-        r = r ?: pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, diag);
-        r = r ?: pki_file_read(machine_directory(), MACHINES_CA, &machines_ca, diag);
-        if (r < 0)
-                return r;
-        r = pki_request(&(PkiRequest){ .kind = PKI_MACHINE,
-                                       .authorities = authorities,
-                                       .key = key,
-                                       .certificate = certificate,
-                                       .machines_ca = machines_ca,
-                                       .backup = name,
-                                       .offset = offset },
-                        ret_grant, diag);
         if (r == 0 && !streq_optional(pki_message_get(&ret_grant->reply, "backup"), name))
                 return not_understood(diag);
         return r;

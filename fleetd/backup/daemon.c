@@ -43,15 +43,6 @@ struct Backups {
         Diag *said;          /* owned during a run: one for each output */
 };
 
-static bool has_folder(void) {
-        char path[PATH_MAX];
-        _cleanup_(state_done) State state = { 0 };
-
-        return state_init(&state, getenv("STATE_DIRECTORY")) == 0 &&
-               snprintf(path, sizeof(path), "%s/backups", state.directory) < PATH_MAX &&
-               access(path, F_OK) == 0;
-}
-
 /* The first unix socket that systemd has passed. */
 static bool find_socket(struct sockaddr_un *ret_address) {
         for (int fd = SD_LISTEN_FDS_START; fd < SD_LISTEN_FDS_START + SOCKETS_MAX; fd++) {
@@ -176,7 +167,7 @@ void daemon_check_backups(Daemon *daemon) {
         const char *machine = daemon->identity->machine;
         const bool may_make = daemon->config->backup_generations > 0 &&
                               (daemon->sqlite || cluster_record_member(&daemon->cluster, machine));
-        const bool is_prompt = strlist_has(&backup->copies, machine) || has_folder();
+        const bool is_prompt = strlist_has(&backup->copies, machine) || state_has(STATE_BACKUPS);
         Backups *backups = may_make || is_prompt ? backups_get(daemon) : daemon->backups;
 
         if (!backups)
@@ -234,7 +225,7 @@ void daemon_delete_backups(const Daemon *daemon) {
         pid_t pid;
 
         if (daemon->sqlite || !daemon_has_joined(daemon->config) || daemon_has_authority(daemon) ||
-            !has_folder())
+            !state_has(STATE_BACKUPS))
                 return;
         pid = spawn_program(&(Spawn){ { -1, -1, -1 } }, words, NULL);
         if (pid > 0)

@@ -17,8 +17,8 @@
 enum { RESERVE_BYTES = 8 * 1024 * 1024 };
 
 const char *backup_folder_path(const char *name, char room[static PATH_MAX]) {
-        (void)snprintf(room, PATH_MAX, "%s/backups%s%s", machine_directory(), *name ? "/" : "",
-                       name);
+        (void)snprintf(room, PATH_MAX, "%.4000s%s%s", state_path(STATE_BACKUPS).text,
+                       *name ? "/" : "", name);
         return room;
 }
 
@@ -131,16 +131,6 @@ int backup_folder_check_room(size_t n_bytes, Diag *diag) {
                 return 0;
         return diag_set(diag, -ENOSPC, "the disk of %s is full, or nearly so: make room there",
                         path);
-}
-
-int backup_folder_set_aside(Diag *diag) {
-        char path[PATH_MAX], aside[PATH_MAX + 24];
-
-        (void)snprintf(aside, sizeof(aside), "%s.%llu", backup_folder_path("", path),
-                       (unsigned long long)machine_now_s());
-        return rename(path, aside) == 0 || errno == ENOENT
-                       ? 0
-                       : diag_set(diag, -errno, "cannot rename %s: %s", path, strerror(errno));
 }
 
 int backup_folder_prune(size_t n_kept, Diag *diag) {

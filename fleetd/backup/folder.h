@@ -36,8 +36,5 @@ int backup_folder_lock(int *ret_fd, Diag *diag);
 /* -ENOSPC unless the disk, which may be the store's, keeps a reserve after so many more bytes. */
 int backup_folder_check_room(size_t n_bytes, Diag *diag);
 
-/* Give the folder, if it exists, another name: for a machine that goes to another cluster. */
-int backup_folder_set_aside(Diag *diag);
-
 /* Remove all generations but the newest `n_kept` sound ones. With 0, as when a machine leaves, all. */
 int backup_folder_prune(size_t n_kept, Diag *diag);

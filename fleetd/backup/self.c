@@ -14,32 +14,9 @@
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"
 
-enum {
-        CALL_US = 20 * US_PER_S,
-        PAGE_US = 60 * US_PER_S,
-        BODY_MAX_BYTES = 16 * 1024 * 1024,
-};
-
-static int judge(int status) {
-        if (status < 0)
-                return status;
-        if (status == 503)
-                return -EAGAIN;
-        if (status == 410)
-                return -ESTALE;
-        return status < 300 ? 0 : -EREMOTEIO;
-}
-
-int backup_ask(const char *path, const Schema *schema, void *ret_value, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        int r = judge(local_call("GET", path, NULL, CALL_US, &body, diag));
-
-        return r ?: schema_decode(schema, body.data ?: "", body.n_bytes, ret_value, diag);
-}
-
 static int ask_admitted(StrList *admitted, Diag *diag) {
         _cleanup_(key_list_done) KeyList keys = { 0 };
-        int r = backup_ask("keys", &key_list_schema, &keys, diag);
+        int r = local_get("keys", &key_list_schema, &keys, 0, diag);
 
         for (size_t i = 0; r == 0 && i < keys.n_items; i++) {
                 const KeyRecord *key = &keys.items[i].key;
@@ -50,25 +27,19 @@ static int ask_admitted(StrList *admitted, Diag *diag) {
         return r;
 }
 
+static int add_present(const Machine *machine, void *userdata) {
+        BackupMachines *machines = userdata;
+
+        return machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
+                               strlist_has(&machines->admitted, machine->id)
+                       ? strlist_add(&machines->present, machine->id)
+                       : 0;
+}
+
 int backup_ask_machines(BackupMachines *machines, Diag *diag) {
-        char path[1024] = "machines";
         int r = ask_admitted(&machines->admitted, diag);
 
-        for (bool more = true; r == 0 && more;) {
-                _cleanup_(page_done) Page page = { 0 };
-
-                r = backup_ask(path, &page_schema, &page, diag);
-                for (size_t i = 0; r == 0 && i < page.n_machines; i++) {
-                        const Machine *machine = &page.machines[i];
-
-                        if (machine->id && machine->missing_since_s == 0 && !machine->is_leaving &&
-                            strlist_has(&machines->admitted, machine->id))
-                                r = strlist_add(&machines->present, machine->id);
-                }
-                more = page.next_page_token;
-                (void)snprintf(path, sizeof(path), "machines?nextPageToken=%s",
-                               page.next_page_token ?: "");
-        }
+        r = r ?: local_each_machine(add_present, machines, 0, diag);
         strlist_sort(&machines->present);
         return r;
 }
@@ -79,7 +50,7 @@ static int get_page(const char *query, Buf *page, void *userdata, Diag *diag) {
 
         (void)userdata;
         (void)snprintf(path, sizeof(path), "backup%s", query);
-        r = judge(local_call("GET", path, NULL, PAGE_US, page, diag));
+        r = local_send("GET", path, NULL, 0, page, diag);
         return r ?: backup_folder_check_room(page->n_bytes, diag);
 }
 

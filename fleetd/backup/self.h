@@ -7,9 +7,6 @@
 #include "fleetd/backup/plan.h"
 #include "lib/backup/file.h"
 
-/* GET the path, and decode the answer. */
-int backup_ask(const char *path, const Schema *schema, void *ret_value, Diag *diag);
-
 /* Fill zeroed lists. */
 int backup_ask_machines(BackupMachines *machines, Diag *diag);
 

@@ -6,11 +6,8 @@
 #include "agent/boot/disk.h"
 #include "lib/loop/loop.h"
 
-/* Make one for the file "schedule" in this directory. Touches nothing. Returns NULL if out of memory. */
-AgentDisk *schedule_disk_new(Loop *loop, const char *directory);
+/* Make one for STATE_SCHEDULE. Touches nothing. Returns NULL if out of memory. */
+AgentDisk *schedule_disk_new(Loop *loop);
 
 /* Free it, and end its task. Takes NULL; returns NULL. */
 AgentDisk *schedule_disk_free(AgentDisk *disk);
-
-/* Remove the file from this directory, without waiting until the disk has written that. */
-void schedule_disk_remove(const char *directory);

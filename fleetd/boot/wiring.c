@@ -19,19 +19,15 @@ static uint64_t boot_wait_us(const Daemon *daemon) {
 
 int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
-        _cleanup_(state_done) State state = { 0 };
-        int r = state_init(&state, getenv("STATE_DIRECTORY"));
 
-        if (r < 0)
-                return r;
         /* It would be out of date when the key is set again. */
         if (!daemon->config->keep_schedule) {
-                schedule_disk_remove(state.directory);
+                (void)state_remove(STATE_SCHEDULE, NULL);
                 return 0;
         }
 
         daemon_keep_answers(options);
-        options->disk = daemon->disk = schedule_disk_new(daemon->loop, state.directory);
+        options->disk = daemon->disk = schedule_disk_new(daemon->loop);
         options->boot = (AgentBootRules){ .cluster = "", .wait_us = boot_wait_us(daemon) };
         return daemon->disk ? daemon_read_authority(daemon->pin, &addresses, daemon) : -ENOMEM;
 }

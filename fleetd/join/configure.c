@@ -9,22 +9,15 @@
 
 #include "fleetd/join/setup.h"
 #include "fleetd/pki/machine.h"
-#include "fleetd/setup/state.h"
 #include "fleetd/store-choice.h"
 #include "lib/base/file.h"
+#include "lib/base/state.h"
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 
-bool configure_names_file(const char *value, const char *name) {
-        char path[PATH_MAX];
-
-        (void)snprintf(path, sizeof(path), "%s/%s", machine_directory(), name);
-        return streq(value, path);
-}
-
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,
                                 const char *effect, Diag *diag) {
-        if (setup->options.is_forced || !*value || configure_names_file(value, MACHINE_CERTIFICATE))
+        if (setup->options.is_forced || !*value || state_is_path(STATE_MACHINE_CERTIFICATE, value))
                 return 0;
         return diag_set(
                 diag, -EALREADY,
@@ -33,18 +26,20 @@ int configure_check_certificate(const Setup *setup, const char *key, const char 
                 key, value, effect);
 }
 
-static void set_file(Setup *setup, const char *prefix, const char *suffix, const char *name) {
-        char key[32], path[PATH_MAX];
+static void set_file(Setup *setup, const char *prefix, const char *suffix, const char *path) {
+        char key[32];
 
         (void)snprintf(key, sizeof(key), "%s_%s", prefix, suffix);
-        (void)snprintf(path, sizeof(path), "%s/%s", machine_directory(), name ? name : "");
-        edit_set(&setup->edit, key, name ? path : NULL);
+        edit_set(&setup->edit, key, path);
 }
 
-void configure_files(Setup *setup, const char *prefix, const char *authority) {
-        set_file(setup, prefix, "certfile", authority ? MACHINE_CERTIFICATE : NULL);
-        set_file(setup, prefix, "keyfile", authority ? MACHINE_KEY : NULL);
-        set_file(setup, prefix, "cafile", authority);
+void configure_files(Setup *setup, const char *prefix, StateFile authority) {
+        const bool is_set = authority != _STATE_FILE_MAX;
+
+        set_file(setup, prefix, "certfile",
+                 is_set ? state_path(STATE_MACHINE_CERTIFICATE).text : NULL);
+        set_file(setup, prefix, "keyfile", is_set ? state_path(STATE_MACHINE_KEY).text : NULL);
+        set_file(setup, prefix, "cafile", is_set ? state_path(authority).text : NULL);
 }
 
 void configure_listen(Setup *setup, const char *key, const char *address, uint16_t port) {
@@ -62,7 +57,7 @@ void configure_machine(Setup *setup, const char *address) {
                 edit_set(&setup->edit, "keep_schedule", "true");
         if (!*setup->config.api_listen)
                 configure_listen(setup, "api_listen", address, SETUP_API_PORT);
-        configure_files(setup, "api", PEOPLE_CA);
+        configure_files(setup, "api", STATE_PEOPLE_CA);
         if (*setup->options.address)
                 edit_set(&setup->edit, "public_ip", setup->options.address);
         if (setup->options.metadata)
@@ -74,7 +69,7 @@ void configure_no_serving(Setup *setup) {
                 edit_set(&setup->edit, "store", NULL);
         edit_set(&setup->edit, "store_listen", NULL);
         edit_delete(&setup->edit, "store_admit_plain");
-        configure_files(setup, "store", NULL);
+        configure_files(setup, "store", _STATE_FILE_MAX);
 }
 
 void configure_copy_shared(Edit *to, const char *from, const char *own) {
@@ -99,22 +94,19 @@ void configure_no_etcd(Setup *setup) {
         edit_set(&setup->edit, "etcd_servers", NULL);
         edit_set(&setup->edit, "etcd_username", NULL);
         edit_set(&setup->edit, "etcd_password", NULL);
-        configure_files(setup, "etcd", NULL);
+        configure_files(setup, "etcd", _STATE_FILE_MAX);
 }
 
 bool configure_uses_builtin(const Setup *setup) {
         const Config *config = &setup->config;
-        _cleanup_(state_done) State state = { 0 };
-        _cleanup_(freep) char *remembered = NULL;
+        _cleanup_(freep) char *remembered = store_recall();
         StoreFacts facts = { .mode = config->store,
                              .serves = config->store_listen.n_items > 0,
                              .names_etcd = config->etcd_servers.n_items > 0 ||
                                            *config->etcd_username,
+                             .remembered = remembered,
                              .has_records = true };
 
-        if (state_init(&state, NULL) == 0)
-                (void)state_recall(&state, &remembered, NULL);
-        facts.remembered = remembered;
         if (facts.mode == STORE_MODE_AUTO && !facts.serves && !facts.names_etcd && !remembered)
                 facts.answering = store_find_local_etcd();
         return store_choose(&facts).is_builtin;
@@ -122,12 +114,10 @@ bool configure_uses_builtin(const Setup *setup) {
 
 bool configure_has_no_store(const Setup *setup) {
         const Config *config = &setup->config;
-        _cleanup_(state_done) State state = { 0 };
-        _cleanup_(freep) char *remembered = NULL;
 
         return config->store == STORE_MODE_AUTO && config->store_listen.n_items == 0 &&
                config->etcd_servers.n_items == 0 && !*config->etcd_username &&
-               state_init(&state, NULL) == 0 && state_recall(&state, &remembered, NULL) == -ENOENT;
+               !state_has(STATE_STORE_CHOICE);
 }
 
 bool configure_port_is_taken(const char *listen) {
@@ -171,7 +161,7 @@ int configure_check(const Setup *setup, Diag *diag) {
         int r = parse_edit(setup, &next, diag);
 
         /* Once this machine has a certificate, the listener is likely its own fleetd, with a former fleet.conf. */
-        if (r < 0 || setup_has_file(MACHINE_CERTIFICATE))
+        if (r < 0 || state_has(STATE_MACHINE_CERTIFICATE))
                 return r;
         if (!*setup->config.api_listen)
                 r = check_port("api_listen", next.api_listen, diag);
@@ -207,13 +197,10 @@ static int replace_file(const char *text, Diag *diag) {
 int configure_write(Setup *setup, Diag *diag) {
         const char *text = setup->edit.text ? setup->edit.text : "";
         _cleanup_(config_done) Config next = { 0 };
-        _cleanup_(freep) char *former = NULL;
         int r = parse_edit(setup, &next, diag);
 
-        if (r < 0)
+        if (r < 0 || file_has_text(CONFIG_DEFAULT_PATH, text))
                 return r;
-        if (file_read(CONFIG_DEFAULT_PATH, strlen(text), &former, NULL) == 0 && streq(former, text))
-                return 0;
         r = service_note_restart(diag);
         if (r == 0)
                 r = replace_file(text, diag);

@@ -10,7 +10,6 @@
 #include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
-#include "lib/pki/files.h"
 
 /* fleet-etcd.service knows these. */
 #define DATA_PATH        "/var/lib/fleet-etcd/member"
@@ -58,8 +57,7 @@ int etcd_configure(const Setup *setup, const char *address, Diag *diag) {
         text = text_format("ETCD_NAME=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\n"
                            "ETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
                            setup->identity.machine, client, peer);
-        return text ? pki_file_write(machine_directory(), PEER_ENVIRONMENT, text, 0644, diag)
-                    : -ENOMEM;
+        return text ? state_write(STATE_ETCD_ENVIRONMENT, text, diag) : -ENOMEM;
 }
 
 int etcd_set_aside(Setup *setup, Diag *diag) {
@@ -95,18 +93,17 @@ static int write_first_start(const char *members, bool is_first, Diag *diag) {
 }
 
 int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
         int r = write_first_start(members, is_first, diag);
 
         r = r ?: service_do("restart", ETCD_UNIT, diag);
-        while (r == 0 && !etcd_has_data()) {
-                if (env_now_us(env_system()) >= deadline_us)
+        while (r == 0 && !etcd_has_data())
+                if (!retry_pause(&retry))
                         r = diag_set(diag, -ETIMEDOUT,
                                      "etcd does not start. Check that no firewall blocks port %d "
                                      "between the members; see: journalctl -u " ETCD_UNIT,
                                      ETCD_PEER_PORT);
-                service_pause(POLL_MS);
-        }
+
         (void)unlink(FIRST_START_PATH);
         if (r == 0)
                 setup_report(setup, "started " ETCD_UNIT);
@@ -114,8 +111,9 @@ int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag)
 }
 
 int etcd_retire(Setup *setup, Diag *diag) {
-        static const char *const names[] = { AUTHORITY_PEERS, PEER_CERTIFICATE, PEERS_CA,
-                                             ETCD_UNUSED_MARK, PEER_ENVIRONMENT };
+        static const StateFile names[] = { STATE_AUTHORITY_PEERS, STATE_PEER_CERTIFICATE,
+                                           STATE_PEERS_CA, STATE_ETCD_UNUSED,
+                                           STATE_ETCD_ENVIRONMENT };
         int r;
 
         if (!peer_is_here())
@@ -123,7 +121,7 @@ int etcd_retire(Setup *setup, Diag *diag) {
         r = service_do("disable", ETCD_UNIT, diag);
         r = r ?: etcd_set_aside(setup, diag);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(names); i++)
-                r = setup_remove_file(names[i], diag);
+                r = state_remove(names[i], diag);
         if (r == 0)
                 setup_report(setup, "disabled " ETCD_UNIT);
         return r;
@@ -151,7 +149,7 @@ static int add_entry(ClusterRecord *record, void *userdata, Diag *diag) {
 }
 
 int etcd_record(Setup *setup, bool is_first, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
         _cleanup_(strlist_done) StrList own = { 0 };
         char url[ETCD_URL_BYTES];
         Entry entry = { .member = { .machine = setup->identity.machine,
@@ -161,12 +159,11 @@ int etcd_record(Setup *setup, bool is_first, Diag *diag) {
         int r;
 
         if (peer_own_address(&own) < 0 || own.n_items == 0)
-                return diag_set(diag, -EBADMSG, "cannot read %s/" PEER_ENVIRONMENT,
-                                machine_directory());
+                return diag_set(diag, -EBADMSG, "cannot read %s",
+                                state_path(STATE_ETCD_ENVIRONMENT).text);
         etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
-        while ((r = cluster_update(add_entry, &entry, diag)) == -EAGAIN &&
-               env_now_us(env_system()) < deadline_us)
-                service_pause(POLL_MS);
+        while ((r = cluster_update(add_entry, &entry, diag)) == -EAGAIN && retry_pause(&retry))
+                continue;
         if (r < 0)
                 return diag_wrap(diag, r, "cannot record this member of the store");
         if (entry.is_new)

@@ -10,9 +10,6 @@
 /* Runs the member. */
 #define ETCD_UNIT "fleet-etcd.service"
 
-/* In the state directory of the first member, until fleet.conf has named the new store. */
-#define ETCD_UNUSED_MARK "pki/etcd.unused"
-
 enum {
         ETCD_CLIENT_PORT = 4379, /* as in that unit */
         ETCD_PEER_PORT = 4380,

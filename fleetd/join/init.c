@@ -116,7 +116,7 @@ static InitStore judge_builtin(const Config *config) {
                 return config->store_admit_plain ? INIT_STORE_OPEN : INIT_STORE_OPEN_TLS;
 
         /* If fleet.conf was only overwritten, and fleetd has not read it, nobody is to lose a role. */
-        if (setup_has_file(MACHINE_CERTIFICATE) && !secure_is_pending() &&
+        if (state_has(STATE_MACHINE_CERTIFICATE) && !secure_is_pending() &&
             service_is_active("fleet.service") && !is_served_in_plain(config))
                 return INIT_STORE_OWN;
         return INIT_STORE_OPEN;
@@ -131,7 +131,7 @@ static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
                 return r;
         /* check_cluster() refuses that without --force. */
         if ((!authority_is_here() || peer_is_here()) && !uses_builtin &&
-            configure_names_file(setup->config.etcd_certfile, MACHINE_CERTIFICATE)) {
+            state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile)) {
                 init->store = INIT_STORE_NEW;
                 return 0;
         }
@@ -161,7 +161,7 @@ static int choose_store(Setup *setup, Init *init, Diag *diag) {
                 init->store = judge_builtin(&setup->config);
                 return 0;
         }
-        r = configure_names_file(setup->config.etcd_certfile, MACHINE_CERTIFICATE) &&
+        r = state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
                             !authority_is_here()
                     ? 1
                     : probe_etcd(setup, diag);
@@ -226,17 +226,17 @@ static int check_first(const Setup *setup, Diag *diag) {
                         return diag_set(diag, -EALREADY,
                                         "this cluster has authorities already, but not on this "
                                         "machine: use 'fleetd "
-                                        "join', or restore %s/authority. If they are lost, --force "
+                                        "join', or restore %s. If they are lost, --force "
                                         "makes new ones, "
                                         "and all machines and people need new tokens",
-                                        machine_directory());
+                                        state_path(STATE_AUTHORITY).text);
         return r == -EAGAIN ? 0 : r;
 }
 
 static int check_cluster(Setup *setup, const Init *init, Diag *diag) {
         int r = 0;
 
-        if (!authority_is_here() && setup_has_file(MACHINE_CERTIFICATE) &&
+        if (!authority_is_here() && state_has(STATE_MACHINE_CERTIFICATE) &&
             !setup->options.is_forced)
                 return diag_set(diag, -EALREADY,
                                 "this machine has joined a cluster: run 'fleetd init' on its first "
@@ -262,7 +262,7 @@ static void edit_config(Setup *setup, Init *init) {
                 if (!find_listener(&setup->config, &listener))
                         configure_listen(setup, "store_listen", init->address, listener.port);
                 init->store_port = listener.port;
-                configure_files(setup, "store", MACHINES_CA);
+                configure_files(setup, "store", STATE_MACHINES_CA);
         }
         /* A store on the loopback has no members to wait for, and must not be opened to the network. */
         if (init->store == INIT_STORE_OPEN && find_listener(&setup->config, &listener))
@@ -313,14 +313,14 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
                 r = secure_begin(diag);
         /* Another cluster has certified that one, and may have revoked it. */
         if (r == 0 && is_new)
-                r = setup_remove_file(MACHINE_KEY, diag);
+                r = state_remove(STATE_MACHINE_KEY, diag);
         if (r == 0 && is_new)
-                r = setup_remove_file(CLUSTER_FILE, diag);
-        (void)pki_file_read(machine_directory(), AUTHORITY_SETTINGS, &before, NULL);
+                r = state_remove(STATE_CLUSTER, diag);
+        (void)state_read(STATE_AUTHORITY_SETTINGS, &before, NULL);
         if (r == 0)
                 r = authority_create(&changes, diag);
         if (r == 0)
-                r = pki_file_read(machine_directory(), AUTHORITY_SETTINGS, &after, diag);
+                r = state_read(STATE_AUTHORITY_SETTINGS, &after, diag);
         if (r == 0)
                 r = authority_load(&authority, diag);
         if (r == 0)
@@ -331,34 +331,25 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
         memcpy(init->pin, certificate.fingerprint, sizeof(init->pin));
         *ret_has_new_settings = !before || !streq(before, after);
         if (is_new || *ret_has_new_settings)
-                setup_report(setup, "%s the authorities in %s/authority",
-                             is_new ? "created" : "configured", machine_directory());
+                setup_report(setup, "%s the authorities in %s", is_new ? "created" : "configured",
+                             state_path(STATE_AUTHORITY).text);
         return 0;
 }
 
-static bool certificate_names(const char *address) {
-        _cleanup_(strlist_done) StrList hosts = { 0 };
-        _cleanup_(freep) char *text = NULL;
-
-        return pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, NULL) == 0 &&
-               pki_certificate_hosts(text, &hosts) == 0 && strlist_has(&hosts, address);
-}
-
 static int make_keys(Setup *setup, Init *init, Diag *diag) {
-        _cleanup_(freep) char *keyring = text_format("%s/%s", machine_directory(),
-                                                     keyring_file_name);
+        const StatePath keyring = state_path(STATE_SECRETS_KEY);
         bool has_new_settings = false;
-        int r = keyring ? make_authorities(setup, init, &has_new_settings, diag) : -ENOMEM;
+        int r = make_authorities(setup, init, &has_new_settings, diag);
 
         if (r == 0)
-                r = keyring_create(keyring, diag);
+                r = keyring_create(keyring.text, diag);
         if (r < 0)
                 return r;
         if (r > 0)
-                setup_report(setup, "created the key for secrets, %s", keyring);
+                setup_report(setup, "created the key for secrets, %s", keyring.text);
         if (setup_credentials(setup, init->pin, &init->certificate) == CREDENTIALS_VALID &&
             init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW && !has_new_settings &&
-            !setup->must_certify && certificate_names(init->address))
+            !setup->must_certify && machine_certificate_names(init->address))
                 return 0;
         r = authority_certify_self(setup->identity.machine, init->address, &init->certificate,
                                    diag);
@@ -382,7 +373,7 @@ static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
         if (settings.error < 0)
                 return diag_set(diag, -EBADMSG, "cannot write the settings of the cluster: %s",
                                 strerror(-settings.error));
-        return pki_file_write(machine_directory(), AUTHORITY_JOIN_CONF, settings.text, 0600, diag);
+        return state_write(STATE_AUTHORITY_JOIN_CONF, settings.text, diag);
 }
 
 /* ---- the records */
@@ -396,7 +387,8 @@ static int record_key(const Setup *setup, const Init *init, Diag *diag) {
         int r = key_request_encode(&request, &json);
 
         if (r == 0)
-                r = service_call(setup, "POST", "renewals", json.data, NULL, diag);
+                r = local_send("POST", "renewals", json.data, setup->options.timeout_us, NULL,
+                               diag);
         return r < 0 ? diag_wrap(diag, r, "cannot record the key of this machine") : 0;
 }
 
@@ -421,7 +413,7 @@ static int create_token(const Setup *setup, const Init *init, bool is_for_store,
         pki_token_format(&token, ret_text);
         r = secure_admit(token.id, hash, diag);
         if (r == 0)
-                r = service_call(setup, "PUT", path, json.data, NULL, diag);
+                r = local_send("PUT", path, json.data, setup->options.timeout_us, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "cannot create a token") : 0;
 }
 
@@ -475,7 +467,7 @@ static int keep_token_file(Setup *setup, const Init *init, Diag *diag) {
 static int print_command(const Setup *setup, bool is_for_store, const char *token, Diag *diag) {
         _cleanup_(freep) char *authorities = NULL, *host = NULL;
         uint16_t port;
-        int r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &authorities, diag);
+        int r = state_read(STATE_AUTHORITIES, &authorities, diag);
 
         if (r < 0)
                 return r;

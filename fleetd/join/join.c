@@ -13,19 +13,13 @@
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/machine.h"
-#include "fleetd/setup/state.h"
 #include "lib/base/keyring.h"
+#include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/builtin.h"
 #include "lib/model/record/history.h"
-#include "lib/pki/files.h"
 
-/* In the state directory: the settings that the authority has sent, with its `host` and `pin`. They are in the second
- * file until fleet.conf has them. */
-#define JOIN_SETTINGS     "pki/cluster.conf"
-#define JOIN_NEW_SETTINGS "pki/cluster.conf.new"
-
-enum { TOKEN_FILE_MAX_BYTES = 4096, KEYS_MAX_BYTES = 16 * 1024 * 1024 };
+enum { TOKEN_FILE_MAX_BYTES = 4096 };
 
 /* What the store that this machine uses now says about the token. */
 typedef enum Listed {
@@ -96,19 +90,17 @@ static Listed find_token(const PkiToken *token) {
 
 /* If that cannot be found out, assume so. */
 static bool has_own_units(void) {
-        _cleanup_(state_done) State state = { 0 };
+        const StatePath path = state_path(STATE_STORE);
         _cleanup_(page_done) Page page = { 0 };
         Diag diag = { 0 };
         bool has = true;
 
         if (service_get("units", &page_schema, &page, &diag) == 0)
                 return page.n_units > 0;
-        if (state_init(&state, NULL) < 0)
-                return true;
-        if (access(state.store_path, F_OK) < 0 && errno == ENOENT)
+        if (!state_has(STATE_STORE))
                 return false;
-        (void)builtin_has_lasting(&(BuiltinOptions){ .path = state.store_path }, "/" HISTORY_WORD,
-                                  &has, &diag);
+        (void)builtin_has_lasting(&(BuiltinOptions){ .path = path.text }, "/" HISTORY_WORD, &has,
+                                  &diag);
         return has;
 }
 
@@ -190,6 +182,11 @@ static const char *own_address(const Setup *setup) {
         return *setup->options.address ? setup->options.address : setup->config.public_ip;
 }
 
+static int send_request(const PkiRequest *request, Join *join, Diag *diag) {
+        return request->token ? pki_request(request, &join->grant, diag)
+                              : machine_request(*request, &join->grant, diag);
+}
+
 /* Completes the request. A token, and `fleetd follow`, wait for an authority that is not up yet. */
 static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
@@ -205,13 +202,13 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         request.key = join->key;
         request.attempt_us = setup->options.timeout_us < 20 * US_PER_S ? setup->options.timeout_us
                                                                        : 0;
-        r = pki_request(&request, &join->grant, diag);
+        r = send_request(&request, join, diag);
         if (r != -EAGAIN || (!request.token && (setup->options.token || setup->options.token_file)))
                 return r;
 
         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
         request.retry_for_us = setup->options.timeout_us;
-        r = pki_request(&request, &join->grant, diag);
+        r = send_request(&request, join, diag);
         return r == -EAGAIN ? diag_wrap(diag, r,
                                         "check that 'fleetd init' has run there, and that no "
                                         "firewall blocks the port")
@@ -237,7 +234,7 @@ static int check_members(const Setup *setup, Join *join, Diag *diag) {
 static int redeem(const Setup *setup, Join *join, Diag *diag) {
         const bool keeps_key = join->credentials >= CREDENTIALS_EXPIRED &&
                                !setup->options.is_forced;
-        int r = keeps_key ? pki_file_read(machine_directory(), MACHINE_KEY, &join->key, diag)
+        int r = keeps_key ? state_read(STATE_MACHINE_KEY, &join->key, diag)
                           : pki_key_new(&join->key);
 
         if (r == 0)
@@ -268,18 +265,9 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
 
 /* The certificate is valid, but the machine is out. The authority knows whether it was removed, and may have moved. */
 static int inquire(const Setup *setup, Join *join, Diag *diag) {
-        _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL,
-                              *host = edit_get(join->settings.text, "host");
-        int r = pki_file_read(machine_directory(), MACHINE_KEY, &join->key, diag);
+        _cleanup_(freep) char *host = edit_get(join->settings.text, "host");
+        int r = ask(setup, join, (PkiRequest){ 0 }, diag);
 
-        if (r == 0)
-                r = pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, diag);
-        if (r == 0)
-                r = pki_file_read(machine_directory(), MACHINES_CA, &machines_ca, diag);
-        if (r == 0)
-                r = ask(setup, join,
-                        (PkiRequest){ .certificate = certificate, .machines_ca = machines_ca },
-                        diag);
         if (r == -EKEYREJECTED)
                 return need_new_key(diag);
         if (r < 0)
@@ -305,12 +293,12 @@ static void edit_store(Setup *setup, const Join *join, const char *host, const c
                 edit_set(&setup->edit, "etcd_servers", url);
                 edit_set(&setup->edit, "etcd_username", NULL);
                 edit_set(&setup->edit, "etcd_password", NULL);
-                configure_files(setup, "etcd", MACHINES_CA);
+                configure_files(setup, "etcd", STATE_MACHINES_CA);
                 return;
         }
 
         /* The way to etcd may differ from machine to machine, so one that was written for it stays. */
-        if (configure_names_file(config->etcd_certfile, MACHINE_CERTIFICATE) &&
+        if (state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile) &&
             join->listed != LISTED_YES)
                 configure_no_etcd(setup);
         else if (config->etcd_servers.n_items > 0 &&
@@ -344,21 +332,12 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
 
 /* They may still be needed for the members that stay behind. */
 int join_retire_authorities(Setup *setup, Diag *diag) {
-        _cleanup_(freep) char *from = text_format("%s/authority", machine_directory()),
-                              *to = text_format("%s/authority.%llu", machine_directory(),
-                                                (unsigned long long)machine_now_s());
-        int r = from && to ? service_do("disable", "fleet-authority.socket", diag) : -ENOMEM;
+        StatePath to;
+        const int r = service_stop_authority(diag) ?: state_set_aside(STATE_AUTHORITY, &to, diag);
 
         if (r == 0)
-                r = service_do("stop", "fleet-authority.socket", diag);
-        if (r == 0)
-                r = service_do("stop", "fleet-authority.service", diag);
-        if (r < 0)
-                return r;
-        if (rename(from, to) < 0)
-                return diag_set(diag, -EIO, "cannot rename %s: %s", from, strerror(errno));
-        setup_report(setup, "moved the former authorities to %s", to);
-        return 0;
+                setup_report(setup, "moved the former authorities to %s", to.text);
+        return r;
 }
 
 /* With --store, learner.c decides by what etcd says. */
@@ -375,19 +354,19 @@ static int install(Setup *setup, Join *join, Diag *diag) {
 
         /* They are of another cluster. A machine's own may still be needed; copies are not. */
         if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
-                r = join->uses_builtin || authority_is_here() ? backup_folder_set_aside(diag)
-                                                              : backup_folder_prune(0, diag);
+                r = join->uses_builtin || authority_is_here()
+                            ? state_set_aside(STATE_BACKUPS, &(StatePath){ 0 }, diag)
+                            : backup_folder_prune(0, diag);
         if (r == 0 && !keeps_member(setup, join))
                 r = etcd_retire(setup, diag);
         if (r == 0 && !keeps_member(setup, join) && authority_is_here())
                 r = join_retire_authorities(setup, diag);
         if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
-                r = setup_remove_file(CLUSTER_FILE, diag);
+                r = state_remove(STATE_CLUSTER, diag);
         if (r == 0)
                 r = service_note_restart(diag);
         if (r == 0)
-                r = pki_file_write(machine_directory(), JOIN_NEW_SETTINGS, join->settings.text,
-                                   0600, diag);
+                r = state_write(STATE_JOIN_NEW_SETTINGS, join->settings.text, diag);
         if (r == 0)
                 r = machine_install(&join->grant, join->key, diag);
         /* Nobody else gets a certificate for the address of a member. */
@@ -396,18 +375,15 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         if (r < 0)
                 return r;
         join->certificate = join->grant.issued;
-        setup_report(setup, "installed a certificate in %s/pki", machine_directory());
+        setup_report(setup, "installed a certificate in %s", state_path(STATE_PKI).text);
         return 0;
 }
 
 /* On a user's etcd, a machine also becomes a member of the wrong cluster, and with a revoked key. */
 static int check_key(const Setup *setup, const Join *join, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(KEYS_MAX_BYTES);
         _cleanup_(key_list_done) KeyList keys = { 0 };
-        int r = service_call(setup, "GET", "keys", NULL, &body, diag);
+        int r = local_get("keys", &key_list_schema, &keys, setup->options.timeout_us, diag);
 
-        if (r == 0)
-                r = key_list_decode(body.data, body.n_bytes, &keys, diag);
         if (r < 0)
                 return r;
         for (size_t i = 0; i < keys.n_items; i++) {
@@ -427,10 +403,10 @@ static int check_key(const Setup *setup, const Join *join, Diag *diag) {
 }
 
 /* Unless they are of another cluster than the token. */
-static bool read_settings(Join *join, const char *name) {
+static bool read_settings(Join *join, StateFile name) {
         _cleanup_(freep) char *text = NULL, *pin = NULL;
 
-        if (pki_file_read(machine_directory(), name, &text, NULL) == 0)
+        if (state_read(name, &text, NULL) == 0)
                 pin = edit_get(text, "pin");
         if (!pin || !streq(pin, join->token.pin))
                 return false;
@@ -440,7 +416,7 @@ static bool read_settings(Join *join, const char *name) {
 
 /* The first member of a replicated store has never joined. */
 static void read_own_settings(Join *join) {
-        if (pki_file_read(machine_directory(), AUTHORITY_JOIN_CONF, &join->settings.text, NULL) < 0)
+        if (state_read(STATE_AUTHORITY_JOIN_CONF, &join->settings.text, NULL) < 0)
                 return;
         edit_set(&join->settings, "host", join->host);
         edit_set(&join->settings, "pin", join->token.pin);
@@ -449,8 +425,9 @@ static void read_own_settings(Join *join) {
 static int obtain(Setup *setup, Join *join, Diag *diag) {
         int r;
 
-        join->has_new_settings = read_settings(join, JOIN_NEW_SETTINGS);
-        if (!join->has_new_settings && !read_settings(join, JOIN_SETTINGS) && join->has_member)
+        join->has_new_settings = read_settings(join, STATE_JOIN_NEW_SETTINGS);
+        if (!join->has_new_settings && !read_settings(join, STATE_JOIN_SETTINGS) &&
+            join->has_member)
                 read_own_settings(join);
         join->listed = find_token(&join->token);
         join->uses_builtin = configure_uses_builtin(setup);
@@ -458,7 +435,7 @@ static int obtain(Setup *setup, Join *join, Diag *diag) {
         if (r < 0)
                 return r;
         if (join->credentials != CREDENTIALS_VALID || !join->settings.text ||
-            !setup_has_file(keyring_file_name) ||
+            !state_has(STATE_SECRETS_KEY) ||
             (setup->options.wants_store && !(join->has_member && authority_is_here())))
                 return redeem(setup, join, diag);
 
@@ -479,10 +456,9 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
         if (r == 0)
                 r = configure_write(setup, diag);
         if (r == 0)
-                r = pki_file_write(machine_directory(), JOIN_SETTINGS, join->settings.text, 0600,
-                                   diag);
+                r = state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
         if (r == 0)
-                r = setup_remove_file(JOIN_NEW_SETTINGS, diag);
+                r = state_remove(STATE_JOIN_NEW_SETTINGS, diag);
         if (r == 0)
                 r = service_start_fleet(setup, diag);
         return r < 0 ? r : check_key(setup, join, diag);
@@ -533,12 +509,7 @@ static int prepare_store(Join *join, Diag *diag) {
 
 /* Otherwise its store may have been restored at that address. */
 static bool is_own_authority(const Join *join) {
-        _cleanup_(strlist_done) StrList hosts = { 0 };
-        _cleanup_(freep) char *text = NULL;
-
-        return authority_is_here() &&
-               pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, NULL) == 0 &&
-               pki_certificate_hosts(text, &hosts) == 0 && strlist_has(&hosts, join->host);
+        return authority_is_here() && machine_certificate_names(join->host);
 }
 
 static int run(Setup *setup, Diag *diag) {
@@ -571,7 +542,7 @@ static int run(Setup *setup, Diag *diag) {
                 return r;
 
         if (setup->config.store_listen.n_items == 0 &&
-            !configure_names_file(setup->config.etcd_certfile, MACHINE_CERTIFICATE))
+            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
                 (void)puts("Only the API is secured. etcd is yours: whoever can write to it is "
                            "root on every machine.");
         (void)printf("%s machine is a member of the cluster%s.\n",
@@ -588,16 +559,9 @@ int command_join(int argc, char **argv, Diag *diag) {
 /* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
 
 static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
-        _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
         const char *epoch;
-        int r = pki_file_read(machine_directory(), MACHINE_KEY, &join->key, diag);
+        int r = ask(setup, join, (PkiRequest){ 0 }, diag);
 
-        r = r ?: pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, diag);
-        r = r ?: pki_file_read(machine_directory(), MACHINES_CA, &machines_ca, diag);
-        r = r
-                    ?: ask(setup, join,
-                           (PkiRequest){ .certificate = certificate, .machines_ca = machines_ca },
-                           diag);
         if (r == -EKEYREJECTED || r == -ENOKEY)
                 return diag_wrap(diag, r,
                                  "this machine needs 'fleetd join --force', with a token from "
@@ -630,11 +594,9 @@ static int follow_switch(Setup *setup, Join *join, Diag *diag) {
         r = r ?: edit_config(setup, join, diag);
         r = r ?: install(setup, join, diag);
         r = r ?: configure_write(setup, diag);
-        r = r
-                    ?: pki_file_write(machine_directory(), JOIN_SETTINGS, join->settings.text, 0600,
-                                      diag);
-        r = r ?: pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
-        return r ?: setup_remove_file(JOIN_NEW_SETTINGS, diag);
+        r = r ?: state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
+        r = r ?: state_write(STATE_CLUSTER, json, diag);
+        return r ?: state_remove(STATE_JOIN_NEW_SETTINGS, diag);
 }
 
 static int follow_store(Setup *setup, Join *join, Diag *diag) {
@@ -643,7 +605,7 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
 
         if (r < 0)
                 return r;
-        (void)cluster_record_load(machine_directory(), &known, NULL);
+        (void)cluster_record_load(&known, NULL);
         if (join->cluster.epoch < known.epoch)
                 return diag_set(diag, -EALREADY,
                                 "the store at %s has the epoch %" PRIu64 ", and this machine has "
@@ -651,7 +613,7 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
                                 ": run 'fleetd follow' there instead",
                                 join->host, join->cluster.epoch, known.epoch);
         /* A former member's fleetd may have found the restored store by itself. */
-        return join->cluster.epoch > known.epoch || setup_has_file(JOIN_NEW_SETTINGS) ||
+        return join->cluster.epoch > known.epoch || state_has(STATE_JOIN_NEW_SETTINGS) ||
                                (authority_is_here() &&
                                 !cluster_record_member(&join->cluster, setup->identity.machine))
                        ? follow_switch(setup, join, diag)
@@ -666,7 +628,7 @@ static int run_follow(Setup *setup, Diag *diag) {
 
         if (r < 0)
                 return r;
-        if (pki_file_read(machine_directory(), MACHINE_PIN, &pin, NULL) == 0)
+        if (state_read(STATE_PIN, &pin, NULL) == 0)
                 (void)snprintf(join.token.pin, sizeof(join.token.pin), "%s", pin);
         join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
         if (join.credentials != CREDENTIALS_VALID)

@@ -249,9 +249,6 @@ static int become_voter(Learner *learner, Diag *diag) {
 
 /* After a failure the machine is an ordinary member again, if it is certain that it has no vote. */
 static void withdraw(Learner *learner) {
-        static const char *const names[] = { AUTHORITY_MACHINES, AUTHORITY_PEOPLE,
-                                             AUTHORITY_SETTINGS, AUTHORITY_JOIN_CONF };
-        _cleanup_(freep) char *folder = text_format("%s/authority", machine_directory());
         const AdminMember *self;
         Diag diag = { 0 };
 
@@ -260,12 +257,9 @@ static void withdraw(Learner *learner) {
         self = find_self(learner);
         if (self && (!self->is_learner || admin_remove(learner->url, self->id, &diag) < 0))
                 return;
-        (void)service_do("disable", "fleet-authority.socket", &diag);
-        (void)service_do("stop", "fleet-authority.socket", &diag);
-        for (size_t i = 0; i < ELEMENTSOF(names); i++)
-                (void)setup_remove_file(names[i], &diag);
-        if (etcd_retire(learner->setup, &diag) == 0 && folder)
-                (void)rmdir(folder);
+        (void)service_stop_authority(&diag);
+        (void)state_remove(STATE_AUTHORITY, &diag);
+        (void)etcd_retire(learner->setup, &diag);
 }
 
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag) {

@@ -13,11 +13,10 @@
 
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/machine.h"
-#include "fleetd/setup/state.h"
 #include "fleetd/store-choice.h"
 #include "fleetd/store-tool/place.h"
+#include "lib/base/state.h"
 #include "lib/base/text.h"
-#include "lib/pki/files.h"
 #include "lib/registry/migrate.h"
 #include "lib/serve/serve.h"
 
@@ -29,7 +28,7 @@ enum { POLL_MS = 200 };
 static bool names_store(const Config *config) {
         return config->store_listen.n_items == 0 && config->store != STORE_MODE_BUILTIN &&
                config->etcd_servers.n_items > 0 &&
-               configure_names_file(config->etcd_certfile, MACHINE_CERTIFICATE);
+               state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile);
 }
 
 bool replicate_is_done(const Setup *setup) {
@@ -39,18 +38,16 @@ bool replicate_is_done(const Setup *setup) {
         if (!authority_is_here() || peer_own_address(&own) < 0 || own.n_items == 0)
                 return false;
         etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
-        return !setup_has_file(ETCD_UNUSED_MARK) || strlist_has(&setup->config.etcd_servers, url);
+        return !state_has(STATE_ETCD_UNUSED) || strlist_has(&setup->config.etcd_servers, url);
 }
 
 /* ---- the present store */
 
 /* The etcd that fleetd has found on this machine by itself, or NULL. The caller frees it. */
 static char *found_etcd(const Config *config) {
-        _cleanup_(state_done) State state = { 0 };
-        _cleanup_(freep) char *remembered = NULL;
+        _cleanup_(freep) char *remembered = store_recall();
 
-        if (config->store != STORE_MODE_AUTO || config->store_listen.n_items > 0 ||
-            state_init(&state, NULL) < 0 || state_recall(&state, &remembered, NULL) < 0 ||
+        if (config->store != STORE_MODE_AUTO || config->store_listen.n_items > 0 || !remembered ||
             streq(remembered, STORE_BUILTIN_NAME))
                 return NULL;
         return TAKE(remembered);
@@ -83,12 +80,6 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
                 "give that up, first move to the built-in store with 'fleetd store copy'");
 }
 
-static bool has_file_of_store(void) {
-        _cleanup_(state_done) State state = { 0 };
-
-        return state_init(&state, NULL) < 0 || access(state.store_path, F_OK) == 0;
-}
-
 /* Does not wait for the API: an interrupted run may have left the store closed. */
 static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
         ServeAddress listener;
@@ -96,7 +87,7 @@ static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag
 
         if (setup->config.store_listen.n_items == 0)
                 edit_set(&setup->edit, "store_listen", LOCAL_LISTEN);
-        configure_files(setup, "store", MACHINES_CA);
+        configure_files(setup, "store", STATE_MACHINES_CA);
         r = configure_write(setup, diag);
         r = r ?: service_restart_fleet(setup, diag);
         r = r ?: serve_address_parse(setup->config.store_listen.items[0], &listener, diag);
@@ -114,7 +105,7 @@ static int find_source(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *
         _cleanup_(freep) char *found = found_etcd(&setup->config);
 
         (void)snprintf(ret_url, ETCD_URL_BYTES, "%s", found ? found : "");
-        if (found || (!has_file_of_store() && !service_is_active("fleet.service")))
+        if (found || (!state_has(STATE_STORE) && !service_is_active("fleet.service")))
                 return 0;
         return serve_builtin(setup, ret_url, diag);
 }
@@ -137,19 +128,16 @@ static void move_done(Move *move) {
 static int open_place(const Setup *setup, Loop *loop, const char *url, StorePlace *place,
                       Diag *diag) {
         const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
-        _cleanup_(freep) char *ca = text_format("%s/" MACHINES_CA, machine_directory()),
-                              *certificate = text_format("%s/" MACHINE_CERTIFICATE,
-                                                         machine_directory()),
-                              *key = text_format("%s/" MACHINE_KEY, machine_directory());
+        StatePath ca = state_path(STATE_MACHINES_CA),
+                  certificate = state_path(STATE_MACHINE_CERTIFICATE),
+                  key = state_path(STATE_MACHINE_KEY);
         Config config = setup->config; /* borrowed */
 
-        if (!ca || !certificate || !key)
-                return -ENOMEM;
         config.etcd_username = config.etcd_password = (char *)"";
         if (begins_with(url, "https:")) {
-                config.etcd_cafile = ca;
-                config.etcd_certfile = certificate;
-                config.etcd_keyfile = key;
+                config.etcd_cafile = ca.text;
+                config.etcd_certfile = certificate.text;
+                config.etcd_keyfile = key.text;
         }
         while (store_place_open(place, loop, &config, url, true, diag) < 0) {
                 if (env_now_us(env_system()) >= deadline_us)
@@ -185,7 +173,7 @@ static void edit_store(Setup *setup, const char *address) {
         edit_set(&setup->edit, "etcd_servers", url);
         edit_set(&setup->edit, "etcd_username", NULL);
         edit_set(&setup->edit, "etcd_password", NULL);
-        configure_files(setup, "etcd", MACHINES_CA);
+        configure_files(setup, "etcd", STATE_MACHINES_CA);
 }
 
 static int switch_over(Setup *setup, Move *move, const char *address, Diag *diag) {
@@ -197,7 +185,7 @@ static int switch_over(Setup *setup, Move *move, const char *address, Diag *diag
                 (void)registry_open_store(move->loop, move->from.store,
                                           setup->config.etcd_key_prefix, move->from.name,
                                           &(Diag){ 0 });
-        r = r ?: setup_remove_file(ETCD_UNUSED_MARK, diag);
+        r = r ?: state_remove(STATE_ETCD_UNUSED, diag);
         r = r ?: service_start_fleet(setup, diag);
         return r ?: etcd_record(setup, true, diag);
 }
@@ -218,7 +206,7 @@ static int switch_undisturbed(Setup *setup, Move *move, const char *address, Dia
 }
 
 int replicate_begin(Setup *setup, const char *address, Diag *diag) {
-        int r = pki_file_write(machine_directory(), ETCD_UNUSED_MARK, "", 0644, diag);
+        int r = state_write(STATE_ETCD_UNUSED, "", diag);
 
         r = r ?: etcd_set_aside(setup, diag);
         r = r ?: etcd_configure(setup, address, diag);
@@ -257,7 +245,7 @@ int replicate_resume(Setup *setup, const char *address, Diag *diag) {
                 edit_store(setup, address);
         r = service_enable(setup, ETCD_UNIT, diag);
         r = r ?: configure_write(setup, diag);
-        r = r ?: setup_remove_file(ETCD_UNUSED_MARK, diag);
+        r = r ?: state_remove(STATE_ETCD_UNUSED, diag);
         r = r ?: service_start_fleet(setup, diag);
         return r ?: etcd_record(setup, true, diag);
 }

@@ -16,9 +16,6 @@
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
-#include "lib/pki/files.h"
-
-#define SECURE_AWAITED "authority/awaited"
 
 enum {
         NAMES_BYTES = 300,
@@ -30,42 +27,20 @@ enum {
 
 static const char watcher[] = "fleet-secure.service";
 
-static int list_read(const char *name, StrList *lines, Diag *diag) {
-        _cleanup_(freep) char *text = NULL;
-        char *rest = NULL;
-        int r = pki_file_read(machine_directory(), name, &text, diag);
-
-        if (r < 0)
-                return r == -ENOENT ? 0 : r;
-        for (char *line = strtok_r(text, "\n", &rest); line && r == 0;
-             line = strtok_r(NULL, "\n", &rest))
-                r = strlist_add(lines, line);
-        return r;
-}
-
-static int list_write(const char *name, const StrList *lines, Diag *diag) {
-        _cleanup_(buf_done) Buf text = buf_make(LIST_MAX_BYTES);
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < lines->n_items; i++)
-                r = buf_printf(&text, "%s\n", lines->items[i]);
-        return r < 0 ? r
-                     : pki_file_write(machine_directory(), name, text.data ? text.data : "", 0600,
-                                      diag);
-}
-
 /* ---- tokens */
 
 bool secure_is_replacing(void) {
-        return setup_has_file("authority/replaced-pin");
+        return state_has(STATE_AUTHORITY_REPLACED_PIN);
 }
 
 bool secure_is_pending(void) {
-        return setup_has_file(AUTHORITY_ONLY_TOKENS) && !secure_is_replacing();
+        return state_has(STATE_AUTHORITY_ONLY_TOKENS) && !secure_is_replacing();
 }
 
 int secure_begin(Diag *diag) {
-        return secure_is_pending() ? 0 : list_write(AUTHORITY_ONLY_TOKENS, &(StrList){ 0 }, diag);
+        return secure_is_pending()
+                       ? 0
+                       : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &(StrList){ 0 }, diag);
 }
 
 bool secure_admits(const char *id, const char *hash) {
@@ -73,7 +48,7 @@ bool secure_admits(const char *id, const char *hash) {
         _cleanup_(strlist_done) StrList lines = { 0 };
 
         return !secure_is_pending() ||
-               (line && list_read(AUTHORITY_ONLY_TOKENS, &lines, NULL) == 0 &&
+               (line && state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, NULL) == 0 &&
                 strlist_has(&lines, line));
 }
 
@@ -83,23 +58,23 @@ int secure_admit(const char *id, const char *hash, Diag *diag) {
 
         if (!secure_is_pending())
                 return 0;
-        r = list_read(AUTHORITY_ONLY_TOKENS, &lines, diag);
+        r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
         if (r == 0 && lines.n_items >= ADMITTED_MAX)
                 strlist_remove(&lines, lines.items[0]);
         if (r == 0)
                 r = strlist_addf(&lines, "%s:%s", id, hash);
-        return r < 0 ? r : list_write(AUTHORITY_ONLY_TOKENS, &lines, diag);
+        return r < 0 ? r : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
 }
 
 static int discard(const Setup *setup, Diag *diag) {
         _cleanup_(discard_request_done) DiscardRequest request = { 0 };
         _cleanup_(buf_done) Buf json = buf_make(LIST_MAX_BYTES);
-        int r = list_read(AUTHORITY_ONLY_TOKENS, &request.keep, diag);
+        int r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &request.keep, diag);
 
         if (r == 0)
                 r = discard_request_encode(&request, &json);
         if (r == 0)
-                r = service_call(setup, "POST", "discard", json.data, NULL, diag);
+                r = local_send("POST", "discard", json.data, setup->options.timeout_us, NULL, diag);
         return r < 0 ? diag_wrap(diag, r, "cannot discard the former tokens and roles") : 0;
 }
 
@@ -127,25 +102,17 @@ static int note_old(const Machine *machine, void *userdata) {
                                                               : 0;
 }
 
-/* Pauses, and says whether to try again: the store may be slow, or be away for a moment. */
-static bool is_to_repeat(const Setup *setup, int error, uint64_t began_us) {
-        if (error != -EAGAIN || env_now_us(env_system()) - began_us >= setup->options.timeout_us)
-                return false;
-        service_pause(LOOK_MS);
-        return true;
-}
-
 int secure_check_members(const Setup *setup, Diag *diag) {
         _cleanup_(survey_done) Survey survey = { 0 };
         char names[NAMES_BYTES];
-        const uint64_t began_us = env_now_us(env_system());
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
         int r = service_await_member(setup, diag);
 
         if (r < 0)
                 return r;
         do
                 r = service_each_machine(note_old, &survey, diag);
-        while (is_to_repeat(setup, r, began_us));
+        while (r == -EAGAIN && retry_pause(&retry));
         if (r < 0 || survey.members.n_items == 0)
                 return r;
         awaited_format(&survey.members, names, sizeof(names));
@@ -164,13 +131,13 @@ static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], 
         *ret_names = '\0';
         if (!setup->config.store_admit_plain)
                 return 0;
-        r = list_read(SECURE_AWAITED, &survey.members, diag);
+        r = state_read_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
         if (r == 0)
                 r = service_get("keys", &key_list_schema, &survey.keys, diag);
         if (r == 0)
                 r = service_each_machine(note_unswitched, &survey, diag);
         if (r == 0)
-                r = list_write(SECURE_AWAITED, &survey.members, diag);
+                r = state_write_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
         awaited_format(&survey.members, ret_names, NAMES_BYTES);
         return r;
 }
@@ -178,7 +145,7 @@ static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], 
 /* ---- closing */
 
 static int finish(Setup *setup, Diag *diag) {
-        const bool was_open = setup->config.store_admit_plain || setup_has_file(SECURE_AWAITED);
+        const bool was_open = setup->config.store_admit_plain || state_has(STATE_AUTHORITY_AWAITED);
         int r;
 
         /* The restart also ends the plain connections. */
@@ -189,9 +156,9 @@ static int finish(Setup *setup, Diag *diag) {
         if (r == 0)
                 r = discard(setup, diag);
         if (r == 0)
-                r = setup_remove_file(SECURE_AWAITED, diag);
+                r = state_remove(STATE_AUTHORITY_AWAITED, diag);
         if (r == 0)
-                r = setup_remove_file(AUTHORITY_ONLY_TOKENS, diag);
+                r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
         if (r < 0 || !was_open)
                 return r;
         setup_report(setup, "closed the store to clients without a certificate, and discarded the "
@@ -200,7 +167,7 @@ static int finish(Setup *setup, Diag *diag) {
 }
 
 int secure_continue(Setup *setup, Diag *diag) {
-        const uint64_t began_us = env_now_us(env_system());
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
         char missing[NAMES_BYTES];
         int r;
 
@@ -208,7 +175,7 @@ int secure_continue(Setup *setup, Diag *diag) {
                 return 0;
         do
                 r = find_missing(setup, missing, diag);
-        while (!setup->options.wants_close && is_to_repeat(setup, r, began_us));
+        while (!setup->options.wants_close && r == -EAGAIN && retry_pause(&retry));
         if (r < 0 && !setup->options.wants_close)
                 return r;
         if (*missing && setup->options.wants_close)
@@ -231,21 +198,21 @@ int secure_continue(Setup *setup, Diag *diag) {
 }
 
 int secure_await(Setup *setup, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS / 10);
         _cleanup_(strlist_done) StrList awaited = { 0 };
         char missing[NAMES_BYTES];
 
         if (!secure_is_pending())
                 return 0;
         setup_close(setup);
-        while (secure_is_pending() && env_now_us(env_system()) < deadline_us)
-                service_pause(LOOK_MS / 10);
+        while (secure_is_pending() && retry_pause(&retry))
+                continue;
         if (!secure_is_pending()) {
                 (void)puts("All members have joined, and the store admits only machines with a "
                            "certificate.");
                 return 0;
         }
-        (void)list_read(SECURE_AWAITED, &awaited, NULL);
+        (void)state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, NULL);
         awaited_format(&awaited, missing, sizeof(missing));
         if (!*missing)
                 return diag_set(diag, -ETIMEDOUT,

@@ -2,10 +2,8 @@
 
 /* Starts the services, by systemctl, and asks fleetd. */
 
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "fleetd/join/setup.h"
@@ -19,7 +17,7 @@
 enum {
         CALL_US = 10 * US_PER_S,
         POLL_MS = 100,
-        BODY_MAX_BYTES = 16 * 1024 * 1024,
+        SYSTEMCTL_MAX_S = 600, /* a machine that leaves hands its units over first */
         PROPERTY_MAX_BYTES = 64 * 1024,
 };
 
@@ -35,18 +33,8 @@ void service_pause(unsigned ms) {
 /* Its errors go to ours. */
 static bool systemctl(const char *option, const char *verb, const char *unit, Buf *out) {
         const char *argv[] = { "systemctl", "--no-ask-password", option, verb, unit, NULL };
-        int fds[2], status = -1;
-        pid_t pid;
 
-        if (pipe2(fds, O_CLOEXEC) < 0)
-                return false;
-        pid = spawn_program(&(Spawn){ .fds = { -1, out ? fds[1] : -1, -1 } }, (char *const *)argv,
-                            NULL);
-        (void)close(fds[1]);
-        if (out)
-                (void)buf_append_fd(out, fds[0]);
-        (void)close(fds[0]);
-        return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
+        return spawn_run((char *const *)argv, NULL, out, (uint64_t)SYSTEMCTL_MAX_S * US_PER_S) == 0;
 }
 
 /* Of fleet.service; borrowed from `out`, and empty if it is not known. */
@@ -109,6 +97,13 @@ int service_enable(Setup *setup, const char *unit, Diag *diag) {
         if (r == 0)
                 setup_report(setup, "started %s", unit);
         return r;
+}
+
+int service_stop_authority(Diag *diag) {
+        int r = service_do("disable", "fleet-authority.socket", diag);
+
+        r = r ?: service_do("stop", "fleet-authority.socket", diag);
+        return r ?: service_do("stop", "fleet-authority.service", diag);
 }
 
 int service_note_restart(Diag *diag) {
@@ -178,47 +173,18 @@ int service_await_member(const Setup *setup, Diag *diag) {
         return 0;
 }
 
-int service_call(const Setup *setup, const char *method, const char *path, const char *json,
-                 Buf *body, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
-
-        for (;;) {
-                int status = local_call(method, path, json, CALL_US, body, diag);
-
-                if (status >= 200 && status < 500)
-                        return status < 300 ? 0 : -EREMOTEIO;
-                if (env_now_us(env_system()) >= deadline_us)
-                        return -ETIMEDOUT;
-                service_pause(5 * POLL_MS);
-        }
+/* A request would start it, and with it units. */
+static int check_active(Diag *diag) {
+        return service_is_active(fleet) ? 0 : diag_set(diag, -EAGAIN, "fleetd does not run");
 }
 
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
-        int status;
+        const int r = check_active(diag) ?: local_get(path, schema, ret_value, 0, diag);
 
-        /* A request would start it, and with it units. */
-        if (!service_is_active(fleet))
-                return diag_set(diag, -EAGAIN, "fleetd does not run");
-        status = local_call("GET", path, NULL, CALL_US, &body, diag);
-        if (status != 200)
-                return -EAGAIN;
-        return schema_decode(schema, body.data ? body.data : "", body.n_bytes, ret_value, diag);
+        return r == -EREMOTEIO ? -EAGAIN : r; /* an older fleetd lacks the route */
 }
 
 int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
                          Diag *diag) {
-        char path[1024] = "machines?facts=true";
-
-        for (;;) {
-                _cleanup_(page_done) Page page = { 0 };
-                int r = service_get(path, &page_schema, &page, diag);
-
-                for (size_t i = 0; r == 0 && i < page.n_machines; i++)
-                        r = fn(&page.machines[i], userdata);
-                if (r < 0 || !page.next_page_token)
-                        return r;
-                (void)snprintf(path, sizeof(path), "machines?facts=true&nextPageToken=%s",
-                               page.next_page_token);
-        }
+        return check_active(diag) ?: local_each_machine(fn, userdata, 0, diag);
 }

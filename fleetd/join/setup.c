@@ -11,30 +11,25 @@
 #include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
-#include "lib/pki/files.h"
 
 enum {
         CONFIG_MAX_BYTES = 1024 * 1024,
-        LOCK_GRACE_US =
-                60 *
-                US_PER_S, /* fleet-secure.service takes the lock, too, whatever --timeout says */
+        /* fleet-secure.service takes the lock, too, whatever --timeout says. */
+        LOCK_GRACE_US = 60 * US_PER_S,
 };
 
 static const char lock_path[] = "/run/fleet-setup.lock";
 
 static int take_lock(Setup *setup, Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us +
-                                     LOCK_GRACE_US;
+        const Retry retry = retry_for(setup->options.timeout_us + LOCK_GRACE_US, 50);
 
         setup->lock_fd = open(lock_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (setup->lock_fd < 0)
                 return diag_set(diag, -EIO, "cannot open %s: %s", lock_path, strerror(errno));
-        while (flock(setup->lock_fd, LOCK_EX | LOCK_NB) < 0) {
-                if (env_now_us(env_system()) >= deadline_us)
+        while (flock(setup->lock_fd, LOCK_EX | LOCK_NB) < 0)
+                if (!retry_pause(&retry))
                         return diag_set(diag, -ETIMEDOUT,
-                                        "another 'fleetd init' or 'fleetd join' is still running");
-                service_pause(50);
-        }
+                                        "another command of fleetd is still changing this machine");
         return 0;
 }
 
@@ -136,22 +131,6 @@ void setup_report(Setup *setup, const char *format, ...) {
         setup->has_changed = true;
 }
 
-bool setup_has_file(const char *name) {
-        _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), name);
-
-        return !path || access(path, F_OK) == 0 || errno != ENOENT;
-}
-
-int setup_remove_file(const char *name, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), name);
-
-        if (!path)
-                return -ENOMEM;
-        if (unlink(path) < 0 && errno != ENOENT)
-                return diag_set(diag, -EIO, "cannot remove %s: %s", path, strerror(errno));
-        return 0;
-}
-
 Credentials setup_credentials(const Setup *setup, const char *pin,
                               PkiCertificate *ret_certificate) {
         _cleanup_(freep) char *authorities = NULL, *certificate = NULL;
@@ -160,15 +139,14 @@ Credentials setup_credentials(const Setup *setup, const char *pin,
         PkiCertificate authority;
         int r;
 
-        if (pki_file_read(machine_directory(), MACHINES_CA, &authorities, NULL) < 0 ||
+        if (state_read(STATE_MACHINES_CA, &authorities, NULL) < 0 ||
             pki_certificate_read(authorities, &authority) < 0)
                 return CREDENTIALS_NONE;
         if (!streq(authority.fingerprint, pin))
                 return CREDENTIALS_FOREIGN;
-        if (!setup_has_file(MACHINE_AUTHORITIES) || !setup_has_file(MACHINE_PIN) ||
-            !setup_has_file(PEOPLE_CA) ||
-            pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, NULL) < 0 ||
-            pki_file_read(machine_directory(), MACHINE_KEY, &key, NULL) < 0 ||
+        if (!state_has(STATE_AUTHORITIES) || !state_has(STATE_PIN) || !state_has(STATE_PEOPLE_CA) ||
+            state_read(STATE_MACHINE_CERTIFICATE, &certificate, NULL) < 0 ||
+            state_read(STATE_MACHINE_KEY, &key, NULL) < 0 ||
             pki_certificate_read(certificate, ret_certificate) < 0 ||
             pki_key_fingerprint(key, fingerprint) < 0 ||
             !streq(fingerprint, ret_certificate->fingerprint) ||

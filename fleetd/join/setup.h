@@ -11,8 +11,11 @@
 
 #include "fleetd/join/edit.h"
 #include "fleetd/join/options.h"
+#include "fleetd/pki/local.h"
 #include "fleetd/setup/config.h"
 #include "fleetd/setup/identity.h"
+#include "lib/base/retry.h"
+#include "lib/base/state.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"
 #include "lib/pki/token.h"
@@ -43,12 +46,6 @@ void setup_close(Setup *setup);
 /* Print a line "Changed: ...". */
 void setup_report(Setup *setup, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Is there such a file in the state directory? */
-bool setup_has_file(const char *name);
-
-/* Remove it from there, if it exists. */
-int setup_remove_file(const char *name, Diag *diag);
-
 /* The state of this machine's certificate. */
 typedef enum Credentials {
         CREDENTIALS_NONE,
@@ -71,15 +68,13 @@ int join_retire_authorities(Setup *setup, Diag *diag);
 
 /* ---- the configuration (configure.c) */
 
-/* Is this value of a key the path of the file `name` in the state directory? */
-bool configure_names_file(const char *value, const char *name);
-
 /* Refuse, unless forced, if this value of `key` is a certificate that was installed by hand. */
 int configure_check_certificate(const Setup *setup, const char *key, const char *value,
                                 const char *effect, Diag *diag);
 
-/* Edit: PREFIX_certfile, _keyfile and _cafile become this machine's files, and the file `authority`. */
-void configure_files(Setup *setup, const char *prefix, const char *authority);
+/* Edit: PREFIX_certfile, _keyfile and _cafile become this machine's files, and the file `authority`. With
+ * _STATE_FILE_MAX they are unset. */
+void configure_files(Setup *setup, const char *prefix, StateFile authority);
 
 /* Edit: the key becomes this port on all addresses of the family of `address`. */
 void configure_listen(Setup *setup, const char *key, const char *address, uint16_t port);
@@ -121,6 +116,9 @@ bool service_is_active(const char *unit);
 /* Refuse if fleet.service has variables that would override what is written to fleet.conf. */
 int service_check_environment(Diag *diag);
 
+/* Stop and disable the authority. */
+int service_stop_authority(Diag *diag);
+
 /* Enable and start a unit, unless it is both. */
 int service_enable(Setup *setup, const char *unit, Diag *diag);
 
@@ -136,14 +134,8 @@ int service_start_fleet(Setup *setup, Diag *diag);
 /* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID. */
 int service_await_member(const Setup *setup, Diag *diag);
 
-/* Send a request to fleetd, again while it or its store is away, for at most --timeout. `body` may be NULL. */
-int service_call(const Setup *setup, const char *method, const char *path, const char *json,
-                 Buf *body, Diag *diag);
-
-/* Read a list of the API with one attempt, without starting fleetd. The caller frees it in any case. */
+/* local_get() and local_each_machine(), with one attempt, and without starting fleetd. */
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
-
-/* Call `fn` for each member, until it returns an error; one attempt. */
 int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
                          Diag *diag);
 
@@ -155,13 +147,13 @@ void service_pause(unsigned ms);
 /* Is an open store being secured? */
 bool secure_is_pending(void);
 
-/* Is `fleetd replace-authorities` under way? It has AUTHORITY_ONLY_TOKENS, too. */
+/* Is `fleetd replace-authorities` under way? It has STATE_AUTHORITY_ONLY_TOKENS, too. */
 bool secure_is_replacing(void);
 
 /* Refuse if a member's fleetd is too old to join. */
 int secure_check_members(const Setup *setup, Diag *diag);
 
-/* Create AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority accepts no other tokens. */
+/* Create STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority accepts no other tokens. */
 int secure_begin(Diag *diag);
 
 /* If that exists: discard what others have written, and either close the plain port, or say who is missing and

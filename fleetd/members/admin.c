@@ -61,8 +61,12 @@ static void on_lost(GrpcChannel *channel, const char *reason, void *userdata) {
 }
 
 static int exchange_connect(Exchange *exchange) {
-        char ca[PATH_MAX], certificate[PATH_MAX], key[PATH_MAX];
-        const StreamTls tls = { .ca_path = ca, .cert_path = certificate, .key_path = key };
+        const StatePath ca = state_path(STATE_MACHINES_CA),
+                        certificate = state_path(STATE_MACHINE_CERTIFICATE),
+                        key = state_path(STATE_MACHINE_KEY);
+        const StreamTls tls = { .ca_path = ca.text,
+                                .cert_path = certificate.text,
+                                .key_path = key.text };
         _cleanup_(lookup_freep) Lookup *lookup = NULL;
         GrpcTarget *target = &exchange->target;
         int r;
@@ -80,10 +84,6 @@ static int exchange_connect(Exchange *exchange) {
         if (r < 0)
                 return r;
 
-        (void)snprintf(ca, sizeof(ca), "%s/" MACHINES_CA, machine_directory());
-        (void)snprintf(certificate, sizeof(certificate), "%s/" MACHINE_CERTIFICATE,
-                       machine_directory());
-        (void)snprintf(key, sizeof(key), "%s/" MACHINE_KEY, machine_directory());
         return grpc_channel_connect(
                 &exchange->channel, exchange->loop,
                 &(GrpcTarget){ target->host, target->port, target->addresses, &tls, DEFRAGMENT_US },

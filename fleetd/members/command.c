@@ -26,7 +26,7 @@ static int round_run(Keeper *keeper, Diag *diag) {
         cluster_record_done(&keeper->cluster);
         has_store = service_get("cluster", &cluster_record_schema, &keeper->cluster, diag) == 0;
         if (!has_store)
-                (void)cluster_record_load(machine_directory(), &keeper->cluster, NULL);
+                (void)cluster_record_load(&keeper->cluster, NULL);
 
         r = retire_if_removed(keeper, has_store, diag);
         if (r == 0 && has_store)
@@ -44,8 +44,8 @@ static bool has_news(int fd) {
                 for (size_t i = 0; i < (size_t)n;) {
                         const struct inotify_event *event = (const void *)(bytes + i);
 
-                        has |= event->len == 0 || streq(event->name, "keys") ||
-                               streq(event->name, CLUSTER_FILE);
+                        has |= event->len == 0 || streq(event->name, state_name(STATE_KEY_TABLE)) ||
+                               streq(event->name, state_name(STATE_CLUSTER));
                         i += sizeof(*event) + event->len;
                 }
         return has;
@@ -88,6 +88,7 @@ static void keep(Keeper *keeper, int fd) {
 int command_members(int argc, char **argv, Diag *diag) {
         _cleanup_(identity_done) Identity identity = { 0 };
         Keeper keeper = { 0 };
+        char directory[PATH_MAX];
         int r, fd;
 
         if (argc == 2 && streq(argv[1], "--crl"))
@@ -97,10 +98,10 @@ int command_members(int argc, char **argv, Diag *diag) {
         r = identity_read(&identity, "", diag);
         if (r < 0)
                 return r;
+        (void)state_directory(NULL, directory);
         fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
-        if (fd < 0 || inotify_add_watch(fd, machine_directory(), IN_MOVED_TO) < 0) {
-                r = diag_set(diag, -errno, "cannot watch %s: %s", machine_directory(),
-                             strerror(errno));
+        if (fd < 0 || inotify_add_watch(fd, directory, IN_MOVED_TO) < 0) {
+                r = diag_set(diag, -errno, "cannot watch %s: %s", directory, strerror(errno));
         } else {
                 keeper.machine = identity.machine;
                 keep(&keeper, fd);

@@ -12,12 +12,9 @@
 #include "lib/base/log.h"
 
 void daemon_load_cluster(Daemon *daemon) {
-        _cleanup_(state_done) State state = { 0 };
         Diag diag = { 0 };
 
-        if (daemon_has_joined(daemon->config) &&
-            state_init(&state, getenv("STATE_DIRECTORY")) == 0 &&
-            cluster_record_load(state.directory, &daemon->cluster, &diag) < 0)
+        if (daemon_has_joined(daemon->config) && cluster_record_load(&daemon->cluster, &diag) < 0)
                 log_line(LOG_WARNING, "Using only the configured servers: %s", diag.message);
 }
 

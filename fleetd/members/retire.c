@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -84,33 +83,14 @@ static bool is_time_to_ask(Keeper *keeper, bool has_store) {
         return service_is_active("fleet.service");
 }
 
-static int remove_folder(const char *name, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), name);
-        DIR *folder = path ? opendir(path) : NULL;
-
-        if (!path)
-                return -ENOMEM;
-        if (!folder && errno == ENOENT)
-                return 0;
-        for (const struct dirent *entry; folder && (entry = readdir(folder));)
-                (void)unlinkat(dirfd(folder), entry->d_name, 0);
-        if (folder)
-                (void)closedir(folder);
-        if (rmdir(path) < 0)
-                return diag_set(diag, -EIO, "cannot remove %s: %s", path, strerror(errno));
-        return 0;
-}
-
 /* Until etcd_retire() has ended, an interrupted run is repeated. The backups have the authorities' keys,
  * under a key that this machine knows. Stopping fleet closes its connections to the store, which spares
  * two remaining members a restart. */
 static int retire(Setup *setup, Diag *diag) {
-        int r = service_do("disable", "fleet-authority.socket", diag);
+        int r = service_stop_authority(diag);
 
-        r = r ?: service_do("stop", "fleet-authority.socket", diag);
-        r = r ?: service_do("stop", "fleet-authority.service", diag);
-        r = r ?: remove_folder("authority", diag);
-        r = r ?: remove_folder("backups", diag);
+        r = r ?: state_remove(STATE_AUTHORITY, diag);
+        r = r ?: state_remove(STATE_BACKUPS, diag);
         r = r ?: service_do("disable", "fleet.service", diag);
         r = r ?: etcd_retire(setup, diag);
         return r ?: service_do("stop", "fleet.service", diag);

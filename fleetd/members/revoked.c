@@ -12,7 +12,6 @@
 #include "lib/base/file.h"
 #include "lib/base/text.h"
 #include "lib/pki/crl.h"
-#include "lib/pki/files.h"
 
 /* In the runtime directory of fleet-members.service, so a full disk cannot keep etcd from starting. */
 #define CRL_PATH  "/run/fleet-members/revoked.crl"
@@ -24,7 +23,7 @@
 static int read_table(const char *path, KeyTable *ret_table) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes = 0;
-        int r = path ? file_read(path, KEY_TABLE_TEXT_MAX_BYTES, &text, &n_bytes) : -ENOMEM;
+        int r = file_read(path, KEY_TABLE_TEXT_MAX_BYTES, &text, &n_bytes);
 
         if (r == 0)
                 key_table_parse(ret_table, text, n_bytes);
@@ -60,7 +59,7 @@ static bool are_all_of_people(const StrList *fingerprints) {
 static int write_crl(const StrList *fingerprints, Diag *diag) {
         _cleanup_(buf_done) Buf crl = buf_make(KEY_TABLE_TEXT_MAX_BYTES);
         _cleanup_(pki_secret_freep) char *authority = NULL;
-        int r = pki_file_read(machine_directory(), AUTHORITY_MACHINES, &authority, diag);
+        int r = state_read(STATE_AUTHORITY_MACHINES, &authority, diag);
 
         if (r < 0)
                 return r;
@@ -83,10 +82,9 @@ static int note_installed(const KeyTable *table, const StrList *added) {
 }
 
 int revoked_install(bool always, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/keys", machine_directory());
         _cleanup_(key_table_done) KeyTable table = { 0 }, installed = { 0 };
         _cleanup_(strlist_done) StrList all = { 0 }, added = { 0 };
-        int r = read_table(path, &table);
+        int r = read_table(state_path(STATE_KEY_TABLE).text, &table);
 
         r = r ?: read_table(KEYS_PATH, &installed);
         r = r ?: list_revoked(&table, &(KeyTable){ 0 }, &all);

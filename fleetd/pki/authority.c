@@ -14,21 +14,15 @@
 
 enum { BOOT_US = 300 * US_PER_S, HOSTS_MAX = 3 * MACHINE_ADDRESSES_MAX };
 
-static const char *const key_files[] = {
-        [PKI_MACHINE] = AUTHORITY_MACHINES, [PKI_PERSON] = AUTHORITY_PEOPLE
+static const StateFile key_files[] = {
+        [PKI_MACHINE] = STATE_AUTHORITY_MACHINES, [PKI_PERSON] = STATE_AUTHORITY_PEOPLE
 };
 static const char *const lifetime_keys[] = {
         [PKI_MACHINE] = "machine_lifetime_s", [PKI_PERSON] = "person_lifetime_s"
 };
 
-static bool has_file(const char *name) {
-        _cleanup_(pki_secret_freep) char *text = NULL;
-
-        return pki_file_read(machine_directory(), name, &text, NULL) != -ENOENT;
-}
-
 bool authority_is_here(void) {
-        return has_file(AUTHORITY_MACHINES);
+        return state_has(STATE_AUTHORITY_MACHINES);
 }
 
 /* ---- settings */
@@ -73,7 +67,7 @@ static int on_setting(ConfigAssignment *assignment, void *userdata, Diag *diag) 
 
 static int settings_read(AuthoritySettings *ret_settings, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
-        int r = pki_file_read(machine_directory(), AUTHORITY_SETTINGS, &text, diag);
+        int r = state_read(STATE_AUTHORITY_SETTINGS, &text, diag);
 
         *ret_settings = (AuthoritySettings){ .lifetime_s = { PKI_YEAR_S, PKI_YEAR_S } };
         if (r < 0)
@@ -81,7 +75,7 @@ static int settings_read(AuthoritySettings *ret_settings, Diag *diag) {
         r = config_text_parse("line", text, strlen(text), on_setting, ret_settings, diag);
         if (r == 0)
                 r = settings_check(ret_settings, diag);
-        return r < 0 ? diag_wrap(diag, r, "%s/" AUTHORITY_SETTINGS, machine_directory()) : 0;
+        return r < 0 ? diag_wrap(diag, r, "%s", state_path(STATE_AUTHORITY_SETTINGS).text) : 0;
 }
 
 int authority_configure(const AuthoritySettings *changes, Diag *diag) {
@@ -104,9 +98,7 @@ int authority_configure(const AuthoritySettings *changes, Diag *diag) {
                 r = buf_printf(&text, "host=%s\n", after.hosts.items[i]);
         if (r == 0)
                 r = settings_check(&after, diag);
-        return r < 0 ? r
-                     : pki_file_write(machine_directory(), AUTHORITY_SETTINGS, text.data, 0600,
-                                      diag);
+        return r < 0 ? r : state_write(STATE_AUTHORITY_SETTINGS, text.data, diag);
 }
 
 /* ---- keys */
@@ -114,11 +106,11 @@ int authority_configure(const AuthoritySettings *changes, Diag *diag) {
 static int create_key(PkiKind kind, Diag *diag) {
         _cleanup_(pki_secret_freep) char *key = NULL;
 
-        if (has_file(key_files[kind]))
+        if (state_has(key_files[kind]))
                 return 0;
         if (pki_authority_new(kind, machine_now_s(), &key) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a key");
-        return pki_file_write(machine_directory(), key_files[kind], key, 0600, diag);
+        return state_write(key_files[kind], key, diag);
 }
 
 int authority_create(const AuthoritySettings *changes, Diag *diag) {
@@ -143,12 +135,11 @@ int authority_load(Authority *ret_authority, Diag *diag) {
         int r = settings_read(&authority.settings, diag);
 
         for (PkiKind kind = 0; r == 0 && kind < _PKI_KIND_MAX; kind++) {
-                r = pki_file_read(machine_directory(), key_files[kind], &authority.keys[kind],
-                                  diag);
+                r = state_read(key_files[kind], &authority.keys[kind], diag);
                 if (r == 0 && pki_authority_certificate(authority.keys[kind],
                                                         &authority.certificates[kind]) < 0)
-                        r = diag_set(diag, -EBADMSG, "%s/%s is damaged: restore it from a backup",
-                                     machine_directory(), key_files[kind]);
+                        r = diag_set(diag, -EBADMSG, "%s is damaged: restore it from a backup",
+                                     state_path(key_files[kind]).text);
         }
         if (r < 0)
                 return r;
@@ -162,12 +153,11 @@ int authority_load(Authority *ret_authority, Diag *diag) {
 /* Members may use an address that this machine has not got back yet after a boot. */
 static int keep_former_hosts(StrList *hosts) {
         _cleanup_(strlist_done) StrList former = { 0 };
-        _cleanup_(freep) char *text = NULL;
+        PkiCertificate own;
         int r = 0;
 
-        if (env_now_us(env_system()) < BOOT_US &&
-            pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, NULL) == 0)
-                (void)pki_certificate_hosts(text, &former);
+        if (env_now_us(env_system()) < BOOT_US)
+                (void)machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &former, NULL);
         for (size_t i = 0; r == 0 && i < former.n_items && hosts->n_items < HOSTS_MAX; i++)
                 if (pki_host_is_valid(former.items[i]))
                         r = strlist_add_once(hosts, former.items[i]);
@@ -191,9 +181,9 @@ static int list_hosts(const Authority *authority, const char *address, StrList *
 }
 
 /* `text`, followed by the file if that exists. */
-static int join_file(const char *text, const char *name, char **ret_text, Diag *diag) {
+static int join_file(const char *text, StateFile name, char **ret_text, Diag *diag) {
         _cleanup_(freep) char *more = NULL;
-        int r = pki_file_read(machine_directory(), name, &more, diag);
+        int r = state_read(name, &more, diag);
 
         if (r < 0 && r != -ENOENT)
                 return r;
@@ -226,9 +216,9 @@ static int certify(const char *key, const char *machine_id, const char *address,
         /* First, since only the other certificate says whether a renewal is due. */
         r = peer_certify(&subject, diag);
         if (r == 0)
-                r = join_file(certificate, AUTHORITY_CROSS, &chain, diag);
+                r = join_file(certificate, STATE_AUTHORITY_CROSS, &chain, diag);
         if (r == 0)
-                r = join_file(authority.certificates[PKI_MACHINE], AUTHORITY_FORMER, &trusted,
+                r = join_file(authority.certificates[PKI_MACHINE], STATE_AUTHORITY_FORMER, &trusted,
                               diag);
         if (r < 0)
                 return r;
@@ -241,7 +231,9 @@ static int certify(const char *key, const char *machine_id, const char *address,
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag) {
         _cleanup_(pki_secret_freep) char *key = NULL;
-        int r = pki_file_key(machine_directory(), MACHINE_KEY, &key, diag);
+        char directory[PATH_MAX];
+        int r = pki_file_key(state_directory(NULL, directory), state_name(STATE_MACHINE_KEY), &key,
+                             diag);
 
         return r < 0 ? r : certify(key, machine_id, address, ret_certificate, diag);
 }
@@ -249,16 +241,14 @@ int authority_certify_self(const char *machine_id, const char *address,
 int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(pki_secret_freep) char *key = NULL;
-        _cleanup_(freep) char *text = NULL;
         PkiCertificate own;
-        int r = pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, diag);
+        int r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, diag);
 
         if (r < 0)
                 return r;
-        if (pki_certificate_read(text, &own) < 0 || pki_certificate_hosts(text, &hosts) < 0 ||
-            hosts.n_items == 0 || pki_key_new(&key) < 0)
-                return diag_set(diag, -EBADMSG, "cannot use %s/" MACHINE_CERTIFICATE,
-                                machine_directory());
+        if (hosts.n_items == 0 || pki_key_new(&key) < 0)
+                return diag_set(diag, -EBADMSG, "cannot use %s",
+                                state_path(STATE_MACHINE_CERTIFICATE).text);
         /* The first host stays first, since it is shown with tokens. */
         return certify(key, own.name, hosts.items[0], ret_certificate, diag);
 }

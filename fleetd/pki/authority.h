@@ -7,18 +7,6 @@
 #include "lib/base/diag.h"
 #include "lib/pki/key.h"
 
-/* Names in the state directory. */
-#define AUTHORITY_MACHINES \
-        "authority/machines.key" /* with its certificate, so both change at once */
-#define AUTHORITY_PEOPLE    "authority/people.key"
-#define AUTHORITY_SETTINGS  "authority/settings"
-#define AUTHORITY_JOIN_CONF "authority/join.conf" /* optional: PkiGrant.settings */
-#define AUTHORITY_ONLY_TOKENS \
-        "authority/only-tokens" /* if it exists, the only valid ones: ID:HASH */
-/* Only while the authorities are being replaced: */
-#define AUTHORITY_FORMER "authority/former.pem" /* the former authority of machines */
-#define AUTHORITY_CROSS  "authority/cross.pem"  /* the present one, signed by the former */
-
 /* What `fleetd init` was told. */
 typedef struct AuthoritySettings {
         uint64_t lifetime_s[_PKI_KIND_MAX]; /* of certificates; 0 = as before, at first a year */

@@ -10,19 +10,10 @@
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 
-enum { CALL_US = 20 * US_PER_S, ATTEMPTS_MAX = 16 };
-
-static int error_of(int status) {
-        if (status >= 200 && status < 300)
-                return 0;
-        return status >= 300 && status < 500 ? -EREMOTEIO : -EAGAIN;
-}
+enum { ATTEMPTS_MAX = 16 };
 
 int cluster_get(ClusterRecord *ret_record, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(RECORD_MAX_BYTES);
-        int r = error_of(local_call("GET", "cluster", NULL, CALL_US, &body, diag));
-
-        return r ?: cluster_record_decode(body.data, body.n_bytes, ret_record, diag);
+        return local_get("cluster", &cluster_record_schema, ret_record, 0, diag);
 }
 
 /* Returns 1 after a conflict. */
@@ -41,8 +32,8 @@ static int attempt(ClusterChange change, void *userdata, Diag *diag) {
                 return r;
 
         (void)snprintf(path, sizeof(path), "cluster/%" PRIu64, stored.revision);
-        r = local_call("PUT", path, json, CALL_US, NULL, diag);
-        return r == 409 ? 1 : error_of(r);
+        r = local_send("PUT", path, json, 0, NULL, diag);
+        return r == -EBUSY ? 1 : r;
 }
 
 int cluster_update(ClusterChange change, void *userdata, Diag *diag) {

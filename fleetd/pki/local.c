@@ -8,10 +8,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "lib/base/env.h"
-#include "lib/model/entity/entity.h"
+#include "lib/base/retry.h"
 
-enum { REPLY_MAX_BYTES = 16 * 1024 * 1024 };
+enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250 };
 
 /* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
 static int converse(int fd, const struct sockaddr_un *address, const char *method, const char *path,
@@ -56,7 +55,7 @@ static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
 
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag) {
-        _cleanup_(buf_done) Buf reply = buf_make(REPLY_MAX_BYTES);
+        _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
         const char *other = getenv("FLEET_PKI_SOCKET");
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         int r, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -73,4 +72,46 @@ int local_call(const char *method, const char *path, const char *json, uint64_t 
                 return diag_set(diag, r, "cannot ask fleetd at %s: %s", address.sun_path,
                                 strerror(-r));
         return read_reply(&reply, body, diag);
+}
+
+static int error_of(int status) {
+        if (status < 0 || status > 500)
+                return -EAGAIN;
+        return status < 300 ? 0 : status == 409 ? -EBUSY : status == 410 ? -ESTALE : -EREMOTEIO;
+}
+
+int local_send(const char *method, const char *path, const char *json, uint64_t retry_us, Buf *body,
+               Diag *diag) {
+        const Retry retry = retry_for(retry_us, RETRY_MS);
+        int r;
+
+        do
+                r = error_of(local_call(method, path, json, CALL_US, body, diag));
+        while (r == -EAGAIN && retry_pause(&retry));
+        return r;
+}
+
+int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
+              Diag *diag) {
+        _cleanup_(buf_done) Buf body = buf_make(LOCAL_BODY_MAX_BYTES);
+
+        return local_send("GET", path, NULL, retry_us, &body, diag)
+                       ?: schema_decode(schema, body.data ?: "", body.n_bytes, ret_value, diag);
+}
+
+int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
+                       uint64_t retry_us, Diag *diag) {
+        char path[1024] = "machines?facts=true";
+
+        for (;;) {
+                _cleanup_(page_done) Page page = { 0 };
+                int r = local_get(path, &page_schema, &page, retry_us, diag);
+
+                for (size_t i = 0; r == 0 && i < page.n_machines; i++)
+                        r = fn(&page.machines[i], userdata);
+                if (r < 0 || !page.next_page_token)
+                        return r;
+                (void)snprintf(path, sizeof(path), "machines?facts=true&nextPageToken=%s",
+                               page.next_page_token);
+        }
 }

@@ -1,15 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Requests to the fleetd of this machine, on /run/fleet.sock or $FLEET_PKI_SOCKET. They block. */
+/* Requests to the fleetd of this machine, on /run/fleet.sock or $FLEET_PKI_SOCKET. They block. A `path` is
+ * below /fleet/v1/. */
 
 #include <stdint.h>
 
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"
+#include "lib/model/entity/entity.h"
 
-/* Send a request; `path` is below /fleet/v1/, and `json` may be NULL. The reply's body replaces the content of
- * `body`, which may be NULL. Returns the status, from 300 on with the daemon's message in `diag`; or a negative
- * errno with a message. */
+enum { LOCAL_BODY_MAX_BYTES = 16 * 1024 * 1024 }; /* of a reply */
+
+/* Send a request once; `json` may be NULL. The reply's body replaces the content of `body`, which may be
+ * NULL. Returns the status, from 300 on with the daemon's message in `diag`; or a negative errno with a
+ * message. */
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag);
+
+/* The same, again for `retry_us` while fleetd or its store is away. Returns 0, or with a message -EAGAIN if
+ * they still are, -EBUSY for a conflict (409), -ESTALE for 410, or -EREMOTEIO for another refusal. */
+int local_send(const char *method, const char *path, const char *json, uint64_t retry_us, Buf *body,
+               Diag *diag);
+
+/* GET the path likewise, and decode the answer into a zeroed value, which the caller frees in any case. */
+int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
+              Diag *diag);
+
+/* Call `fn` for each machine, with its facts, until it returns an error. Returns that, or as above. */
+int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
+                       uint64_t retry_us, Diag *diag);

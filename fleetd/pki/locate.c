@@ -8,7 +8,6 @@
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
 #include "lib/model/record/cluster.h"
-#include "lib/pki/files.h"
 
 enum { ATTEMPT_US = 3 * US_PER_S };
 
@@ -28,8 +27,8 @@ int command_locate(int argc, char **argv, Diag *diag) {
         r = json ? cluster_record_decode(json, strlen(json), &told, diag) : 0;
         if (r < 0)
                 return r;
-        (void)cluster_record_load(machine_directory(), &known, NULL);
+        (void)cluster_record_load(&known, NULL);
         if (told.n_members == 0 || told.epoch < known.epoch)
                 return diag_set(diag, -ENOENT, "the store has not moved");
-        return pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
+        return state_write(STATE_CLUSTER, json, diag);
 }

@@ -10,19 +10,12 @@
 #include "lib/base/address.h"
 #include "lib/base/env.h"
 #include "lib/base/keyring.h"
-#include "lib/base/state-directory.h"
+#include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/model/record/cluster.h"
-#include "lib/pki/files.h"
 
 /* Several attempts fit into what is left of the shortest lifetime. */
 enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
-
-const char *machine_directory(void) {
-        static char first[PATH_MAX];
-
-        return state_directory(NULL, first);
-}
 
 uint64_t machine_now_s(void) {
         return env_wall_us(env_system()) / US_PER_S;
@@ -46,46 +39,55 @@ int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag 
         return r < 0 ? diag_set(diag, r, "out of memory") : 0;
 }
 
-static int install_keyring(const char *text, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/" MACHINE_KEYRING, machine_directory());
+int machine_read_certificate(StateFile file, PkiCertificate *ret_certificate, StrList *hosts,
+                             Diag *diag) {
+        _cleanup_(pki_secret_freep) char *text = NULL;
+        const int r = state_read(file, &text, diag);
 
-        return path ? keyring_install(path, text, strlen(text), diag) : -ENOMEM;
-}
-
-static int write_files(const PkiGrant *grant, const char *key, const char *pin,
-                       const char *authorities, Diag *diag) {
-        const struct {
-                const char *name, *text;
-                mode_t mode;
-        } files[] = {
-                { MACHINES_CA, grant->machines_ca, 0644 },
-                { PEOPLE_CA, grant->people_ca, 0644 },
-                { MACHINE_KEY, key, 0600 },
-                { MACHINE_CERTIFICATE, grant->certificate, 0644 },
-                { MACHINE_PIN, pin, 0644 },
-                { MACHINE_AUTHORITIES, authorities, 0644 },
-        };
-        int r = grant->keyring ? install_keyring(grant->keyring, diag) : 0;
-
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
-                if (files[i].text)
-                        r = pki_file_write(machine_directory(), files[i].name, files[i].text,
-                                           files[i].mode, diag);
+        if (r == 0 && (pki_certificate_read(text, ret_certificate) < 0 ||
+                       (hosts && pki_certificate_hosts(text, hosts) < 0)))
+                return diag_set(diag, -EBADMSG, "%s is damaged", state_path(file).text);
         return r;
 }
 
+bool machine_certificate_names(const char *host) {
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        PkiCertificate own;
+
+        return machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) == 0 &&
+               strlist_has(&hosts, host);
+}
+
+static int write_files(const PkiGrant *grant, const char *key, const char *pin, Diag *diag) {
+        const struct {
+                StateFile file;
+                const char *text;
+        } files[] = {
+                { STATE_MACHINES_CA, grant->machines_ca },
+                { STATE_PEOPLE_CA, grant->people_ca },
+                { STATE_MACHINE_KEY, key },
+                { STATE_MACHINE_CERTIFICATE, grant->certificate },
+                { STATE_PIN, pin },
+        };
+        int r = 0;
+
+        if (grant->keyring)
+                r = keyring_install(state_path(STATE_SECRETS_KEY).text, grant->keyring,
+                                    strlen(grant->keyring), diag);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
+                if (files[i].text)
+                        r = state_write(files[i].file, files[i].text, diag);
+        return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
+}
+
 int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
-        _cleanup_(buf_done) Buf authorities = buf_make(PKI_MESSAGE_MAX_BYTES);
         char pin[PKI_DIGEST_BYTES + 1];
         PkiCertificate authority;
 
         if (pki_certificate_read(grant->machines_ca, &authority) < 0)
                 return diag_set(diag, -EBADMSG, "the certificate of the authority is damaged");
         (void)snprintf(pin, sizeof(pin), "%s\n", authority.fingerprint);
-        for (size_t i = 0; i < grant->authorities.n_items; i++)
-                if (buf_printf(&authorities, "%s\n", grant->authorities.items[i]) < 0)
-                        return diag_set(diag, -ENOMEM, "out of memory");
-        return write_files(grant, key, pin, authorities.data ? authorities.data : "", diag);
+        return write_files(grant, key, pin, diag);
 }
 
 /* A member of the store signs for itself, and its authority refuses to sign for it. */
@@ -94,7 +96,7 @@ static int follow_members(StrList *authorities) {
         _cleanup_(strlist_done) StrList own = { 0 };
         int r;
 
-        if (cluster_record_load(machine_directory(), &cluster, NULL) < 0)
+        if (cluster_record_load(&cluster, NULL) < 0)
                 return 0;
         r = peer_own_address(&own);
         if (r == 0 && own.n_items > 0)
@@ -107,52 +109,40 @@ static int follow_members(StrList *authorities) {
         return r;
 }
 
-static int read_authorities(StrList *authorities, Diag *diag) {
-        _cleanup_(freep) char *text = NULL;
-        char *rest;
-        int r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &text, diag);
-
-        for (char *word = r == 0 ? strtok_r(text, " \n", &rest) : NULL; word && r == 0;
-             word = strtok_r(NULL, " \n", &rest))
-                r = strlist_add(authorities, word);
-        return r ?: follow_members(authorities);
-}
-
 /* A join may replace the key while a renewal is under way. */
 static bool is_for_installed_key(const PkiGrant *grant) {
         _cleanup_(pki_secret_freep) char *key = NULL;
         char fingerprint[PKI_DIGEST_BYTES];
 
-        return pki_file_read(machine_directory(), MACHINE_KEY, &key, NULL) == 0 &&
+        return state_read(STATE_MACHINE_KEY, &key, NULL) == 0 &&
                pki_key_fingerprint(key, fingerprint) == 0 &&
                streq(fingerprint, grant->issued.fingerprint);
 }
 
-int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag) {
-        _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
+int machine_request(PkiRequest request, PkiGrant *ret_grant, Diag *diag) {
         _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
         _cleanup_(pki_secret_freep) char *key = NULL;
-        int r;
+        int r = state_read(STATE_MACHINE_KEY, &key, diag);
 
-        r = pki_file_read(machine_directory(), MACHINE_KEY, &key, diag);
-        if (r == 0)
-                r = pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, diag);
-        if (r == 0)
-                r = pki_file_read(machine_directory(), MACHINES_CA, &machines_ca, diag);
-        if (r == 0)
-                r = read_authorities(&authorities, diag);
-        if (r == 0)
-                r = machine_addresses(address, MACHINE_ADDRESSES_MAX, &addresses, diag);
-        if (r < 0)
-                return r;
-        return pki_request(&(PkiRequest){ .kind = PKI_MACHINE,
-                                          .authorities = &authorities,
-                                          .key = key,
-                                          .certificate = certificate,
-                                          .machines_ca = machines_ca,
-                                          .addresses = &addresses,
-                                          .attempt_us = attempt_us },
-                           ret_grant, diag);
+        r = r ?: state_read(STATE_MACHINE_CERTIFICATE, &certificate, diag);
+        r = r ?: state_read(STATE_MACHINES_CA, &machines_ca, diag);
+        request.kind = PKI_MACHINE;
+        request.key = key;
+        request.certificate = certificate;
+        request.machines_ca = machines_ca;
+        return r ?: pki_request(&request, ret_grant, diag);
+}
+
+int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag) {
+        _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
+        const PkiRequest request = { .authorities = &authorities,
+                                     .addresses = &addresses,
+                                     .attempt_us = attempt_us };
+        int r = state_read_lines(STATE_AUTHORITIES, &authorities, diag);
+
+        r = r ?: follow_members(&authorities);
+        r = r ?: machine_addresses(address, MACHINE_ADDRESSES_MAX, &addresses, diag);
+        return r ?: machine_request(request, ret_grant, diag);
 }
 
 int machine_renew(const char *address, Diag *diag) {

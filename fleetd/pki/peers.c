@@ -2,32 +2,28 @@
 
 #include "fleetd/pki/peers.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "fleetd/pki/machine.h"
+#include "lib/base/env.h"
 #include "lib/base/spawn.h"
 #include "lib/model/record/cluster.h"
-#include "lib/pki/files.h"
 
 enum { OUTPUT_MAX_BYTES = 4096 };
 
 /* In the order in which they are written: the last makes authority_is_here() true. */
 static const struct {
-        const char *field, *name;
+        const char *field;
+        StateFile name;
 } keys[] = {
-        { "peers-key", AUTHORITY_PEERS },
-        { "people-key", AUTHORITY_PEOPLE },
-        { "machines-key", AUTHORITY_MACHINES },
+        { "peers-key", STATE_AUTHORITY_PEERS },
+        { "people-key", STATE_AUTHORITY_PEOPLE },
+        { "machines-key", STATE_AUTHORITY_MACHINES },
 };
 
 bool peer_is_here(void) {
-        _cleanup_(freep) char *text = NULL;
-
-        return pki_file_read(machine_directory(), PEER_ENVIRONMENT, &text, NULL) != -ENOENT;
+        return state_has(STATE_ETCD_ENVIRONMENT);
 }
 
 int peer_own_address(StrList *hosts) {
@@ -36,7 +32,7 @@ int peer_own_address(StrList *hosts) {
         char host[CLUSTER_HOST_BYTES], *url = NULL;
         uint16_t port;
 
-        if (pki_file_read(machine_directory(), PEER_ENVIRONMENT, &text, NULL) == 0)
+        if (state_read(STATE_ETCD_ENVIRONMENT, &text, NULL) == 0)
                 url = strstr(text, variable);
         if (!url)
                 return 0;
@@ -52,24 +48,23 @@ int peer_authority_create(Diag *diag) {
 
         if (pki_peer_authority_new(machine_now_s(), &key) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a key");
-        return pki_file_write(machine_directory(), AUTHORITY_PEERS, key, 0600, diag);
+        return state_write(STATE_AUTHORITY_PEERS, key, diag);
 }
 
 int peer_certify(const PkiSubject *subject, Diag *diag) {
         _cleanup_(freep) char *trusted = NULL, *certificate = NULL;
         _cleanup_(pki_secret_freep) char *key = NULL;
-        int r = pki_file_read(machine_directory(), AUTHORITY_PEERS, &key, diag);
+        int r = state_read(STATE_AUTHORITY_PEERS, &key, diag);
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
         if (pki_authority_certificate(key, &trusted) < 0 ||
             pki_sign(key, subject, machine_now_s(), &certificate) < 0)
                 return diag_set(diag, -EBADMSG,
-                                "cannot sign with %s/" AUTHORITY_PEERS
-                                ": copy it from another member of the store",
-                                machine_directory());
-        r = pki_file_write(machine_directory(), PEERS_CA, trusted, 0644, diag);
-        return r ?: pki_file_write(machine_directory(), PEER_CERTIFICATE, certificate, 0644, diag);
+                                "cannot sign with %s: copy it from another member of the store",
+                                state_path(STATE_AUTHORITY_PEERS).text);
+        r = state_write(STATE_PEERS_CA, trusted, diag);
+        return r ?: state_write(STATE_PEER_CERTIFICATE, certificate, diag);
 }
 
 /* ---- handing the keys over */
@@ -77,7 +72,7 @@ int peer_certify(const PkiSubject *subject, Diag *diag) {
 int peer_send_keys(const Authority *authority, PkiMessage *reply, Diag *diag) {
         for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
                 _cleanup_(pki_secret_freep) char *key = NULL;
-                int r = pki_file_read(machine_directory(), keys[i].name, &key, diag);
+                int r = state_read(keys[i].name, &key, diag);
 
                 if (r < 0)
                         return r;
@@ -114,10 +109,9 @@ int peer_receive_keys(const PkiMessage *reply, Diag *diag) {
                 &(AuthoritySettings){
                         .lifetime_s = { strtoull(machine, NULL, 10), strtoull(person, NULL, 10) } },
                 diag);
-        r = r ?: pki_file_write(machine_directory(), AUTHORITY_JOIN_CONF, settings, 0600, diag);
+        r = r ?: state_write(STATE_AUTHORITY_JOIN_CONF, settings, diag);
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(keys); i++)
-                r = pki_file_write(machine_directory(), keys[i].name,
-                                   pki_message_get(reply, keys[i].field), 0600, diag);
+                r = state_write(keys[i].name, pki_message_get(reply, keys[i].field), diag);
         return r;
 }
 
@@ -140,23 +134,15 @@ int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag) {
         char *const words[] = { (char *)"etcd", (char *)"--version", NULL };
         char *const variables[] = { (char *)"ETCD_UNSUPPORTED_ARCH=arm64", NULL }; /* for 3.4 */
         _cleanup_(buf_done) Buf out = buf_make(OUTPUT_MAX_BYTES);
+        const int r = spawn_run(words, variables, &out, (uint64_t)30 * US_PER_S);
         const char *found;
-        int fds[2];
-        pid_t pid;
 
-        if (pipe2(fds, O_CLOEXEC) < 0)
-                return diag_set(diag, -EIO, "cannot make a pipe: %s", strerror(errno));
-        pid = spawn_program(&(Spawn){ .fds = { -1, fds[1], fds[1] } }, words, variables);
-        (void)close(fds[1]);
-        (void)buf_append_fd(&out, fds[0]);
-        (void)close(fds[0]);
-        if (pid == -ENOENT)
+        if (r == -ENOENT)
                 return diag_set(
                         diag, -ENOENT,
                         "etcd is not installed; on Debian, run: apt-get install etcd-server");
-        if (pid < 0)
-                return diag_set(diag, -EIO, "cannot run etcd: %s", strerror(-pid));
-        (void)waitpid(pid, NULL, 0);
+        if (r < 0)
+                return diag_set(diag, -EIO, "cannot run etcd: %s", strerror(-r));
         found = out.data ? strstr(out.data, label) : NULL;
         if (!found || !peer_version_parse(found + strlen(label), ret_version))
                 return diag_set(diag, -EIO, "'etcd --version' prints no version");

@@ -8,12 +8,6 @@
 #include "lib/pki/message.h"
 #include "lib/pki/sign.h"
 
-/* Names in the state directory; fleet-etcd.service knows those in pki/. */
-#define PEER_ENVIRONMENT "pki/etcd.env" /* the member's name and URLs */
-#define PEER_CERTIFICATE "pki/peer.pem" /* for the machine's key */
-#define PEERS_CA         "pki/peers-ca.pem"
-#define AUTHORITY_PEERS  "authority/peers.key"
-
 enum { PEER_VERSION_BYTES = 8 }; /* MAJOR.MINOR, and NUL */
 
 /* Is this machine a member, or has it begun to become one? */

@@ -10,7 +10,6 @@
 #include "fleetd/pki/command.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/address.h"
-#include "lib/pki/files.h"
 
 /* The installed certificate. */
 typedef struct Present {
@@ -20,16 +19,15 @@ typedef struct Present {
 
 static int look(const char *address, Present *ret_present, Diag *diag) {
         _cleanup_(strlist_done) StrList hosts = { 0 };
-        _cleanup_(freep) char *text = NULL;
-        int r = pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, diag);
+        int r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &ret_present->certificate,
+                                         &hosts, diag);
 
+        if (r == -EBADMSG)
+                return diag_set(diag, r, "%s is damaged: run 'fleetd %s' again",
+                                state_path(STATE_MACHINE_CERTIFICATE).text,
+                                authority_is_here() ? "init" : "join");
         if (r < 0)
                 return r;
-        if (pki_certificate_read(text, &ret_present->certificate) < 0 ||
-            pki_certificate_hosts(text, &hosts) < 0)
-                return diag_set(diag, -EBADMSG,
-                                "%s/" MACHINE_CERTIFICATE " is damaged: run 'fleetd %s' again",
-                                machine_directory(), authority_is_here() ? "init" : "join");
         ret_present->has_address = !*address || strlist_has(&hosts, address);
         return 0;
 }

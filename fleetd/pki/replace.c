@@ -5,11 +5,10 @@
  * second step concerns no other machine. Either step may be repeated. */
 
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "fleetd/join/setup.h"
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/cluster.h"
 #include "fleetd/pki/command.h"
@@ -17,18 +16,13 @@
 #include "fleetd/pki/machine.h"
 #include "fleetd/pki/peers.h"
 #include "lib/base/keyring.h"
-#include "lib/base/spawn.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
-#include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 
-/* Exists from the first step to the end of the second, with the pin that is being replaced. */
-#define REPLACED_PIN "authority/replaced-pin"
-
-enum { CALL_US = 60 * US_PER_S, BODY_MAX_BYTES = 16 * 1024 * 1024, STORE_TRIES_MAX = 30 };
+enum { STORE_US = 30 * US_PER_S, BODY_MAX_BYTES = 64 * 1024 };
 
 static const char usage[] =
         "Usage: fleetd replace-authorities [--finish [--force]]\n"
@@ -47,30 +41,9 @@ typedef enum Stage {
 
 /* ---- fleetd */
 
-/* Waits for the store, which a daemon may not have reached yet. */
-static int call(const char *method, const char *path, const char *json, Buf *body, Diag *diag) {
-        int status = 503;
-
-        for (unsigned i = 0; status == 503 && i < STORE_TRIES_MAX; i++) {
-                (void)poll(NULL, 0, i > 0 ? 1000 : 0);
-                status = local_call(method, path, json, CALL_US, body, diag);
-        }
-        return status < 0 ? status : status >= 300 ? -EIO : 0;
-}
-
-static int restart(const char *unit, Diag *diag) {
-        char *const words[] = { (char *)"systemctl", (char *)"restart", (char *)unit, NULL };
-        pid_t pid = spawn_program(&(Spawn){ .fds = { -1, -1, -1 } }, words, NULL);
-        int status;
-
-        if (pid < 0 || waitpid(pid, &status, 0) < 0 || status != 0)
-                return diag_set(diag, -EIO, "cannot restart %s: see journalctl -u %s", unit, unit);
-        return 0;
-}
-
 /* etcd reads the authorities only when it starts. */
 static int restart_member(Diag *diag) {
-        return peer_is_here() ? restart("fleet-etcd.service", diag) : 0;
+        return peer_is_here() ? service_do("restart", "fleet-etcd.service", diag) : 0;
 }
 
 /* Other members would keep signing with the former keys, and trusting them. */
@@ -99,12 +72,12 @@ static int invite_machines(const char *pin, Diag *diag) {
             token_request_encode(&(TokenRequest){ .token = { hash, HOLDER_MACHINE } }, &json) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make a token");
         (void)snprintf(text, sizeof(text), "tokens/%s", token.id);
-        r = call("PUT", text, json.data, NULL, diag);
+        r = local_send("PUT", text, json.data, STORE_US, NULL, diag);
         (void)snprintf(text, sizeof(text), "%s:%s\n", token.id, hash);
         if (r == 0)
-                r = pki_file_write(machine_directory(), AUTHORITY_ONLY_TOKENS, text, 0600, diag);
+                r = state_write(STATE_AUTHORITY_ONLY_TOKENS, text, diag);
         if (r == 0)
-                r = pki_file_read(machine_directory(), MACHINE_AUTHORITIES, &authorities, diag);
+                r = state_read(STATE_AUTHORITIES, &authorities, diag);
         if (r < 0)
                 return r;
 
@@ -136,62 +109,45 @@ static const char *hostname_of(const KeyList *keys, const char *id) {
         return NULL;
 }
 
-/* Returns how many members have not joined since then, and names them. */
+/* The members that have not joined since a time. */
+typedef struct Behind {
+        KeyList keys;
+        uint64_t since_s;
+        int n;
+} Behind;
+
+static int note_behind(const Machine *machine, void *userdata) {
+        Behind *behind = userdata;
+
+        if (has_joined(&behind->keys, machine->id, behind->since_s))
+                return 0;
+        (void)fprintf(stderr, "Has not joined again: %s (%s)\n",
+                      machine_name(machine->id, hostname_of(&behind->keys, machine->id), true).text,
+                      machine->primary_ip ?: "no address");
+        behind->n++;
+        return 0;
+}
+
+/* Returns how many there are, and names them. */
 static int list_behind(uint64_t since_s, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES), path = buf_make(BODY_MAX_BYTES);
-        _cleanup_(key_list_done) KeyList keys = { 0 };
-        int n = 0, r = call("GET", "keys", NULL, &body, diag);
+        Behind behind = { .since_s = since_s };
+        int r = local_get("keys", &key_list_schema, &behind.keys, STORE_US, diag);
 
-        if (r == 0)
-                r = key_list_decode(body.data, body.n_bytes, &keys, diag);
-        if (r == 0)
-                r = buf_append_string(&path, "machines");
-        while (r == 0 && path.n_bytes > 0) {
-                _cleanup_(page_done) Page page = { 0 };
-
-                r = call("GET", path.data, NULL, &body, diag);
-                if (r == 0)
-                        r = page_decode(body.data, body.n_bytes, &page, diag);
-                for (size_t i = 0; i < page.n_machines; i++) {
-                        const Machine *machine = &page.machines[i];
-
-                        if (has_joined(&keys, machine->id, since_s))
-                                continue;
-                        (void)fprintf(
-                                stderr, "Has not joined again: %s (%s)\n",
-                                machine_name(machine->id, hostname_of(&keys, machine->id), true)
-                                        .text,
-                                machine->primary_ip ? machine->primary_ip : "no address");
-                        n++;
-                }
-                buf_clear(&path);
-                for (const char *c = page.next_page_token; r == 0 && c && *c; c++)
-                        r = buf_printf(
-                                &path, "%s%%%02X",
-                                path.n_bytes ? "" : "machines?nextPageToken=", (unsigned char)*c);
-        }
-        return r < 0 ? r : n;
+        r = r ?: local_each_machine(note_behind, &behind, STORE_US, diag);
+        key_list_done(&behind.keys);
+        return r ?: behind.n;
 }
 
 /* ---- files */
 
-static int remove_file(const char *name, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), name);
-
-        if (!path || (unlink(path) < 0 && errno != ENOENT))
-                return diag_set(diag, -errno, "cannot remove %s/%s: %s", machine_directory(), name,
-                                strerror(errno));
-        return 0;
-}
-
 static int add_secrets_key(Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/" MACHINE_KEYRING, machine_directory());
+        const StatePath path = state_path(STATE_SECRETS_KEY);
         _cleanup_(keyring_done) Keyring keyring = { 0 };
-        int r = path ? keyring_read(path, &keyring, diag) : -ENOMEM;
+        int r = keyring_read(path.text, &keyring, diag);
 
         if (r == 0 || r == -ENOENT)
                 r = keyring_generate(&keyring, env_system(), diag);
-        return r < 0 ? r : keyring_write(path, &keyring, diag);
+        return r < 0 ? r : keyring_write(path.text, &keyring, diag);
 }
 
 /* The last write ends STAGE_PREPARED. */
@@ -206,17 +162,20 @@ static int write_successors(const Authority *former, const char *pin, Diag *diag
             pki_authority_cross_sign(former->keys[PKI_MACHINE], machines, now_s, &cross) < 0)
                 return diag_set(diag, -ENOMEM, "cannot make the new authorities");
 
-        const char *const files[][2] = {
-                { REPLACED_PIN, pin },
-                { AUTHORITY_ONLY_TOKENS, "" },
-                { AUTHORITY_FORMER, former->certificates[PKI_MACHINE] },
-                { AUTHORITY_CROSS, cross },
-                { AUTHORITY_PEOPLE, people },
-                { AUTHORITY_MACHINES, machines },
+        const struct {
+                StateFile file;
+                const char *text;
+        } files[] = {
+                { STATE_AUTHORITY_REPLACED_PIN, pin },
+                { STATE_AUTHORITY_ONLY_TOKENS, "" },
+                { STATE_AUTHORITY_FORMER, former->certificates[PKI_MACHINE] },
+                { STATE_AUTHORITY_CROSS, cross },
+                { STATE_AUTHORITY_PEOPLE, people },
+                { STATE_AUTHORITY_MACHINES, machines },
         };
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
-                r = pki_file_write(machine_directory(), files[i][0], files[i][1], 0600, diag);
+                r = state_write(files[i].file, files[i].text, diag);
         return r;
 }
 
@@ -235,7 +194,7 @@ static int certify_anew(Diag *diag) {
         r = key_request_encode(&(KeyRequest){ own.fingerprint, HOLDER_MACHINE, own.name,
                                               pki_name_is_valid(hostname) ? hostname : NULL },
                                &json);
-        return r < 0 ? r : call("POST", "renewals", json.data, NULL, diag);
+        return r < 0 ? r : local_send("POST", "renewals", json.data, STORE_US, NULL, diag);
 }
 
 /* ---- the steps */
@@ -250,7 +209,7 @@ static int look(Authority *authority, PkiCertificate *ret_present, Stage *ret_st
                 r = pki_certificate_read(authority->certificates[PKI_MACHINE], ret_present);
         if (r < 0)
                 return r;
-        r = pki_file_read(machine_directory(), REPLACED_PIN, &replaced, diag);
+        r = state_read(STATE_AUTHORITY_REPLACED_PIN, &replaced, diag);
         *ret_stage = !replaced                                   ? STAGE_NONE
                      : streq(replaced, ret_present->fingerprint) ? STAGE_PREPARED
                                                                  : STAGE_BEGUN;
@@ -261,13 +220,12 @@ static int begin(Authority *authority, PkiCertificate *present, Stage stage, Dia
         _cleanup_(freep) char *listed = NULL;
         int r;
 
-        if (stage == STAGE_NONE &&
-            pki_file_read(machine_directory(), AUTHORITY_ONLY_TOKENS, &listed, NULL) == 0)
+        if (stage == STAGE_NONE && state_read(STATE_AUTHORITY_ONLY_TOKENS, &listed, NULL) == 0)
                 return diag_set(diag, -EBUSY,
                                 "the store is still open: let every machine join first");
         r = stage == STAGE_BEGUN ? 0 : check_alone(diag);
         if (r == 0)
-                r = call("POST", "discard", "{}", NULL, diag);
+                r = local_send("POST", "discard", "{}", STORE_US, NULL, diag);
         if (r == 0 && stage != STAGE_BEGUN) {
                 r = add_secrets_key(diag);
                 if (r == 0 && peer_is_here())
@@ -290,20 +248,20 @@ static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
                                 "these members would be cut off: run 'fleetd join' on them, remove "
                                 "them, or add --force");
         if (r >= 0)
-                r = remove_file(AUTHORITY_FORMER, diag);
+                r = state_remove(STATE_AUTHORITY_FORMER, diag);
         if (r == 0)
-                r = remove_file(AUTHORITY_CROSS, diag);
+                r = state_remove(STATE_AUTHORITY_CROSS, diag);
         if (r == 0)
                 r = certify_anew(diag);
         /* It closes the connections of former certificates, over which tokens could still be written. */
         if (r == 0)
-                r = restart("fleet.service", diag);
+                r = service_do("restart", "fleet.service", diag);
         if (r == 0)
-                r = call("POST", "discard", "{}", NULL, diag);
+                r = local_send("POST", "discard", "{}", STORE_US, NULL, diag);
         if (r == 0)
-                r = remove_file(AUTHORITY_ONLY_TOKENS, diag);
+                r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
         if (r == 0)
-                r = remove_file(REPLACED_PIN, diag);
+                r = state_remove(STATE_AUTHORITY_REPLACED_PIN, diag);
         if (r == 0)
                 (void)puts("The former authorities are no longer trusted. Invite people again, and "
                            "give every secret a new value.");

@@ -52,15 +52,14 @@ typedef struct Server {
 /* ---- the authority's files */
 
 static uint64_t stamp_files(void) {
-        static const char *const names[] = { AUTHORITY_MACHINES, AUTHORITY_PEOPLE,
-                                             AUTHORITY_SETTINGS };
+        static const StateFile names[] = { STATE_AUTHORITY_MACHINES, STATE_AUTHORITY_PEOPLE,
+                                           STATE_AUTHORITY_SETTINGS };
         uint64_t stamp = 0;
 
         for (size_t i = 0; i < ELEMENTSOF(names); i++) {
-                _cleanup_(freep) char *path = text_format("%s/%s", machine_directory(), names[i]);
                 struct stat st;
 
-                if (!path || stat(path, &st) < 0)
+                if (stat(state_path(names[i]).text, &st) < 0)
                         continue;
                 stamp = text_digest(stamp, &st.st_ino, sizeof(st.st_ino));
                 stamp = text_digest(stamp, &st.st_ctim, sizeof(st.st_ctim));

@@ -12,7 +12,6 @@
 #include "lib/base/log.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/record/cluster.h"
-#include "lib/pki/files.h"
 #include "lib/pki/sign.h"
 
 enum {
@@ -38,7 +37,7 @@ static void own_done(Own *own) {
 }
 
 static int own_read_members(Own *own, Diag *diag) {
-        int r = peer_is_here() ? cluster_record_load(machine_directory(), &own->cluster, diag) : 0;
+        int r = peer_is_here() ? cluster_record_load(&own->cluster, diag) : 0;
 
         for (size_t i = 0; r == 0 && i < own->cluster.n_members; i++) {
                 const ClusterMember *member = &own->cluster.members[i];
@@ -54,16 +53,12 @@ static int own_read_members(Own *own, Diag *diag) {
 }
 
 static int own_read(Own *own, Diag *diag) {
-        _cleanup_(freep) char *text = NULL;
-        int r = pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &text, diag);
+        int r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own->certificate, &own->hosts,
+                                         diag);
 
+        r = r ?: strlist_copy(&own->hosts, &own->certified);
         if (r < 0)
                 return r;
-        if (pki_certificate_read(text, &own->certificate) < 0 ||
-            pki_certificate_hosts(text, &own->hosts) < 0 ||
-            strlist_copy(&own->hosts, &own->certified) < 0)
-                return diag_set(diag, -EBADMSG, "cannot use %s/" MACHINE_CERTIFICATE,
-                                machine_directory());
         strlist_remove(&own->certified, "localhost");
         strlist_remove(&own->certified, "127.0.0.1");
         strlist_remove(&own->certified, "::1");
@@ -91,7 +86,7 @@ static int call_daemon(Signer *signer, const char *path, const char *json, Buf *
 static int check_listed(const Applicant *applicant, const char *hash, Diag *diag) {
         _cleanup_(freep) char *text = NULL;
         char wanted[PKI_TOKEN_ID_BYTES + PKI_DIGEST_BYTES], *rest;
-        int r = pki_file_read(machine_directory(), AUTHORITY_ONLY_TOKENS, &text, diag);
+        int r = state_read(STATE_AUTHORITY_ONLY_TOKENS, &text, diag);
 
         if (r < 0)
                 return r == -ENOENT ? 0 : r;
@@ -146,9 +141,9 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
         return key_entry_decode(body.data ? body.data : "", body.n_bytes, ret_entry, diag);
 }
 
-static int add_file(PkiMessage *reply, const char *field, const char *name, Diag *diag) {
+static int add_file(PkiMessage *reply, const char *field, StateFile name, Diag *diag) {
         _cleanup_(pki_secret_freep) char *text = NULL;
-        int r = pki_file_read(machine_directory(), name, &text, diag);
+        int r = state_read(name, &text, diag);
 
         pki_message_add(reply, field, text);
         return r == -ENOENT ? 0 : r;
@@ -158,7 +153,7 @@ static void add_epoch(PkiMessage *reply) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         char text[24];
 
-        (void)cluster_record_load(machine_directory(), &cluster, NULL);
+        (void)cluster_record_load(&cluster, NULL);
         (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)cluster.epoch);
         pki_message_add(reply, "epoch", text);
 }
@@ -188,8 +183,8 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
 
         pki_message_add(reply, "people-ca", authority->certificates[PKI_PERSON]);
         add_epoch(reply);
-        r = applicant->has_token ? add_file(reply, "keyring", MACHINE_KEYRING, diag) : 0;
-        return r < 0 ? r : add_file(reply, "settings", AUTHORITY_JOIN_CONF, diag);
+        r = applicant->has_token ? add_file(reply, "keyring", STATE_SECRETS_KEY, diag) : 0;
+        return r < 0 ? r : add_file(reply, "settings", STATE_AUTHORITY_JOIN_CONF, diag);
 }
 
 static int grant_store(const Authority *authority, const Applicant *applicant, const Own *own,

@@ -5,7 +5,7 @@
  *   look, and refuse --> write the store --> install the authorities --> note the plan --> carry it out
  *
  * Up to the plan, nothing that fleetd uses has changed, and an interrupted run begins again. From then on
- * it needs no backup, and a further run only finishes the work. */
+ * it needs no backup, and a further run only finishes the work. The plan has the syntax of fleet.conf. */
 
 #include "fleetd/restore/command.h"
 
@@ -24,15 +24,11 @@
 #include "fleetd/restore/peers.h"
 #include "fleetd/restore/restore.h"
 #include "fleetd/setup/config-value.h"
+#include "lib/base/durable.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
 #include "lib/model/machine-name.h"
-#include "lib/pki/files.h"
 #include "lib/pki/sign.h"
-
-/* In the state directory. The plan has the syntax of fleet.conf. */
-#define PLAN_FILE     "restore"
-#define BUILDING_FILE "store.db.restoring"
 
 typedef struct Restore {
         char path[PATH_MAX];        /* of the backup */
@@ -50,11 +46,6 @@ static void restore_done(Restore *restore) {
         edit_done(&restore->plan);
 }
 
-static const char *state_path(const char *name, char room[static PATH_MAX]) {
-        (void)snprintf(room, PATH_MAX, "%s/%s", machine_directory(), name);
-        return room;
-}
-
 static uint64_t plan_number(const Edit *plan, const char *key) {
         _cleanup_(freep) char *text = edit_get(plan->text, key);
 
@@ -69,8 +60,7 @@ static void plan_set_number(Edit *plan, const char *key, uint64_t number) {
 }
 
 static int plan_write(const Edit *plan, Diag *diag) {
-        return plan->error
-                       ?: pki_file_write(machine_directory(), PLAN_FILE, plan->text, 0600, diag);
+        return plan->error ?: state_write(STATE_RESTORE_PLAN, plan->text, diag);
 }
 
 /* ---- looking */
@@ -83,9 +73,9 @@ static bool resumes(const Setup *setup, Restore *restore) {
         Diag diag = { 0 };
         BackupHead head;
 
-        if (pki_file_read(machine_directory(), PLAN_FILE, &restore->plan.text, &diag) < 0)
+        if (state_read(STATE_RESTORE_PLAN, &restore->plan.text, &diag) < 0)
                 return false;
-        (void)cluster_record_load(machine_directory(), &known, &diag);
+        (void)cluster_record_load(&known, &diag);
         if (known.epoch > plan_number(plan, "epoch"))
                 return false;
         if (setup->options.backup &&
@@ -100,32 +90,29 @@ static bool resumes(const Setup *setup, Restore *restore) {
 
 static int install_secrets_key(const char *from, Diag *diag) {
         _cleanup_(pki_secret_freep) char *text = NULL;
-        char path[PATH_MAX];
         size_t n_bytes = 0;
         int r = file_read(from, KEYRING_TEXT_BYTES, &text, &n_bytes);
 
         if (r < 0)
                 return diag_set(diag, -EINVAL, "--secrets-key: cannot read %s: %s", from,
                                 strerror(-r));
-        r = keyring_install(state_path(MACHINE_KEYRING, path), text, n_bytes, diag);
+        r = keyring_install(state_path(STATE_SECRETS_KEY).text, text, n_bytes, diag);
         return r < 0 ? diag_wrap(diag, r == -EBADMSG ? -EINVAL : r, "--secrets-key") : 0;
 }
 
 static void read_own(Restore *restore) {
-        _cleanup_(freep) char *ca = NULL, *certificate = NULL, *keys = NULL;
-        char path[PATH_MAX];
+        _cleanup_(freep) char *keys = NULL;
+        const StatePath path = state_path(STATE_KEY_TABLE);
         PkiCertificate authority;
         size_t n_bytes = 0;
         struct stat st;
 
-        if (pki_file_read(machine_directory(), MACHINES_CA, &ca, NULL) == 0 &&
-            pki_certificate_read(ca, &authority) == 0)
+        if (machine_read_certificate(STATE_MACHINES_CA, &authority, NULL, NULL) == 0)
                 memcpy(restore->own_pin, authority.fingerprint, PKI_DIGEST_BYTES);
-        if (pki_file_read(machine_directory(), MACHINE_CERTIFICATE, &certificate, NULL) == 0 &&
-            pki_certificate_read(certificate, &restore->own) == 0)
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &restore->own, NULL, NULL) == 0)
                 restore->contents.own_key = restore->own.fingerprint;
-        if (stat(state_path("keys", path), &st) < 0 ||
-            file_read(path, KEY_TABLE_TEXT_MAX_BYTES, &keys, &n_bytes) < 0)
+        if (stat(path.text, &st) < 0 ||
+            file_read(path.text, KEY_TABLE_TEXT_MAX_BYTES, &keys, &n_bytes) < 0)
                 return;
         key_table_parse(&restore->contents.known, keys, n_bytes);
         restore->contents.known_s = restore->contents.known.is_incomplete ? 0
@@ -156,12 +143,12 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                                 "this machine lacks the secrets key with which the backup's "
                                 "authorities are encrypted: give --secrets-key, with a copy of %s "
                                 "from a machine of the cluster",
-                                state_path(MACHINE_KEYRING, newest));
+                                state_path(STATE_SECRETS_KEY).text);
         if (r == -EKEYREJECTED)
                 return diag_wrap(
                         diag, -EPERM,
                         "give --secrets-key, with a copy of %s from a machine of the cluster",
-                        state_path(MACHINE_KEYRING, newest));
+                        state_path(STATE_SECRETS_KEY).text);
 
         /* One of `fleetctl backup` has no keys. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
@@ -271,20 +258,19 @@ static void make_plan(const Setup *setup, Restore *restore) {
 
 static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
         _cleanup_(freep) char *limit = edit_get(restore->plan.text, "eviction_limit");
-        char path[PATH_MAX];
+        const StatePath path = state_path(STATE_STORE_BUILDING);
         Staging staging = { .backup = restore->path,
-                            .store = state_path(BUILDING_FILE, path),
+                            .store = path.text,
                             .machine = setup->identity.machine,
                             .epoch = plan_number(&restore->plan, "epoch"),
                             .now_s = machine_now_s(),
                             .eviction_limit = setup->config.eviction_limit };
-        int r = setup_remove_file(PLAN_FILE, diag);
+        int r = state_remove(STATE_RESTORE_PLAN, diag);
 
         if (limit)
                 (void)config_value_evictions(limit, &staging.eviction_limit, NULL);
-        r = r ?: setup_remove_file(BUILDING_FILE, diag);
-        r = r ?: setup_remove_file(BUILDING_FILE "-wal", diag);
-        r = r ?: setup_remove_file(BUILDING_FILE "-shm", diag);
+        r = r ?: state_remove(STATE_STORE_BUILDING, diag);
+
         return r ?: contents_stage(&restore->contents, &staging, diag);
 }
 
@@ -295,7 +281,7 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         int r = settings.text ? 0 : -ENOMEM;
 
         if (r == 0 && (!is_same || restore->contents.is_own_key_revoked))
-                r = setup_remove_file(MACHINE_KEY, diag);
+                r = state_remove(STATE_MACHINE_KEY, diag);
         if (r < 0 || !files[FILE_MACHINES] || (is_same && authority_is_here()))
                 return r;
 
@@ -304,12 +290,11 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
                 if (files[file])
-                        r = pki_file_write(machine_directory(), authority_file_name(file),
-                                           file == FILE_SETTINGS ? settings.text : files[file],
-                                           0600, diag);
+                        r = state_write(authority_file_name(file),
+                                        file == FILE_SETTINGS ? settings.text : files[file], diag);
         if (r == 0)
-                setup_report(setup, "installed the authorities in %s/authority",
-                             machine_directory());
+                setup_report(setup, "installed the authorities in %s",
+                             state_path(STATE_AUTHORITY).text);
         return r;
 }
 
@@ -322,7 +307,7 @@ static int note_peers(const Contents *contents, Diag *diag) {
                 if (contents->machines[i].address &&
                     address_is_reachable(contents->machines[i].address))
                         r = buf_printf(&text, "%s\n", contents->machines[i].address);
-        return r ?: pki_file_write(machine_directory(), PEERS_FILE, text.data ?: "", 0600, diag);
+        return r ?: state_write(STATE_PEERS, text.data ?: "", diag);
 }
 
 static void report_backup(Setup *setup, const Restore *restore) {
@@ -335,7 +320,7 @@ static void report_backup(Setup *setup, const Restore *restore) {
                 (void)strftime(when, sizeof(when), "%F %T UTC", &tm);
         setup_report(setup, "restored %zu unit%s as of %s from %s", contents->head.n_units,
                      contents->head.n_units == 1 ? "" : "s", when, restore->path);
-        if (contents->has_secrets && !setup_has_file(MACHINE_KEYRING))
+        if (contents->has_secrets && !state_has(STATE_SECRETS_KEY))
                 (void)puts("This machine lacks the key of the secrets in the backup, so units that "
                            "use "
                            "them do not start here. Add it with 'fleetd secrets-key'.");
@@ -371,7 +356,7 @@ static void edit_config(Setup *setup, const Edit *plan) {
         _cleanup_(freep) char *prefix = edit_get(plan->text, "etcd_key_prefix");
 
         configure_no_etcd(setup);
-        if (!configure_names_file(setup->config.store_certfile, MACHINE_CERTIFICATE))
+        if (!state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.store_certfile))
                 configure_no_serving(setup);
         edit_delete(&setup->edit, "store_admit_plain");
         edit_set(&setup->edit, "store", "builtin");
@@ -383,19 +368,20 @@ static void edit_config(Setup *setup, const Edit *plan) {
 /* fleet.conf must not name the built-in store before that is the restored one. */
 static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
         _cleanup_(freep) char *json = NULL;
-        char from[PATH_MAX], to[PATH_MAX];
+        const StatePath from = state_path(STATE_STORE_BUILDING),
+                        to = state_path(state_has(STATE_STORE) || state_has(STATE_STORE_STAGED)
+                                                ? STATE_STORE_STAGED
+                                                : STATE_STORE);
         int r = cluster_record_encode(&(ClusterRecord){ .epoch = plan_number(plan, "epoch") },
                                       &json);
 
-        if (r == 0 && setup_has_file(BUILDING_FILE) &&
-            rename(state_path(BUILDING_FILE, from),
-                   state_path(setup_has_file("store.db") || setup_has_file("store.db-wal") ||
-                                              setup_has_file(RESTORE_STAGED_FILE)
-                                      ? RESTORE_STAGED_FILE
-                                      : "store.db",
-                              to)) < 0)
-                r = diag_set(diag, -EIO, "cannot rename %s: %s", from, strerror(errno));
-        r = r ?: pki_file_write(machine_directory(), CLUSTER_FILE, json, 0600, diag);
+        /* SQLite would apply a log that a lost file has left to the new one. */
+        if (r == 0 && !state_has(STATE_STORE))
+                r = state_set_aside(STATE_STORE, &(StatePath){ 0 }, diag);
+        if (r == 0 && state_has(STATE_STORE_BUILDING) &&
+            (r = durable_rename(from.text, to.text, true)) < 0)
+                r = diag_set(diag, -EIO, "cannot rename %s: %s", from.text, strerror(-r));
+        r = r ?: state_write(STATE_CLUSTER, json, diag);
         r = r ?: etcd_retire(setup, diag);
         r = r ?: service_note_restart(diag);
         edit_config(setup, plan);

@@ -10,9 +10,9 @@
 
 enum { BATCH_OPS = 100, BATCH_BYTES = 1000 * 1000 };
 
-const char *authority_file_name(AuthorityFile file) {
-        static const char *const names[] = { AUTHORITY_SETTINGS, AUTHORITY_JOIN_CONF,
-                                             AUTHORITY_PEOPLE, AUTHORITY_MACHINES };
+StateFile authority_file_name(AuthorityFile file) {
+        static const StateFile names[] = { STATE_AUTHORITY_SETTINGS, STATE_AUTHORITY_JOIN_CONF,
+                                           STATE_AUTHORITY_PEOPLE, STATE_AUTHORITY_MACHINES };
 
         return names[file];
 }
@@ -149,7 +149,7 @@ static int take_file(const BackupEntry *entry, void *userdata, Diag *diag) {
                 return 0;
         r = backup_authority_decrypt(entry, &name, &text, diag);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
-                if (streq(name, authority_file_name(file)) && !contents->files[file])
+                if (streq(name, state_name(authority_file_name(file))) && !contents->files[file])
                         contents->files[file] = TAKE(text);
         return r;
 }

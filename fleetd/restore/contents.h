@@ -7,6 +7,7 @@
 #include "api/keys/table.h"
 #include "engine/failure/eviction-rule.h"
 #include "lib/backup/file.h"
+#include "lib/base/state.h"
 #include "lib/model/record/record.h"
 
 /* A machine that the backup names. Strings are owned, and but for the ID may be NULL. */
@@ -27,7 +28,7 @@ typedef enum AuthorityFile {
 } AuthorityFile;
 
 /* Their names in the state directory. */
-const char *authority_file_name(AuthorityFile file);
+StateFile authority_file_name(AuthorityFile file);
 
 /* Zeroed is empty. All is owned. */
 typedef struct Contents {

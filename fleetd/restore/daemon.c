@@ -9,11 +9,12 @@
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include "agent/restore/followers.h"
 #include "fleetd/daemon-private.h"
 #include "fleetd/restore/restore.h"
+#include "lib/base/durable.h"
 #include "lib/base/log.h"
 #include "lib/loop/program.h"
 
@@ -33,34 +34,20 @@ struct Succession {
 
 /* ---- the file */
 
-static int move(const char *from, const char *to, const char *suffix) {
-        char source[PATH_MAX + 8], target[PATH_MAX + 8];
-
-        (void)snprintf(source, sizeof(source), "%s%s", from, suffix);
-        (void)snprintf(target, sizeof(target), "%s%s", to, suffix);
-        return rename(source, target) < 0 && errno != ENOENT ? -errno : 0;
-}
-
-int daemon_take_restored_store(const State *state) {
-        char staged[PATH_MAX], aside[PATH_MAX];
-        struct stat st;
+int daemon_take_restored_store(void) {
+        const StatePath staged = state_path(STATE_STORE_STAGED), path = state_path(STATE_STORE);
+        StatePath aside;
         int r;
 
-        (void)snprintf(staged, sizeof(staged), "%s/" RESTORE_STAGED_FILE, state->directory);
-        if (stat(staged, &st) < 0)
+        if (access(staged.text, F_OK) < 0)
                 return 0;
-
-        /* The same name again after a crash in between. */
-        (void)snprintf(aside, sizeof(aside), "%s.replaced-%lld", state->store_path,
-                       (long long)st.st_mtime);
-        r = move(state->store_path, aside, "");
-        r = r ?: move(state->store_path, aside, "-wal");
-        r = r ?: move(state->store_path, aside, "-shm");
-        r = r ?: move(staged, state->store_path, "");
+        r = state_set_aside(STATE_STORE, &aside, NULL)
+                    ?: durable_rename(staged.text, path.text, false);
         if (r < 0)
-                log_line(LOG_ERR, "Cannot put %s in place: %s", staged, strerror(-r));
+                log_line(LOG_ERR, "Cannot put %s in place: %s", staged.text, strerror(-r));
         else
-                log_line(LOG_NOTICE, "Using the restored store");
+                log_line(LOG_NOTICE, "Using the restored store%s%s",
+                         *aside.text ? "; the former one is kept as " : "", aside.text);
         return r;
 }
 

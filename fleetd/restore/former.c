@@ -15,8 +15,9 @@
 enum { URLS_MAX_BYTES = 64 * 1024 };
 
 void former_done(Former *former) {
-        static const char *const names[] = { MACHINES_CA, MACHINE_CERTIFICATE, MACHINE_KEY, "pki",
-                                             "" };
+        const char *const names[] = { state_name(STATE_MACHINES_CA),
+                                      state_name(STATE_MACHINE_CERTIFICATE),
+                                      state_name(STATE_MACHINE_KEY), state_name(STATE_PKI), "" };
         char path[128];
 
         session_done(&former->session);
@@ -86,15 +87,19 @@ static int make_certificate(Former *former, const Setup *setup, const char *auth
         (void)snprintf(former->directory, sizeof(former->directory), "/run/fleet-restore.XXXXXX");
         if (!mkdtemp(former->directory))
                 return diag_set(diag, -EIO, "cannot make a folder in /run: %s", strerror(errno));
-        r = pki_file_key(former->directory, MACHINE_KEY, &key, diag);
+        r = pki_file_key(former->directory, state_name(STATE_MACHINE_KEY), &key, diag);
         r = r
                     ?: pki_sign(authority,
                                 &(PkiSubject){ PKI_MACHINE, setup->identity.machine, key, NULL,
                                                PKI_BACKDATE_S },
                                 machine_now_s(), &certificate);
         r = r ?: pki_authority_certificate(authority, &ca);
-        r = r ?: pki_file_write(former->directory, MACHINE_CERTIFICATE, certificate, 0600, diag);
-        return r ?: pki_file_write(former->directory, MACHINES_CA, ca, 0600, diag);
+        r = r
+                    ?: pki_file_write(former->directory, state_name(STATE_MACHINE_CERTIFICATE),
+                                      certificate, 0600, diag);
+        return r
+                       ?: pki_file_write(former->directory, state_name(STATE_MACHINES_CA), ca, 0600,
+                                         diag);
 }
 
 static int note_epoch(const Record *record, void *userdata) {
@@ -153,12 +158,13 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
         if (r < 0)
                 return r;
         if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
-            !configure_names_file(config->etcd_certfile, MACHINE_CERTIFICATE))
+            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile))
                 r = open_configured(former, config, prefix);
         else if (urls.data && (authority || contents->own_key))
                 r = session_open_own(&former->session,
-                                     authority ? former->directory : machine_directory(), urls.data,
-                                     prefix, &(Diag){ 0 });
+                                     authority ? former->directory
+                                               : state_directory(NULL, (char[PATH_MAX]){ 0 }),
+                                     urls.data, prefix, &(Diag){ 0 });
         if (r < 0)
                 session_done(&former->session);
         return former->session.registry ? ask_store(former, contents) : 0;
@@ -182,7 +188,7 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
 
         if (!peers)
                 return -ENOMEM;
-        (void)cluster_record_load(machine_directory(), &known, NULL);
+        (void)cluster_record_load(&known, NULL);
         former->epoch = known.epoch > contents->cluster.epoch ? known.epoch
                                                               : contents->cluster.epoch;
         list_peers(peers, setup, contents, &known);

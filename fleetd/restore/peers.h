@@ -8,9 +8,6 @@
 #include "lib/base/address.h"
 #include "lib/base/macro.h"
 
-/* In the state directory: the machines to ask, an address on each line, the latest members first. */
-#define PEERS_FILE "peers"
-
 enum { PEERS_MAX = 512 }; /* each takes a descriptor */
 
 /* What has come of the question. */

@@ -3,10 +3,6 @@
 
 /* What fleetd and fleet-pki agree on about a restore (docs/backups.md). */
 
-/* In the state directory: a restored built-in store, which the next fleetd puts in place of its own.
- * Stopping fleetd for that would stop the units. */
-#define RESTORE_STAGED_FILE "store.db.restored"
-
 /* The exit status of `fleet-pki succession`; any other one is a failure. */
 typedef enum SuccessionStatus {
         SUCCESSION_EXIT_NONE = 0,    /* no machine has a store of a higher epoch */

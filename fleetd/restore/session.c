@@ -24,9 +24,10 @@ int session_open_own(Session *session, const char *directory, const char *urls, 
                                 .etcd_username = none,
                                 .etcd_password = none };
 
-        (void)snprintf(ca, sizeof(ca), "%s/" MACHINES_CA, directory);
-        (void)snprintf(certificate, sizeof(certificate), "%s/" MACHINE_CERTIFICATE, directory);
-        (void)snprintf(key, sizeof(key), "%s/" MACHINE_KEY, directory);
+        (void)snprintf(ca, sizeof(ca), "%s/%s", directory, state_name(STATE_MACHINES_CA));
+        (void)snprintf(certificate, sizeof(certificate), "%s/%s", directory,
+                       state_name(STATE_MACHINE_CERTIFICATE));
+        (void)snprintf(key, sizeof(key), "%s/%s", directory, state_name(STATE_MACHINE_KEY));
         return session_open(session, &config, urls, prefix, diag);
 }
 

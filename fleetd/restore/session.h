@@ -24,8 +24,8 @@ typedef struct Session {
 int session_open(Session *session, const Config *config, const char *where, const char *prefix,
                  Diag *diag);
 
-/* The same for URLs of a store that fleet runs. `directory` has MACHINES_CA, MACHINE_CERTIFICATE and
- * MACHINE_KEY. */
+/* The same for URLs of a store that fleet runs. `directory` has STATE_MACHINES_CA, STATE_MACHINE_CERTIFICATE and
+ * STATE_MACHINE_KEY. */
 int session_open_own(Session *session, const char *directory, const char *urls, const char *prefix,
                      Diag *diag);
 

@@ -17,12 +17,9 @@
 #include "fleetd/restore/restore.h"
 #include "fleetd/restore/session.h"
 #include "lib/base/file.h"
-#include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 
 enum {
-        CALL_US = 10 * US_PER_S,
-        PAGE_MAX_BYTES = 16 * 1024 * 1024,
         NETWORK_US = 5 * US_PER_S, /* after a boot, for any machine to answer */
         PAUSE_MS = 500,
 };
@@ -38,33 +35,19 @@ static void search_add(Search *search, const char *host) {
                 peers_add(&search->peers, host, PKI_PORT);
 }
 
-static int add_members(Search *search, Diag *diag) {
-        _cleanup_(buf_done) Buf body = buf_make(PAGE_MAX_BYTES);
-        char path[1024] = "machines";
+static int add_member(const Machine *machine, void *userdata) {
+        Search *search = userdata;
 
-        while (search->peers.n_items < PEERS_MAX) {
-                _cleanup_(page_done) Page page = { 0 };
-
-                if (local_call("GET", path, NULL, CALL_US, &body, diag) != 200 ||
-                    page_decode(body.data, body.n_bytes, &page, diag) < 0)
-                        return -EAGAIN;
-                for (size_t i = 0; i < page.n_machines; i++)
-                        search_add(search, page.machines[i].primary_ip);
-                if (!page.next_page_token)
-                        break;
-                (void)snprintf(path, sizeof(path), "machines?nextPageToken=%s",
-                               page.next_page_token);
-        }
+        search_add(search, machine->primary_ip);
         search->n_members = search->peers.n_items;
         return 0;
 }
 
 /* A machine that does not lead is not run for each new member; the backup has those. */
 static void add_former(Search *search) {
-        _cleanup_(buf_done) Buf out = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
+        _cleanup_(strlist_done) StrList hosts = { 0 };
         _cleanup_(contents_done) Contents contents = { 0 };
-        _cleanup_(freep) char *text = NULL;
-        char path[PATH_MAX], *rest = NULL;
+        char path[PATH_MAX];
         Diag diag = { 0 };
         int r = 0;
 
@@ -72,15 +55,15 @@ static void add_former(Search *search) {
                 (void)contents_read(&contents, path, false, &diag);
         for (size_t i = 0; i < contents.n_machines; i++)
                 search_add(search, contents.machines[i].address);
-        if (pki_file_read(machine_directory(), PEERS_FILE, &text, &diag) == 0)
-                for (char *word = strtok_r(text, "\n", &rest); word;
-                     word = strtok_r(NULL, "\n", &rest))
-                        search_add(search, word);
+        (void)state_read_lines(STATE_PEERS, &hosts, &diag);
+        for (size_t i = 0; i < hosts.n_items; i++)
+                search_add(search, hosts.items[i]);
 
+        strlist_done(&hosts);
         for (size_t i = 0; r == 0 && i < search->peers.n_items; i++)
-                r = buf_printf(&out, "%s\n", search->peers.items[i].host);
-        if (r == 0 && out.data)
-                (void)pki_file_write(machine_directory(), PEERS_FILE, out.data, 0600, &diag);
+                r = strlist_add(&hosts, search->peers.items[i].host);
+        if (r == 0 && hosts.n_items > 0)
+                (void)state_write_lines(STATE_PEERS, &hosts, &diag);
 }
 
 static size_t count_silent(const Peers *peers, size_t from) {
@@ -92,16 +75,15 @@ static size_t count_silent(const Peers *peers, size_t from) {
 }
 
 static int ask(Peers *peers, Diag *diag) {
-        const uint64_t until_us = env_now_us(env_system()) + NETWORK_US;
+        const Retry retry = retry_for(NETWORK_US, PAUSE_MS);
         _cleanup_(freep) char *pin = NULL;
-        int r = pki_file_read(machine_directory(), MACHINE_PIN, &pin, diag);
+        int r = state_read(STATE_PIN, &pin, diag);
 
         while (r == 0) {
                 r = peers_ask(peers, text_trim(pin));
                 if (peers->n_items == 0 || count_silent(peers, 0) < peers->n_items ||
-                    env_now_us(env_system()) >= until_us)
+                    !retry_pause(&retry))
                         break;
-                service_pause(PAUSE_MS);
         }
         return r;
 }
@@ -134,7 +116,9 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         int r = config_load(&config, NULL, environ, &notices, diag);
 
         r = r ?: own_url(&config, url, diag);
-        r = r ?: session_open_own(&session, machine_directory(), url, config.etcd_key_prefix, diag);
+        r = r
+                    ?: session_open_own(&session, state_directory(NULL, (char[PATH_MAX]){ 0 }), url,
+                                        config.etcd_key_prefix, diag);
         r = r ?: session_read(&session, RECORD_CLUSTER, note_epoch, &own, diag);
         if (r < 0 || own >= epoch)
                 return r;
@@ -196,7 +180,7 @@ int command_succession(int argc, char **argv, Diag *diag) {
         /* The epoch on disk would not do: a new member of the restored store has none yet. */
         r = machine_addresses(NULL, SIZE_MAX, &search->own, diag);
         r = r ?: cluster_get(&cluster, diag);
-        r = r ?: add_members(search, diag);
+        r = r ?: local_each_machine(add_member, search, 0, diag);
         if (r == 0) {
                 add_former(search);
                 r = ask(&search->peers, diag) ?: conclude(search, &cluster, diag);

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "fleetd/restore/session.h"
-#include "fleetd/setup/state.h"
 #include "fleetd/store-tool/file.h"
+#include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/maintenance.h"
 
@@ -97,15 +97,14 @@ static int put_cluster(const char *path, const ClusterRecord *cluster, Diag *dia
 static int restore_file(const char *path, const char *from, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        _cleanup_(state_done) State state = { 0 };
         _cleanup_(freep) char *copy = text_format("%s.preparing", path);
         SqliteSummary summary;
-        int r = copy ? state_init(&state, getenv("STATE_DIRECTORY")) : -ENOMEM;
+        int r;
 
-        if (r < 0)
-                return r;
-        if (!streq(path, state.store_path) ||
-            cluster_record_load(state.directory, &cluster, NULL) < 0 || cluster.epoch == 0)
+        if (!copy)
+                return -ENOMEM;
+        if (!state_is_path(STATE_STORE, path) || cluster_record_load(&cluster, NULL) < 0 ||
+            cluster.epoch == 0)
                 return builtin_file_restore(NULL, path, from, waits, ret_restored, diag);
 
         r = builtin_file_backup(NULL, from, copy, true, &summary, diag);

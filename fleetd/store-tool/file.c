@@ -6,13 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fleetd/setup/state.h"
 #include "lib/base/macro.h"
+#include "lib/base/state.h"
 
 int store_file_parse(const StoreSubcommand *subcommand, int argc, char **argv,
                      StoreFileArguments *ret_arguments, const char **ret_operands,
                      size_t n_operands, char **ret_path, Diag *diag) {
-        _cleanup_(state_done) State state = { 0 };
         int r;
 
         *ret_arguments = (StoreFileArguments){ 0 };
@@ -21,12 +20,8 @@ int store_file_parse(const StoreSubcommand *subcommand, int argc, char **argv,
         if (r < 0)
                 return r;
 
-        r = state_init(&state, getenv("STATE_DIRECTORY"));
-        if (r == 0) {
-                *ret_path = strdup(ret_arguments->path ? ret_arguments->path : state.store_path);
-                r = *ret_path ? 0 : -ENOMEM;
-        }
-        return r == 0 ? 0 : diag_set(diag, r, "%s", strerror(-r));
+        *ret_path = strdup(ret_arguments->path ?: state_path(STATE_STORE).text);
+        return *ret_path ? 0 : diag_set(diag, -ENOMEM, "out of memory");
 }
 
 void store_file_format_size(int64_t n_bytes, char *text, size_t n_text_bytes) {

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "fleetd/setup/config-value.h"
-#include "fleetd/setup/state.h"
+#include "lib/base/state.h"
 #include "lib/etcd/client.h"
 
 enum { TIMEOUT_US = 5 * US_PER_S };
@@ -79,12 +79,7 @@ static int place_make_etcd(StorePlace *place, const Config *config, Diag *diag) 
 
 static int place_make(StorePlace *place, const Config *config, const char *where, bool must_exist,
                       Diag *diag) {
-        _cleanup_(state_done) State state = { 0 };
-        int r = state_init(&state, getenv("STATE_DIRECTORY"));
-
-        if (r < 0)
-                return r;
-        place->name = strdup(streq(where, "builtin") ? state.store_path : where);
+        place->name = strdup(streq(where, "builtin") ? state_path(STATE_STORE).text : where);
         if (!place->name)
                 return -ENOMEM;
         if (strstr(where, "://"))

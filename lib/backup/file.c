@@ -4,11 +4,11 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
 #include <unistd.h>
 
+#include "lib/base/durable.h"
 #include "lib/base/keyring.h"
 #include "lib/base/text.h"
 
@@ -293,35 +293,18 @@ int backup_write_end(BackupWriter *writer, Diag *diag) {
                        : write_text(writer, BACKUP_END, "sha256", checksum, diag);
 }
 
-static int give_name(const BackupWriter *writer, bool replaces) {
-        if (renameat2(AT_FDCWD, writer->temporary, AT_FDCWD, writer->path,
-                      replaces ? 0 : RENAME_NOREPLACE) == 0)
-                return 0;
-        if (errno != EINVAL && errno != ENOSYS)
-                return -errno;
-        /* NFS, for one, does not know the flag. */
-        if (!replaces && access(writer->path, F_OK) == 0)
-                return -EEXIST;
-        return rename(writer->temporary, writer->path) < 0 ? -errno : 0;
-}
-
 int backup_commit(BackupWriter *writer, bool replaces, BackupHead *ret_head, Diag *diag) {
-        int fd, r;
+        int r;
 
-        if (fflush(writer->file) != 0 || fsync(fileno(writer->file)) < 0)
+        if (fflush(writer->file) != 0)
                 return write_fail(writer->path, -errno, diag);
         r = backup_read_stream(writer->file, writer->path, ret_head, NULL, NULL, diag);
         if (r < 0)
                 return r;
-        r = give_name(writer, replaces);
+        r = durable_rename(writer->temporary, writer->path, replaces);
         if (r < 0)
                 return write_fail(writer->path, r, diag);
 
-        fd = open(dirname(writer->temporary), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         free(TAKE(writer->temporary));
-        if (fd >= 0) {
-                (void)fsync(fd);
-                (void)close(fd);
-        }
         return 0;
 }

@@ -46,10 +46,34 @@ int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n
         return 0;
 }
 
+bool file_has_text(const char *path, const char *text) {
+        char *former = NULL;
+        size_t n_bytes = 0;
+        bool has;
+
+        if (file_read(path, strlen(text), &former, &n_bytes) < 0 || !former)
+                return false;
+        has = n_bytes == strlen(text) && streq(former, text);
+        explicit_bzero(former, n_bytes); /* it may be a key */
+        free(former);
+        return has;
+}
+
+int file_write_all(int fd, const void *bytes, size_t n_bytes) {
+        for (size_t i = 0; i < n_bytes;) {
+                const ssize_t n = TEMP_FAILURE_RETRY(
+                        write(fd, (const char *)bytes + i, n_bytes - i));
+
+                if (n <= 0)
+                        return n < 0 ? -errno : -ENOSPC;
+                i += (size_t)n;
+        }
+        return 0;
+}
+
 int file_write(const char *path, const char *text, size_t n_bytes, mode_t mode) {
         char fresh[PATH_MAX];
-        int n = snprintf(fresh, sizeof(fresh), "%s.new", path), fd, r = 0;
-        ssize_t n_written;
+        int n = snprintf(fresh, sizeof(fresh), "%s.new", path), fd, r;
 
         if (n < 0 || (size_t)n >= sizeof(fresh))
                 return -ENAMETOOLONG;
@@ -57,11 +81,7 @@ int file_write(const char *path, const char *text, size_t n_bytes, mode_t mode) 
         if (fd < 0)
                 return -errno;
 
-        n_written = write(fd, text, n_bytes);
-        if (n_written < 0)
-                r = -errno;
-        else if ((size_t)n_written != n_bytes)
-                r = -ENOSPC;
+        r = file_write_all(fd, text, n_bytes);
         (void)close(fd);
         if (r == 0 && rename(fresh, path) < 0)
                 r = -errno;

@@ -3,17 +3,14 @@
 #include "lib/base/keyring.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
+#include "lib/base/durable.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
-#include "lib/base/state-directory.h"
+#include "lib/base/state.h"
 
 static const char digits[] = "0123456789abcdef";
 
@@ -40,7 +37,7 @@ bool keyring_hex_decode(const char *text, size_t n_bytes, uint8_t *ret_bytes) {
 const char *keyring_path(const char *directory, char room[PATH_MAX]) {
         const size_t n = strlen(state_directory(directory, room));
 
-        (void)snprintf(room + n, PATH_MAX - n, "/%s", keyring_file_name);
+        (void)snprintf(room + n, PATH_MAX - n, "/%s", state_name(STATE_SECRETS_KEY));
         return room;
 }
 
@@ -156,42 +153,12 @@ int keyring_read(const char *path, Keyring *ret_keyring, Diag *diag) {
         return r < 0 ? diag_wrap(diag, r, "%s", path) : 0;
 }
 
-/* Writes a file from mkostemp(3), and gives it its name. */
-static int write_to(int fd, const char *temporary, const char *path, const Keyring *keyring) {
+int keyring_write(const char *path, const Keyring *keyring, Diag *diag) {
         char text[KEYRING_TEXT_BYTES];
-        const size_t n_bytes = keyring_print(keyring, text);
-        const ssize_t n = write(fd, text, n_bytes);
+        const int r = durable_write(path, text, keyring_print(keyring, text), 0600);
 
         explicit_bzero(text, sizeof(text));
-        if (n >= 0 && (size_t)n < n_bytes)
-                return -ENOSPC;
-        return n < 0 || fsync(fd) < 0 || rename(temporary, path) < 0 ? -errno : 0;
-}
-
-int keyring_write(const char *path, const Keyring *keyring, Diag *diag) {
-        char temporary[PATH_MAX], copy[PATH_MAX];
-        const char *folder;
-        int fd, r;
-
-        if (snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path) >= PATH_MAX)
-                return diag_set(diag, -ENAMETOOLONG, "the path of the secrets key is too long");
-        memcpy(copy, temporary, sizeof(copy));
-        folder = dirname(copy);
-        (void)mkdir(folder, 0700);
-        fd = mkostemp(temporary, O_CLOEXEC);
-        r = fd < 0 ? -errno : write_to(fd, temporary, path, keyring);
-        if (fd >= 0)
-                (void)close(fd);
-        if (r < 0) {
-                (void)unlink(temporary);
-                return diag_set(diag, r, "cannot write %s: %s", path, strerror(-r));
-        }
-        fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd >= 0) {
-                (void)fsync(fd);
-                (void)close(fd);
-        }
-        return 0;
+        return r < 0 ? diag_set(diag, r, "cannot write %s: %s", path, strerror(-r)) : 0;
 }
 
 int keyring_create(const char *path, Diag *diag) {

@@ -21,9 +21,6 @@ enum {
         KEYRING_TEXT_BYTES = KEYRING_KEYS_MAX * KEYRING_LINE_BYTES + 1, /* with its NUL */
 };
 
-/* The name of the file, in the state directory. */
-static const char keyring_file_name[] = "secrets.key";
-
 /* One key. */
 typedef struct KeyringKey {
         char id[KEYRING_ID_BYTES];

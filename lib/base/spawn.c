@@ -14,6 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/base/retry.h"
+
 pid_t spawn_fork(const Spawn *spawn, sigset_t *ret_mask) {
         pid_t parent = getpid(), pid;
         sigset_t all;
@@ -72,4 +74,40 @@ pid_t spawn_program(const Spawn *spawn, char *const *argv, char *const *environm
         }
         (void)close(fds[0]);
         return pid;
+}
+
+/* Returns whether it has ended in time. The pipe is closed only then, so it is read without waiting. */
+static bool await_end(pid_t pid, int fd, Buf *out, uint64_t timeout_us, int *ret_status) {
+        char bytes[512];
+
+        for (Retry retry = retry_for(timeout_us, 1);; retry.pause_ms += retry.pause_ms < 20) {
+                const bool has_ended = waitpid(pid, ret_status, WNOHANG) != 0;
+
+                for (ssize_t n; out && (n = read(fd, bytes, sizeof(bytes))) > 0;)
+                        (void)buf_append(out, bytes, (size_t)n);
+                if (has_ended || !retry_pause(&retry))
+                        return has_ended;
+        }
+}
+
+int spawn_run(char *const *argv, char *const *environment, Buf *out, uint64_t timeout_us) {
+        int fds[2], status = -1, r;
+        pid_t pid;
+
+        if (pipe2(fds, O_CLOEXEC) < 0)
+                return -errno;
+        (void)fcntl(fds[0], F_SETFL, O_NONBLOCK);
+        pid = spawn_program(&(Spawn){ .fds = { -1, out ? fds[1] : -1, -1 } }, argv, environment);
+        if (pid < 0) {
+                r = pid;
+        } else if (await_end(pid, fds[0], out, timeout_us, &status)) {
+                r = WIFEXITED(status) ? WEXITSTATUS(status) : -EINTR;
+        } else {
+                (void)kill(pid, SIGKILL);
+                (void)waitpid(pid, NULL, WNOHANG); /* it may wait for a disk that hangs */
+                r = -ETIMEDOUT;
+        }
+        (void)close(fds[0]);
+        (void)close(fds[1]);
+        return r;
 }

@@ -4,7 +4,10 @@
 /* Starts child processes. Waiting for them is up to the caller. */
 
 #include <signal.h>
+#include <stdint.h>
 #include <sys/types.h>
+
+#include "lib/base/buf.h"
 
 /* The initial state of a child. */
 typedef struct Spawn {
@@ -20,3 +23,8 @@ pid_t spawn_fork(const Spawn *spawn, sigset_t *ret_mask);
 /* Run a program from PATH, with `environment` (NAME=VALUE, may be NULL) added to ours. Both arrays end
  * with NULL. Waits until it runs. Returns its ID or a negative errno, such as -ENOENT. */
 pid_t spawn_program(const Spawn *spawn, char *const *argv, char *const *environment);
+
+/* Run a program as above, and wait for its end. With `out`, its standard output is appended there. Returns
+ * its exit status, or a negative errno: -ETIMEDOUT if it was killed after `timeout_us`, -EINTR if a signal
+ * has ended it. */
+int spawn_run(char *const *argv, char *const *environment, Buf *out, uint64_t timeout_us);

@@ -4,12 +4,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/durable.h"
 #include "lib/builtin/private.h"
 
 int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn, void *userdata,
@@ -24,16 +24,6 @@ int builtin_file_check(const char *module, const char *path, SqliteFindingFn fn,
 
 static int fail(int error, const char *what, const char *path, Diag *diag) {
         return diag_set(diag, -error, "cannot %s %s: %s", what, path, strerror(error));
-}
-
-static int sync_path(const char *path, int flags, Diag *diag) {
-        int fd = open(path, flags | O_CLOEXEC), r = 0;
-
-        if (fd < 0 || fsync(fd) < 0)
-                r = fail(errno, "write", path, diag);
-        if (fd >= 0)
-                (void)close(fd);
-        return r;
 }
 
 /* Refuses a copy whose path is the store's own file, or one of the files that belong to it. */
@@ -53,26 +43,6 @@ static int refuse_same(const char *path, const char *to, Diag *diag) {
                         return diag_set(diag, -EINVAL, "%s is a part of the store itself", to);
         }
         return 0;
-}
-
-static int place(const char *fresh, const char *to, bool replaces, Diag *diag) {
-        _cleanup_(freep) char *copy = strdup(to);
-        int r;
-
-        if (!copy)
-                return -ENOMEM;
-
-        r = sync_path(fresh, O_RDONLY, diag);
-        if (r < 0)
-                return r;
-        /* Not every file system supports hard links. */
-        if (!replaces && link(fresh, to) == 0)
-                (void)unlink(fresh);
-        else if (!replaces && errno != EPERM)
-                return fail(errno, "write", to, diag);
-        else if (rename(fresh, to) < 0)
-                return fail(errno, "write", to, diag);
-        return sync_path(dirname(copy), O_RDONLY | O_DIRECTORY, diag);
 }
 
 static void on_finding(const char *what, void *userdata) {
@@ -117,8 +87,8 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
                 return fail(errno, "write", to, diag);
         (void)close(fd);
         r = copy_and_check(engine, path, fresh, ret_summary, diag);
-        if (r == 0)
-                r = place(fresh, to, replaces, diag);
+        if (r == 0 && (r = durable_rename(fresh, to, replaces)) < 0)
+                r = fail(-r, "write", to, diag);
         if (r < 0)
                 (void)unlink(fresh);
         return r;

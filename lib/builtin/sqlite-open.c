@@ -251,22 +251,6 @@ int sqlite_file_read_revisions(SqliteFile *file, Diag *diag) {
         return 0;
 }
 
-int sqlite_sync_directory(const char *path, Diag *diag) {
-        _cleanup_(freep) char *copy = strdup(path);
-        const char *directory;
-        int fd, r;
-
-        if (!copy)
-                return -ENOMEM;
-
-        directory = dirname(copy);
-        fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        r = fd >= 0 && fsync(fd) == 0 ? 0 : sqlite_system_error(errno, "write", directory, diag);
-        if (fd >= 0)
-                (void)close(fd);
-        return r;
-}
-
 /* ---- opening */
 
 static void sqlite_configure_once(void) {

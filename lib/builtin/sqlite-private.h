@@ -155,9 +155,6 @@ int sqlite_system_error(int error, const char *what, const char *path, Diag *dia
  * With `waits`, block until the lock is free. */
 int sqlite_file_hold(SqliteFile *file, const char *path, bool waits, Diag *diag);
 
-/* Make sure that changes of names in the directory of `path` are on the disk. */
-int sqlite_sync_directory(const char *path, Diag *diag);
-
 /* Connect to the existing database, and disconnect. Closing it does not checkpoint its log. */
 int sqlite_connect(SqliteFile *file, Diag *diag);
 void sqlite_disconnect(SqliteFile *file);

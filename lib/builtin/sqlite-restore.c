@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/durable.h"
 #include "lib/builtin/sqlite-private.h"
 
 enum {
@@ -148,6 +149,7 @@ static int restore_make(const char *fresh, const char *from, SqliteRestored *res
  * file to it. */
 static int restore_place(const SqliteFile *held, const char *fresh, Diag *diag) {
         static const char *const leftovers[] = { "-wal", "-shm" };
+        int r;
 
         for (size_t i = 0; i < ELEMENTSOF(leftovers); i++) {
                 _cleanup_(freep) char *name = NULL;
@@ -157,9 +159,8 @@ static int restore_place(const SqliteFile *held, const char *fresh, Diag *diag) 
                 if (unlink(name) < 0 && errno != ENOENT)
                         return sqlite_system_error(errno, "remove", name, diag);
         }
-        if (rename(fresh, held->path) < 0)
-                return sqlite_system_error(errno, "put in place", held->path, diag);
-        return sqlite_sync_directory(held->path, diag);
+        r = durable_rename(fresh, held->path, true);
+        return r < 0 ? sqlite_system_error(-r, "put in place", held->path, diag) : 0;
 }
 
 static int restore_into(SqliteFile *held, const char *from, SqliteRestored *restored, Diag *diag) {

@@ -2,11 +2,9 @@
 
 #include "lib/pki/files.h"
 
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
+#include "lib/base/durable.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
@@ -22,62 +20,13 @@ int pki_file_read(const char *directory, const char *name, char **ret_text, Diag
                      : 0;
 }
 
-static int make_parents(char *path) {
-        for (char *slash = strchr(path + 1, '/'); slash; slash = strchr(slash + 1, '/')) {
-                int r;
-
-                *slash = '\0';
-                r = access(path, F_OK) < 0 && mkdir(path, 0700) < 0 && errno != EEXIST ? -errno : 0;
-                *slash = '/';
-                if (r < 0)
-                        return r;
-        }
-        return 0;
-}
-
-/* Closes the descriptor. */
-static int fill(int fd, const char *text, mode_t mode) {
-        int r = fchmod(fd, mode) < 0 || dprintf(fd, "%s", text) < 0 || fsync(fd) < 0 ? -errno : 0;
-
-        (void)close(fd);
-        return r;
-}
-
-static int replace(char *path, const char *text, mode_t mode) {
-        _cleanup_(freep) char *temporary = text_format("%s.XXXXXX", path);
-        int fd, r = temporary ? make_parents(path) : -ENOMEM;
-
-        if (r < 0)
-                return r;
-        fd = mkostemp(temporary, O_CLOEXEC);
-        if (fd < 0)
-                return -errno;
-        r = fill(fd, text, mode);
-        if (r == 0 && rename(temporary, path) < 0)
-                r = -errno;
-        if (r < 0) {
-                (void)unlink(temporary);
-                return r;
-        }
-
-        *strrchr(temporary, '/') = '\0';
-        fd = open(temporary, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (fd >= 0) {
-                (void)fsync(fd);
-                (void)close(fd);
-        }
-        return 0;
-}
-
 int pki_file_write(const char *directory, const char *name, const char *text, mode_t mode,
                    Diag *diag) {
         _cleanup_(freep) char *path = text_format("%s/%s", directory, name);
-        _cleanup_(pki_secret_freep) char *former = NULL;
-        int r;
+        int r = path ? 0 : -ENOMEM;
 
-        if (pki_file_read(directory, name, &former, NULL) == 0 && streq(former, text))
-                return 0;
-        r = path ? replace(path, text, mode) : -ENOMEM;
+        if (path && !file_has_text(path, text))
+                r = durable_write(path, text, strlen(text), mode);
         return r < 0 ? diag_set(diag, r, "cannot write %s/%s: %s", directory, name, strerror(-r))
                      : 0;
 }

@@ -25,7 +25,7 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/state-directory.h"
+#include "lib/base/state.h"
 
 /* The beginnings of names, each before a blank. The ciphers are those of OpenSSL's default cipher
  * suites. Of digests and keys, all but some obsolete or special ones stay:
@@ -206,7 +206,7 @@ TlsKeys tls_library_keys(const char *ca_path, const char *cert_path) {
         /* A second context would cost more than it saves. */
         if (libraries[TLS_KEYS_USUAL].context)
                 return TLS_KEYS_USUAL;
-        return state_directory_is_pki_file(ca_path) && state_directory_is_pki_file(cert_path)
+        return state_is_below(STATE_PKI, ca_path) && state_is_below(STATE_PKI, cert_path)
                        ? TLS_KEYS_P256
                        : TLS_KEYS_USUAL;
 }

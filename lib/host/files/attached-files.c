@@ -18,6 +18,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/file.h"
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
 
@@ -38,20 +39,6 @@ static int folder_open(const char *directory, const char *unit, bool creates) {
         return fd < 0 ? -errno : fd;
 }
 
-static int write_all(int fd, const char *data, size_t n_bytes) {
-        while (n_bytes > 0) {
-                ssize_t n = write(fd, data, n_bytes);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n <= 0)
-                        return n < 0 ? -errno : -ENOSPC;
-                data += n;
-                n_bytes -= (size_t)n;
-        }
-        return 0;
-}
-
 static void content_name(const char *hash, char ret_name[UNIT_HASH_BYTES + 1]) {
         (void)snprintf(ret_name, UNIT_HASH_BYTES + 1, ".%s", hash);
 }
@@ -64,7 +51,7 @@ static int put_in(int folder, const char *hash, const void *data, size_t n_bytes
                     0600);
         if (fd < 0)
                 return -errno;
-        r = write_all(fd, data, n_bytes);
+        r = file_write_all(fd, data, n_bytes);
         (void)close(fd);
         content_name(hash, name);
         if (r == 0 && renameat(folder, temporary_name, folder, name) < 0)

@@ -26,6 +26,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "lib/base/file.h"
 #include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 
@@ -142,20 +143,6 @@ int unit_directory_read(const UnitDirectory *directory, const char *name, char *
         return 0;
 }
 
-static int write_all(int fd, const char *text, size_t n_bytes) {
-        while (n_bytes > 0) {
-                ssize_t n = write(fd, text, n_bytes);
-
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0)
-                        return -errno;
-                text += n;
-                n_bytes -= (size_t)n;
-        }
-        return 0;
-}
-
 static int write_file(const char *path, const char *text, size_t n_bytes) {
         _cleanup_(fd_closep) int fd = -1;
         int r;
@@ -164,7 +151,7 @@ static int write_file(const char *path, const char *text, size_t n_bytes) {
         if (fd < 0)
                 return -errno;
 
-        r = write_all(fd, text, n_bytes);
+        r = file_write_all(fd, text, n_bytes);
         /* The umask may have removed permissions that systemd and people need. */
         if (r >= 0 && fchmod(fd, FILE_MODE) < 0)
                 r = -errno;

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "lib/base/array.h"
-#include "lib/base/file.h"
+#include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
@@ -242,17 +242,13 @@ int cluster_record_authorities(const ClusterRecord *record, StrList *authorities
         return r < 0 ? r : 0;
 }
 
-int cluster_record_load(const char *directory, ClusterRecord *ret_record, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/" CLUSTER_FILE, directory), *text = NULL;
-        size_t n_bytes = 0;
-        Diag why = { 0 };
-        int r = path ? file_read(path, RECORD_MAX_BYTES, &text, &n_bytes) : -ENOMEM;
+int cluster_record_load(ClusterRecord *ret_record, Diag *diag) {
+        _cleanup_(freep) char *text = NULL;
+        int r = state_read(STATE_CLUSTER, &text, diag);
 
         *ret_record = (ClusterRecord){ 0 };
-        if (r == 0)
-                r = cluster_record_decode(text, n_bytes, ret_record, &why);
-        if (r == 0 || r == -ENOENT)
-                return 0;
-        return diag_set(diag, r, "cannot read %s/" CLUSTER_FILE ": %.200s", directory,
-                        *why.message ? why.message : strerror(-r));
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        r = cluster_record_decode(text, strlen(text), ret_record, diag);
+        return r < 0 ? diag_wrap(diag, r, "cannot read %s", state_path(STATE_CLUSTER).text) : 0;
 }

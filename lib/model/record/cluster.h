@@ -9,9 +9,6 @@
 #include "lib/base/strlist.h"
 #include "lib/model/json/schema.h"
 
-/* The copy's name in the state directory. It has the record's JSON. */
-#define CLUSTER_FILE "cluster"
-
 enum {
         CLUSTER_MAX_BYTES = 64 * 1024, /* of the JSON */
         CLUSTER_MEMBERS_MAX = 16,
@@ -75,6 +72,6 @@ int cluster_record_authorities(const ClusterRecord *record, StrList *authorities
 bool cluster_url_parse(const char *url, char ret_host[static CLUSTER_HOST_BYTES],
                        uint16_t *ret_port);
 
-/* Read the copy in this state directory; zeroed if there is none. Returns 0, or a negative errno with a
+/* Read the copy in the state directory; zeroed if there is none. Returns 0, or a negative errno with a
  * message. */
-int cluster_record_load(const char *directory, ClusterRecord *ret_record, Diag *diag);
+int cluster_record_load(ClusterRecord *ret_record, Diag *diag);
