@@ -4,12 +4,14 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/durable.h"
 #include "lib/base/file.h"
+#include "lib/base/macro.h"
 #include "lib/base/text.h"
 #include "tests/unit/fault.h"
 
