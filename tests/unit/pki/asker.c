@@ -13,6 +13,7 @@
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
+#include "lib/base/state.h"
 #include "lib/pki/files.h"
 
 static int init(char **words, Diag *diag) {
@@ -44,7 +45,7 @@ static int join(char **words, PkiGrant *grant, Diag *diag) {
 
 static int login(char **words, PkiGrant *grant, Diag *diag) {
         _cleanup_(freep) char *key = NULL, *certificate = NULL, *machines_ca = NULL;
-        const char *directory = machine_directory();
+        const char *directory = state_directory();
         PkiToken token;
         int r = pki_file_key(directory, "user.key", &key, diag);
 
