@@ -60,6 +60,16 @@ int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag);
 /* Have the member run, and fleetd use it, after replicate_is_done(). */
 int replicate_resume(Setup *setup, const char *address, Diag *diag);
 
+/* ---- a new address (renumber.c) */
+
+/* Edit listeners whose address the machine has lost, and set `must_certify` if tokens are shown with
+ * another address. -EAGAIN if `address` is a lost one from fleet.conf. */
+int renumber_prepare(Setup *setup, const char *address, Diag *diag);
+
+/* replicate_resume(), which first moves the member to this address, if that was given by --address or the
+ * machine has lost the member's. -EAGAIN without a quorum. */
+int renumber_member(Setup *setup, const char *address, Diag *diag);
+
 /* ---- further members (learner.c) */
 
 /* Refuse if the record shows a member with this machine's ID or addresses that must be removed first. */

@@ -289,7 +289,8 @@ static int prepare(Setup *setup, Init *init, Diag *diag) {
         if (r == 0)
                 r = choose_store(setup, init, diag);
         if (r == 0)
-                r = choose_address(setup, init, diag);
+                r = choose_address(setup, init, diag)
+                            ?: renumber_prepare(setup, init->address, diag);
         if (r < 0)
                 return r;
         edit_config(setup, init);
@@ -526,7 +527,7 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         if (r == 0)
                 r = is_new ? replicate_move(setup, init->address, init->store == INIT_STORE_MOVED,
                                             diag)
-                           : replicate_resume(setup, init->address, diag);
+                           : renumber_member(setup, init->address, diag);
         return r ?: write_settings(setup, init, diag);
 }
 

@@ -558,6 +558,15 @@ int command_join(int argc, char **argv, Diag *diag) {
 
 /* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
 
+/* Has the authority another address, or the store other members, than this machine knows? */
+static bool is_renumbered(const Join *join, const ClusterRecord *known, const char *settings) {
+        _cleanup_(freep) char *host = edit_get(settings, "host");
+
+        return !authority_is_here() &&
+               (!streq_optional(host, join->grant.host) ||
+                (join->cluster.n_members > 0 && !cluster_record_equals(&join->cluster, known)));
+}
+
 static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
         const char *epoch;
         int r = ask(setup, join, (PkiRequest){ 0 }, diag);
@@ -572,16 +581,12 @@ static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
 
         epoch = pki_message_get(&join->grant.reply, "epoch");
         join->cluster.epoch = epoch ? strtoull(epoch, NULL, 10) : 0;
-        if (join->cluster.epoch == 0 || !join->grant.settings)
-                return diag_set(diag, -EALREADY,
-                                "the store at %s has never been restored: give the address that "
-                                "'fleetd restore' has printed",
-                                join->host);
-        join->settings.text = strdup(join->grant.settings);
+        join->settings.text = strdup(join->grant.settings ?: "");
         if (!join->settings.text)
                 return -ENOMEM;
         edit_set(&join->settings, "host", join->grant.host);
         edit_set(&join->settings, "pin", join->token.pin);
+        edit_set(&join->settings, "followed", "true"); /* so that a repeat is not refused */
         join->has_new_settings = true;
         return 0;
 }
@@ -601,11 +606,21 @@ static int follow_switch(Setup *setup, Join *join, Diag *diag) {
 
 static int follow_store(Setup *setup, Join *join, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(freep) char *settings = NULL, *followed = NULL;
         int r = follow_ask(setup, join, diag);
 
         if (r < 0)
                 return r;
         (void)cluster_record_load(&known, NULL);
+        (void)state_read(STATE_JOIN_SETTINGS, &settings, NULL);
+        if (join->cluster.epoch == known.epoch && is_renumbered(join, &known, settings))
+                return follow_switch(setup, join, diag);
+        followed = edit_get(settings, "followed");
+        if (join->cluster.epoch == 0 && (!followed || known.epoch > 0 || authority_is_here()))
+                return diag_set(diag, -EALREADY,
+                                "the store at %s has never been restored: give the address that "
+                                "'fleetd restore' has printed",
+                                join->host);
         if (join->cluster.epoch < known.epoch)
                 return diag_set(diag, -EALREADY,
                                 "the store at %s has the epoch %" PRIu64 ", and this machine has "

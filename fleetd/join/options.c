@@ -81,7 +81,7 @@ void setup_options_help(const char *command) {
         else if (streq(command, "follow"))
                 (void)puts("Usage: fleetd follow [OPTION..] ADDRESS\n\n"
                            "Make this machine use the store that 'fleetd restore' has set up at "
-                           "ADDRESS.\n");
+                           "ADDRESS,\nor whose machine has moved there.\n");
         else
                 (void)puts(
                         streq(command, "init")

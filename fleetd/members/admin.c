@@ -277,6 +277,16 @@ int admin_promote(const char *url, uint64_t id, Diag *diag) {
         return r;
 }
 
+int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag) {
+        Admin__UpdateRequest request = ADMIN__UPDATE_REQUEST__INIT;
+        char *urls[] = { etcd_lend_text(peer_url) };
+
+        request.id = id;
+        request.peer_urls = urls;
+        request.n_peer_urls = 1;
+        return change(url, CLUSTER "MemberUpdate", &request.base, NULL, diag);
+}
+
 int admin_remove(const char *url, uint64_t id, Diag *diag) {
         return change_member(url, CLUSTER "MemberRemove", id, "member not found", diag);
 }

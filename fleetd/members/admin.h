@@ -54,6 +54,9 @@ int admin_add_learner(const char *url, const char *peer_url, AdminMembers *ret_m
 /* Give a learner its vote, unless it has it. -EAGAIN until it has caught up. */
 int admin_promote(const char *url, uint64_t id, Diag *diag);
 
+/* Give a member this peer URL. -EREMOTEIO if another has it. */
+int admin_update(const char *url, uint64_t id, const char *peer_url, Diag *diag);
+
 /* Remove a member, unless it is gone. -EAGAIN if the rest would have no quorum. */
 int admin_remove(const char *url, uint64_t id, Diag *diag);
 

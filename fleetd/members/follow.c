@@ -18,6 +18,16 @@ void daemon_load_cluster(Daemon *daemon) {
                 log_line(LOG_WARNING, "Using only the configured servers: %s", diag.message);
 }
 
+/* `fleetd init` corrects the record through this daemon, which must not lose the store by reading it. */
+static bool has_lost_member_address(const Daemon *daemon) {
+        const ClusterMember *own = cluster_record_member(&daemon->cluster,
+                                                         daemon->identity->machine);
+        char host[CLUSTER_HOST_BYTES];
+        uint16_t port;
+
+        return own && cluster_url_parse(own->url, host, &port) && !address_is_here(host);
+}
+
 int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls) {
         const StrList *configured = &config->etcd_servers;
         int r = 0;
@@ -25,7 +35,7 @@ int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *u
         /* With another certificate, the machine was pointed to an etcd that is not fleet's. */
         if (daemon_is_own_certificate(config->etcd_certfile))
                 r = cluster_record_urls(&daemon->cluster, urls);
-        if (urls->n_items == 0 || (daemon->is_cluster_current &&
+        if (urls->n_items == 0 || (daemon->is_cluster_current && !has_lost_member_address(daemon) &&
                                    strlist_equals(configured, &daemon->config->etcd_servers)))
                 return r;
         for (size_t i = 0; r >= 0 && i < configured->n_items; i++)
