@@ -12,22 +12,12 @@ static const char removed_remedy[] =
         "to come back, run 'fleetd join --force' here, with a token from "
         "'fleetctl create-token' on a member";
 
-/* etcd gives no reason when its CRL refuses a key. An ID stays in the list if its machine joins again. */
-static bool is_removed_member(const Daemon *daemon) {
-        return daemon->was_turned_away &&
-               strlist_has(&daemon->cluster.removed, daemon->identity->machine);
-}
-
 /* What to do if the store refuses this machine's certificate, which no waiting cures; or NULL. */
 static const char *certificate_remedy(Daemon *daemon) {
         Certificate certificates[CERTIFICATES_MAX];
         size_t n = daemon_certificates(daemon, US_PER_S, certificates);
         uint64_t now_s = env_wall_us(loop_env(daemon->loop)) / US_PER_S;
 
-        if (strstr(daemon->trouble, "revoked") &&
-            daemon_renews(daemon, daemon->config->etcd_certfile))
-                return "it was removed from the cluster: to come back, run 'fleetd join --force' "
-                       "here, with a token from 'fleetctl create-token' on a member";
         for (size_t i = 0; i < n; i++) {
                 const char *path = certificates[i].path;
 
@@ -47,8 +37,8 @@ static const char *certificate_remedy(Daemon *daemon) {
 ApiObstacle daemon_obstacle(void *userdata) {
         Daemon *daemon = userdata;
 
-        if (!store_is_connected(daemon->store) && is_removed_member(daemon))
-                return (ApiObstacle){ "it was removed", removed_remedy };
+        if (daemon->is_removed && daemon_renews(daemon, daemon->config->etcd_certfile))
+                return (ApiObstacle){ "it was removed from the cluster", removed_remedy };
         if (!store_is_connected(daemon->store))
                 return (ApiObstacle){ .remedy = certificate_remedy(daemon),
                                       .is_replicated = daemon->member_servers.n_items > 0 };

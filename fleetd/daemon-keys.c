@@ -21,6 +21,7 @@
 #include "fleetd/daemon-private.h"
 #include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/revoked.h"
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
 
@@ -219,8 +220,8 @@ const char *daemon_key_refusal(const char *fingerprint, void *userdata) {
 
         if (!why || daemon->keys.is_incomplete)
                 return why;
-        return "this machine's key has been revoked: it was removed from the cluster, and can "
-               "return with 'fleetd join' and a token";
+        return REVOKED_MACHINE_WORDS
+                "it was removed from the cluster, and can return with 'fleetd join' and a token";
 }
 
 /* The watch */

@@ -193,22 +193,24 @@ int daemon_update_member(Daemon *daemon) {
 
 /* The store */
 
-/* The words are those of daemon_key_refusal(), and of lib/tls/explain.c for the alert of a CRL. */
-static bool is_removal(const char *why) {
-        return strstr(why, "this machine's key has been revoked") ||
-               (strstr(why, "it refuses ") && strstr(why, ": it is revoked"));
+void daemon_note_removal(Daemon *daemon) {
+        if (daemon->is_removed)
+                return;
+        daemon->is_removed = true;
+        log_line(LOG_WARNING, "This machine was removed from the cluster: its key is revoked");
+        daemon_stop_search(daemon);
+        daemon_check_backups(daemon);
+        agent_delete_copy(daemon->agent);
 }
 
 /* Passes the reason why the store is unreachable to the service manager; "" = it is reachable. */
 static void note_trouble(Daemon *daemon, const char *why) {
         (void)snprintf(daemon->trouble, sizeof(daemon->trouble), "%s", why);
         daemon->is_trouble_new = true;
-        daemon->was_turned_away = *why && (daemon->was_turned_away ||
-                                           strstr(why, "before it said anything"));
-        if (is_removal(why)) {
-                daemon_note_backup_removal(daemon);
-                agent_delete_copy(daemon->agent);
-        }
+        if (*why && store_cause(daemon->store) == STORE_CAUSE_REVOKED)
+                daemon_note_removal(daemon);
+        if (*why)
+                daemon_start_search(daemon);
 }
 
 static void log_connection(const Daemon *daemon, bool is_connected, const char *detail) {
@@ -244,8 +246,7 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
                 daemon->was_connected = true;
                 timer_clear(&daemon->connect_deadline);
                 daemon_stop_search(daemon);
-        } else {
-                daemon_start_search(daemon);
+                daemon->is_removed = false;
         }
         strlist_done(&daemon->troubles);
         note_trouble(daemon, is_connected || !detail ? "" : detail);

@@ -112,7 +112,7 @@ struct Daemon {
         Reboot *reboot;   /* NULL until this machine is first notified */
         Answers *answers; /* NULL unless this machine has a resolver */
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
-        struct StoreSearch *search; /* NULL unless another machine's built-in store is away */
+        struct StoreSearch *search; /* NULL unless the store is away */
         Backups *backups; /* NULL unless this machine makes automatic backups, or has some */
         Succession
                 *succession; /* NULL unless this machine runs the store, and has the authorities */
@@ -152,9 +152,9 @@ struct Daemon {
         char trouble[512];           /* the latest reason; empty while the store is reachable */
         char why_out[512];           /* scratch of daemon_report() and daemon_obstacle() */
         bool is_trouble_new;         /* not yet reported to the service manager */
-        bool was_turned_away; /* since the last connection, a server has ended one without a word */
-        DaemonPhase phase;    /* as last reported */
-        uint64_t started_us;  /* env_wall_us() */
+        bool is_removed;     /* its key is revoked, by the word of the store or of the authority */
+        DaemonPhase phase;   /* as last reported */
+        uint64_t started_us; /* env_wall_us() */
         uint64_t heartbeat_us;  /* when the store last renewed our lease; before that, our start */
         LoopTimer health;       /* set while the machine's record is to get its health */
         uint64_t window_us;     /* start of the window in which turns are counted */
@@ -231,8 +231,8 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record);
 /* Fill the empty list with the URLs to use, if the store is replicated. Returns 0 or -ENOMEM. */
 int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls);
 
-/* While the store is away, ask the authority whether it has moved; and stop asking. Both may be
- * repeated. */
+/* While the store is away, ask the authority soon whether it has moved or this machine was removed;
+ * and stop asking. Both may be repeated. */
 void daemon_start_search(Daemon *daemon);
 void daemon_stop_search(Daemon *daemon);
 
@@ -244,10 +244,9 @@ bool daemon_renews(const Daemon *daemon, const char *path);
 void daemon_check_backups(Daemon *daemon);
 void daemon_stop_backups(Daemon *daemon);
 
-/* Tell them that a key of the cluster has changed; that this machine was removed; and that a client has
+/* Tell them that a key of the cluster has changed; and that a client has
  * fetched a backup, which may be a new generation (ApiOptions.on_backup). */
 void daemon_note_backup_keys(Daemon *daemon);
-void daemon_note_backup_removal(Daemon *daemon);
 void daemon_on_backup(void *userdata);
 
 /* Add them to the daemon's report. */
@@ -300,6 +299,9 @@ void daemon_free_store(Daemon *daemon);
 
 /* Watch the connection to the store, and join the cluster when it is first reached. */
 void daemon_start_member(Daemon *daemon);
+
+/* This machine's key is revoked: delete its schedule and its copies of the backups. */
+void daemon_note_removal(Daemon *daemon);
 
 /* Is this machine a member, of a store that is reachable and open? */
 bool daemon_is_available(const Daemon *daemon);

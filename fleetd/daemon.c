@@ -224,7 +224,7 @@ static int make_http(Daemon *daemon) {
         if (r < 0)
                 return r;
 
-        r = listen_inherited(daemon->http);
+        r = listen_inherited(daemon->http, daemon->runtime->socket_path);
         daemon_renew_access(daemon);
         if (r == 0 && !daemon->https)
                 log_line(LOG_NOTICE, "No socket was passed, so there is no API here; systemctl "

@@ -10,18 +10,31 @@
 #include <stdbool.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
 #include "lib/base/log.h"
 #include "lib/serve/serve.h"
 
-int listen_inherited(HttpServer *server) {
+/* The first link stays. */
+static void link_socket(int fd, const char *link) {
+        struct sockaddr_un address = { 0 };
+        socklen_t size = sizeof(address) - 1;
+
+        if (getsockname(fd, (struct sockaddr *)&address, &size) == 0 &&
+            address.sun_family == AF_UNIX && *address.sun_path &&
+            symlink(address.sun_path, link) < 0 && errno != EEXIST)
+                log_line(LOG_WARNING, "Cannot create %s: %s", link, strerror(errno));
+}
+
+int listen_inherited(HttpServer *server, const char *link) {
         int n_passed = sd_listen_fds(true), n_served = 0;
 
         if (n_passed < 0)
                 return n_passed;
 
+        (void)unlink(link);
         for (int fd = SD_LISTEN_FDS_START; fd < SD_LISTEN_FDS_START + n_passed; fd++) {
                 int r;
 
@@ -41,6 +54,7 @@ int listen_inherited(HttpServer *server) {
                                  strerror(-r));
                         return r;
                 }
+                link_socket(fd, link);
                 n_served++;
         }
         return n_served;

@@ -7,7 +7,7 @@
 #include "lib/base/address.h"
 #include "lib/base/diag.h"
 #include "lib/base/log.h"
-#include "lib/loop/program.h"
+#include "lib/loop/periodic.h"
 
 enum {
         MINUTE_S = 60,
@@ -17,17 +17,13 @@ enum {
 };
 
 struct Renewal {
-        Loop *loop;       /* borrowed */
+        Periodic periodic;
         const char *path; /* borrowed */
-        LoopTimer timer;  /* the next run */
-        Program *program; /* owned; NULL between runs */
-        bool is_stale;    /* the address or the clock has changed during this run */
         char address[ADDRESS_BYTES];
-        int64_t clock_s;                /* the wall clock less the steady one, at the last run */
-        Diag said[_PROGRAM_OUTPUT_MAX]; /* by this run */
-        unsigned n_failures;            /* in a row */
-        Diag failure;                   /* the last one */
-        Diag fault;                     /* scratch of renewal_fault() */
+        int64_t clock_s;     /* the wall clock less the steady one, at the last run */
+        unsigned n_failures; /* in a row */
+        Diag failure;        /* the last one */
+        Diag fault;          /* scratch of renewal_fault() */
 };
 
 uint64_t renewal_delay_s(unsigned n_failures, uint64_t lifetime_s, uint64_t due_s) {
@@ -40,8 +36,8 @@ uint64_t renewal_delay_s(unsigned n_failures, uint64_t lifetime_s, uint64_t due_
 }
 
 static int64_t clock_s(const Renewal *renewal) {
-        return ((int64_t)env_wall_us(loop_env(renewal->loop)) -
-                (int64_t)env_now_us(loop_env(renewal->loop))) /
+        return ((int64_t)env_wall_us(loop_env(renewal->periodic.loop)) -
+                (int64_t)env_now_us(loop_env(renewal->periodic.loop))) /
                US_PER_S;
 }
 
@@ -57,83 +53,49 @@ static void note_failure(Renewal *renewal, const char *why) {
         renewal->failure = failure;
 }
 
-static void on_end(int code, void *userdata) {
-        Renewal *renewal = userdata;
-        char *rest = renewal->said[PROGRAM_STDOUT].message;
-        uint64_t lifetime_s = strtoull(rest, &rest, 10);
+static void on_end(Periodic *periodic, const PeriodicResult *result) {
+        Renewal *renewal = container_of(periodic, Renewal, periodic);
+        char *rest;
+        uint64_t lifetime_s = strtoull(result->output, &rest, 10);
         uint64_t due_s = strtoull(rest, &rest, 10);
 
-        renewal->program = program_free(renewal->program);
-        if (code != 0)
-                note_failure(renewal, renewal->said[PROGRAM_STDERR].message);
+        if (result->code != 0)
+                note_failure(renewal, result->errors);
         else
                 renewal->n_failures = 0;
         if (strtoull(rest, NULL, 10) > 0)
                 log_line(LOG_INFO, "Renewed the certificate of this machine");
-        timer_set_in(renewal->loop, &renewal->timer,
-                     renewal->is_stale
-                             ? 0
-                             : renewal_delay_s(renewal->n_failures, lifetime_s, due_s) * US_PER_S);
+        periodic_run_in(periodic,
+                        renewal_delay_s(renewal->n_failures, lifetime_s, due_s) * US_PER_S);
 }
 
-static void give_up_run(Renewal *renewal, int error) {
-        (void)diag_set(&renewal->said[PROGRAM_STDERR], 0, "cannot run %s: %s", renewal->path,
-                       strerror(-error));
-        on_end(EXIT_FAILURE, renewal);
-}
+static int add_words(Periodic *periodic, StrList *words) {
+        const Renewal *renewal = container_of(periodic, Renewal, periodic);
+        int r = strlist_add(words, renewal->path) ?: strlist_add(words, "renew");
 
-static void on_output(ProgramOutput output, const char *bytes, size_t n_bytes, void *userdata) {
-        Renewal *renewal = userdata;
-        char *text = renewal->said[output].message;
-        size_t n = strlen(text);
-        int r;
-
-        (void)snprintf(text + n, sizeof(renewal->said[output].message) - n, "%.*s", (int)n_bytes,
-                       bytes);
-        r = program_read(renewal->program);
-        if (r < 0)
-                give_up_run(renewal, r);
-}
-
-static void on_timer(LoopTimer *timer) {
-        Renewal *renewal = container_of(timer, Renewal, timer);
-        const ProgramListener listener = { on_output, on_end, renewal };
-        char *words[] = { (char *)renewal->path, (char *)"renew", renewal->address };
-        int r;
-
-        renewal->is_stale = false;
-        memset(renewal->said, 0, sizeof(renewal->said));
-        r = program_new(&renewal->program, renewal->loop, &(StrList){ words, ELEMENTSOF(words) },
-                        &listener);
-        if (r == 0)
-                r = program_read(renewal->program);
-        if (r < 0)
-                give_up_run(renewal, r);
+        return r ?: strlist_add(words, renewal->address);
 }
 
 static void run_soon(Renewal *renewal) {
         renewal->clock_s = clock_s(renewal);
-        renewal->is_stale = true;
-        if (!renewal->program)
-                timer_set_in(renewal->loop, &renewal->timer, 0);
+        periodic_run_in(&renewal->periodic, 0);
 }
 
 int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program) {
+        static const PeriodicKind kind = { add_words, on_end, .limit_s = 10 * MINUTE_S };
         Renewal *renewal = malloc(sizeof(*renewal));
 
         if (!renewal)
                 return -ENOMEM;
-        *renewal = (Renewal){ .loop = loop, .path = program, .timer.fn = on_timer };
+        *renewal = (Renewal){ .periodic = { loop, &kind }, .path = program };
         run_soon(renewal);
         *ret_renewal = renewal;
         return 0;
 }
 
 Renewal *renewal_free(Renewal *renewal) {
-        if (renewal) {
-                timer_clear(&renewal->timer);
-                (void)program_free(renewal->program);
-        }
+        if (renewal)
+                periodic_stop(&renewal->periodic);
         free(renewal);
         return NULL;
 }
@@ -152,7 +114,7 @@ void renewal_retry(Renewal *renewal) {
 }
 
 const char *renewal_fault(Renewal *renewal, uint64_t expires_s) {
-        uint64_t now_s = env_wall_us(loop_env(renewal->loop)) / US_PER_S,
+        uint64_t now_s = env_wall_us(loop_env(renewal->periodic.loop)) / US_PER_S,
                  left_s = expires_s - now_s;
         char when[64] = "has expired";
 

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "api/keys/routes.h"
+#include "lib/base/revoked.h"
 
 typedef struct IssueCall {
         ApiCall call;
@@ -84,10 +85,10 @@ static const char *key_refusal(const IssueCall *issue, const Record *stored) {
         const bool is_person = issue->key.kind == HOLDER_PERSON;
 
         if ((known && known->is_revoked) || (stored && stored->public_key.revoked_s > 0))
-                return is_person ? "this key has been revoked: ask an admin for a new invitation, "
-                                   "and log in with a new key"
-                                 : "this machine's key has been revoked: it can join again with a "
-                                   "new key and a token";
+                return is_person ? REVOKED_PERSON_WORDS
+                               "ask an admin for a new invitation, and log in with a new key"
+                                 : REVOKED_MACHINE_WORDS
+                               "it can join again with a new key and a token";
         if (stored && stored->is_bad)
                 return "the cluster's record of this key is damaged: see 'fleetctl doctor'";
         if (stored && (stored->public_key.kind != issue->key.kind ||

@@ -214,7 +214,7 @@ static int log_in(Attempt *attempt, const Cli *cli) {
                                                           : choose_name(attempt, &names);
         if (r == 0)
                 r = save(attempt, options);
-        if (r == 0 || r == -EKEYREJECTED)
+        if (r == 0 || r == -EKEYREJECTED || r == -EKEYREVOKED)
                 drop_pending_key(attempt);
         return r;
 }

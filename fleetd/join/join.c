@@ -245,7 +245,7 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
                                       .etcd_version = setup->options.wants_store ? join->version
                                                                                  : NULL },
                         diag);
-        if (keeps_key && pki_is_key_revoked(r, diag))
+        if (keeps_key && r == -EKEYREVOKED)
                 return need_new_key(diag);
         if (r < 0)
                 return r;
@@ -268,7 +268,7 @@ static int inquire(const Setup *setup, Join *join, Diag *diag) {
         _cleanup_(freep) char *host = edit_get(join->settings.text, "host");
         int r = ask(setup, join, (PkiRequest){ 0 }, diag);
 
-        if (r == -EKEYREJECTED)
+        if (r == -EKEYREJECTED || r == -EKEYREVOKED)
                 return need_new_key(diag);
         if (r < 0)
                 return r == -EAGAIN ? 0 : r;
@@ -571,7 +571,7 @@ static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
         const char *epoch;
         int r = ask(setup, join, (PkiRequest){ 0 }, diag);
 
-        if (r == -EKEYREJECTED || r == -ENOKEY)
+        if (r == -EKEYREJECTED || r == -EKEYREVOKED || r == -ENOKEY)
                 return diag_wrap(diag, r,
                                  "this machine needs 'fleetd join --force', with a token from "
                                  "'fleetctl create-token' there");

@@ -70,6 +70,7 @@ static int exit_status(int error) {
         case -EALREADY: /* this machine refuses */
                 return 3;
         case -EKEYREJECTED:
+        case -EKEYREVOKED:
         case -ENOKEY:
                 return 4;
         case -EAGAIN:

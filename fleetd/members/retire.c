@@ -36,9 +36,8 @@ static bool is_unlisted(const Keeper *keeper) {
 /* For a member that was off when it was removed: the store refuses it without a reason. */
 static bool is_refused(void) {
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
-        Diag why = { 0 };
 
-        return pki_is_key_revoked(machine_ask("", ASK_US, &grant, &why), &why);
+        return machine_ask("", ASK_US, &grant, &(Diag){ 0 }) == -EKEYREVOKED;
 }
 
 static bool has_moved_all(const ProgressRecord *progress) {

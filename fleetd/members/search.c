@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Follows the move of another machine's built-in store to a replicated one (`fleetd init --replicated`).
+/* While another machine's store is away, `fleet-pki locate` asks the authority why.
  *
- * While that store is away, `fleet-pki locate` asks the authority. This also works for a machine that
- * was off during the move. The revisions of the new store have nothing to do with those that this
- * daemon knows, so it then exits, and systemd starts it again. That touches no unit. */
+ * A built-in store may have been moved to a replicated one (`fleetd init --replicated`), also while this
+ * machine was off. The revisions of the new store have nothing to do with those that this daemon knows,
+ * so it then exits, and systemd starts it again. That touches no unit.
+ *
+ * Or this machine was removed: etcd gives no reason when its CRL refuses a key. */
 
 #include "fleetd/daemon-private.h"
+#include "fleetd/pki/command.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
-#include "lib/loop/program.h"
+#include "lib/loop/periodic.h"
 
 enum {
         /* A store is closed for a move, and Exclusive units have little time. */
@@ -17,41 +20,44 @@ enum {
         OPEN_FIRST_US = 4 * US_PER_S, /* longer than a restart of the store */
         PAUSE_MAX_US = 60 * US_PER_S,
         TRIES_PER_STEP = 8, /* before the pause doubles */
+        REPLICATED_PAUSE_MAX_US = 600 * US_PER_S,
 };
 
 typedef struct StoreSearch {
         Daemon *daemon; /* borrowed */
-        LoopTimer timer;
-        Program *program; /* owned; NULL between tries */
-        size_t n_tries;
+        Periodic periodic;
+        unsigned n_tries;
 } StoreSearch;
 
-static void try_later(StoreSearch *search) {
-        const Daemon *daemon = search->daemon;
+/* In an outage of a replicated store all machines ask, so they spread over a part of the TTL, which grows
+ * with the cluster. The first answer still comes before a boot from the schedule on disk. */
+static uint64_t pause_us(const Daemon *daemon, unsigned n_tries) {
         const bool is_closed = daemon->membership && membership_why_closed(daemon->membership);
 
-        search->program = program_free(search->program);
-        timer_set_in(daemon->loop, &search->timer,
-                     backoff_us(search->n_tries++ / TRIES_PER_STEP,
-                                is_closed ? CLOSED_FIRST_US : OPEN_FIRST_US, PAUSE_MAX_US));
+        if (daemon->cluster.n_members > 0)
+                return backoff_next_us(&n_tries, loop_env(daemon->loop), daemon_ttl_us(daemon) / 4,
+                                       REPLICATED_PAUSE_MAX_US);
+        return backoff_us(n_tries / TRIES_PER_STEP, is_closed ? CLOSED_FIRST_US : OPEN_FIRST_US,
+                          PAUSE_MAX_US);
 }
 
-static void on_output(ProgramOutput output, const char *bytes, size_t n_bytes, void *userdata) {
-        StoreSearch *search = userdata;
+static int add_words(Periodic *periodic, StrList *words) {
+        const Daemon *daemon = container_of(periodic, StoreSearch, periodic)->daemon;
+        int r = strlist_add(words, FLEET_PKI) ?: strlist_add(words, "locate");
 
-        (void)output;
-        (void)bytes;
-        (void)n_bytes;
-        if (program_read(search->program) < 0)
-                try_later(search);
+        return r < 0 || daemon->cluster.n_members == 0 ? r : strlist_add(words, "--replicated");
 }
 
-static void on_end(int code, void *userdata) {
-        StoreSearch *search = userdata;
+static void on_end(Periodic *periodic, const PeriodicResult *result) {
+        StoreSearch *search = container_of(periodic, StoreSearch, periodic);
         Daemon *daemon = search->daemon;
 
-        if (code != 0) {
-                try_later(search);
+        if (result->code == LOCATE_EXIT_REVOKED) {
+                daemon_note_removal(daemon);
+                return;
+        }
+        if (result->code != 0) {
+                periodic_run_in(periodic, pause_us(daemon, ++search->n_tries));
                 return;
         }
         log_line(LOG_NOTICE, "The store has moved, and is replicated now. Restarting to use it; "
@@ -62,33 +68,21 @@ static void on_end(int code, void *userdata) {
                 daemon_close(daemon, EXIT_SUCCESS);
 }
 
-static void on_timer(LoopTimer *timer) {
-        StoreSearch *search = container_of(timer, StoreSearch, timer);
-        const ProgramListener listener = { on_output, on_end, search };
-        char *words[] = { (char *)FLEET_PKI, (char *)"locate" };
-
-        if (program_new(&search->program, search->daemon->loop,
-                        &(StrList){ words, ELEMENTSOF(words) }, &listener) < 0 ||
-            program_read(search->program) < 0)
-                try_later(search);
-}
-
 void daemon_start_search(Daemon *daemon) {
-        if (daemon->search || daemon->sqlite || daemon->cluster.n_members > 0 ||
+        static const PeriodicKind kind = { add_words, on_end, .limit_s = 120 };
+
+        if (daemon->is_removed || daemon->sqlite || store_is_connected(daemon->store) ||
             !daemon_is_own_certificate(daemon->config->etcd_certfile))
                 return;
 
-        daemon->search = malloc(sizeof(*daemon->search));
-        if (!daemon->search)
-                return;
-        *daemon->search = (StoreSearch){ .daemon = daemon, .timer.fn = on_timer };
-        try_later(daemon->search);
+        if (!daemon->search && (daemon->search = malloc(sizeof(*daemon->search))))
+                *daemon->search = (StoreSearch){ daemon, { daemon->loop, &kind } };
+        if (daemon->search)
+                periodic_run_in(&daemon->search->periodic, pause_us(daemon, 0));
 }
 
 void daemon_stop_search(Daemon *daemon) {
-        if (!daemon->search)
-                return;
-        timer_clear(&daemon->search->timer);
-        (void)program_free(daemon->search->program);
+        if (daemon->search)
+                periodic_stop(&daemon->search->periodic);
         free(TAKE(daemon->search));
 }

@@ -15,5 +15,7 @@ int command_serve(int argc, char **argv, Diag *diag);
 /* replace-authorities [--finish [--force]], which fleetd passes on. */
 int command_replace(int argc, char **argv, Diag *diag);
 
-/* Find out whether the store has become a replicated one; see locate.c. */
+enum { LOCATE_EXIT_REVOKED = 10 }; /* this machine was removed */
+
+/* locate [--replicated]: finds out why the store is away; see locate.c. May return that exit status. */
 int command_locate(int argc, char **argv, Diag *diag);

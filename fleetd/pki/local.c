@@ -2,6 +2,7 @@
 
 #include "fleetd/pki/local.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/time.h>
@@ -53,17 +54,33 @@ static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
         return diag_set(diag, status, "fleetd answers with status %d", status);
 }
 
+/* fleet.socket may have another path, so fleetd leaves a link in its runtime directory, which its
+ * children inherit. An older fleetd leaves none. */
+static void find_socket(struct sockaddr_un *address) {
+        const char *const directories[] = { getenv("RUNTIME_DIRECTORY") ?: "/run/fleet",
+                                            "/run/fleet" };
+        const char *given = getenv("FLEET_PKI_SOCKET");
+        char link[PATH_MAX];
+
+        for (size_t i = 0; !given && i < ELEMENTSOF(directories); i++) {
+                (void)snprintf(link, sizeof(link), "%.*s/api.sock",
+                               (int)strcspn(directories[i], ":"), directories[i]);
+                if (readlink(link, address->sun_path, sizeof(address->sun_path) - 1) > 0)
+                        return;
+        }
+        (void)snprintf(address->sun_path, sizeof(address->sun_path), "%s",
+                       given ?: "/run/fleet.sock");
+}
+
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag) {
         _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
-        const char *other = getenv("FLEET_PKI_SOCKET");
         struct sockaddr_un address = { .sun_family = AF_UNIX };
         int r, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
         if (fd < 0)
                 return diag_set(diag, -errno, "cannot make a socket: %s", strerror(errno));
-        (void)snprintf(address.sun_path, sizeof(address.sun_path), "%s",
-                       other ? other : "/run/fleet.sock");
+        find_socket(&address);
         r = converse(fd, &address, method, path, json ? json : "", timeout_us, &reply);
         (void)close(fd);
         if (r == -EAGAIN)

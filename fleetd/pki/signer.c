@@ -10,6 +10,7 @@
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
+#include "lib/base/revoked.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/record/cluster.h"
 #include "lib/pki/sign.h"
@@ -100,7 +101,7 @@ static int check_listed(const Applicant *applicant, const char *hash, Diag *diag
                         "authority's machine are accepted");
 }
 
-/* Returns 0, -EKEYREJECTED, or another negative errno if a later attempt may succeed. */
+/* Returns 0, -EKEYREVOKED, -EKEYREJECTED, or another negative errno if a later attempt may succeed. */
 static int ask_cluster(Signer *signer, const Applicant *applicant, const Source *source,
                        KeyEntry *ret_entry, Diag *diag) {
         _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES), body = buf_make(JSON_MAX_BYTES);
@@ -136,6 +137,8 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
                              &body, diag);
         if (status == 404 && applicant->has_token)
                 guesses_count(&signer->guesses, source, env_now_us(env_system()));
+        if (status == 403 && refusal_is_revocation(diag->message))
+                return -EKEYREVOKED;
         if (status != 200)
                 return status >= 400 && status < 500 && status != 429 ? -EKEYREJECTED : -EAGAIN;
         return key_entry_decode(body.data ? body.data : "", body.n_bytes, ret_entry, diag);
@@ -261,6 +264,7 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
                    PkiMessage *reply) {
         char address[ADDRESS_BYTES];
         unsigned n_dropped;
+        const char *code;
         Diag diag = { 0 };
         int r;
 
@@ -275,7 +279,9 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         if (r == -ENOMEM)
                 (void)diag_set(&diag, r, "out of memory");
         pki_message_done(reply);
-        pki_message_add(reply, r == -EKEYREJECTED ? "refused" : "busy", diag.message);
+        code = r == -EKEYREVOKED ? PKI_CODE_REVOKED : r == -EKEYREJECTED ? PKI_CODE_OTHER : NULL;
+        pki_message_add(reply, code ? "refused" : "busy", diag.message);
+        pki_message_add(reply, "code", code);
 
         if (!rate_limit_pass(&signer->refusals, REFUSALS_LOGGED_MAX, env_now_us(env_system()),
                              &n_dropped))

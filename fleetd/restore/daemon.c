@@ -16,7 +16,7 @@
 #include "fleetd/restore/restore.h"
 #include "lib/base/durable.h"
 #include "lib/base/log.h"
-#include "lib/loop/program.h"
+#include "lib/loop/periodic.h"
 
 enum {
         RETRY_MAX_S = 600,
@@ -24,9 +24,8 @@ enum {
 };
 
 struct Succession {
-        Daemon *daemon;    /* borrowed */
-        Program *program;  /* owned; NULL between runs */
-        LoopTimer timer;   /* the next run */
+        Daemon *daemon; /* borrowed */
+        Periodic periodic;
         size_t n_machines; /* at the last one; SIZE_MAX before the first */
         unsigned n_retries;
         bool is_found;
@@ -53,55 +52,50 @@ int daemon_take_restored_store(void) {
 
 /* ---- a store that has taken the place of this one */
 
-static void on_end(int code, void *userdata) {
-        Succession *succession = userdata;
-        Daemon *daemon = succession->daemon;
-        unsigned n = ++succession->n_retries;
+static void log_said(int priority, const char *text) {
+        const size_t n = strlen(text);
 
-        succession->program = program_free(succession->program);
+        if (n > 0)
+                log_line(priority, "%.*s", (int)n - (text[n - 1] == '\n'), text);
+}
+
+static void on_end(Periodic *periodic, const PeriodicResult *result) {
+        Succession *succession = container_of(periodic, Succession, periodic);
+        const unsigned n = ++succession->n_retries;
+        const int code = result->code;
+
+        log_said(LOG_ERR, result->output);
+        log_said(LOG_INFO, result->errors);
         succession->is_found = code == SUCCESSION_EXIT_CLOSED;
-        agent_set_succession(daemon->agent, succession->is_found             ? SUCCESSION_FOUND
-                                            : code == SUCCESSION_EXIT_UNSURE ? SUCCESSION_UNKNOWN
-                                                                             : SUCCESSION_NONE);
+        agent_set_succession(succession->daemon->agent, succession->is_found ? SUCCESSION_FOUND
+                                                        : code == SUCCESSION_EXIT_UNSURE
+                                                                ? SUCCESSION_UNKNOWN
+                                                                : SUCCESSION_NONE);
         if (code == SUCCESSION_EXIT_UNSURE)
-                timer_set_in(daemon->loop, &succession->timer, 2 * (uint64_t)US_PER_S);
+                periodic_run_in(periodic, 2 * (uint64_t)US_PER_S);
         else if (code != SUCCESSION_EXIT_NONE && !succession->is_found && n <= RETRIES_MAX)
-                timer_set_in(daemon->loop, &succession->timer,
-                             (uint64_t)(n < 10 ? 1U << n : RETRY_MAX_S) * US_PER_S);
+                periodic_run_in(periodic, (uint64_t)(n < 10 ? 1U << n : RETRY_MAX_S) * US_PER_S);
 }
 
-static void on_output(ProgramOutput output, const char *bytes, size_t n_bytes, void *userdata) {
-        Succession *succession = userdata;
-
-        log_line(output == PROGRAM_STDOUT ? LOG_ERR : LOG_INFO, "%.*s",
-                 (int)n_bytes - (bytes[n_bytes - 1] == '\n'), bytes);
-        if (program_read(succession->program) < 0)
-                on_end(EXIT_FAILURE, succession);
-}
-
-static void on_timer(LoopTimer *timer) {
-        Succession *succession = container_of(timer, Succession, timer);
-        const ProgramListener listener = { on_output, on_end, succession };
-        char *words[] = { (char *)FLEET_PKI, (char *)"succession" };
-
-        if (program_new(&succession->program, succession->daemon->loop,
-                        &(StrList){ words, ELEMENTSOF(words) }, &listener) < 0 ||
-            program_read(succession->program) < 0)
-                on_end(EXIT_FAILURE, succession);
+static int add_words(Periodic *periodic, StrList *words) {
+        (void)periodic;
+        return strlist_add(words, FLEET_PKI) ?: strlist_add(words, "succession");
 }
 
 void daemon_check_succession(Daemon *daemon) {
         Succession *succession = daemon->succession;
 
-        if (!succession || succession->is_found || succession->program ||
+        if (!succession || succession->is_found || succession->periodic.run ||
             succession->n_machines == engine_n_machines(daemon->engine))
                 return;
         succession->n_machines = engine_n_machines(daemon->engine);
         succession->n_retries = 0;
-        timer_set_in(daemon->loop, &succession->timer, 0);
+        periodic_run_in(&succession->periodic, 0);
 }
 
 int daemon_start_epoch(Daemon *daemon) {
+        static const PeriodicKind kind = { add_words, on_end, .limit_s = 300 };
+
         if (!daemon_has_joined(daemon->config))
                 return 0;
         registry_check_epoch(daemon->registry, daemon->cluster.epoch);
@@ -113,16 +107,14 @@ int daemon_start_epoch(Daemon *daemon) {
         if (!daemon->succession)
                 return -ENOMEM;
         *daemon->succession =
-                (Succession){ .daemon = daemon, .timer.fn = on_timer, .n_machines = SIZE_MAX };
+                (Succession){ daemon, { daemon->loop, &kind }, .n_machines = SIZE_MAX };
         agent_set_succession(daemon->agent, SUCCESSION_UNKNOWN);
         return 0;
 }
 
 void daemon_stop_succession(Daemon *daemon) {
-        if (!daemon->succession)
-                return;
-        timer_clear(&daemon->succession->timer);
-        (void)program_free(daemon->succession->program);
+        if (daemon->succession)
+                periodic_stop(&daemon->succession->periodic);
         free(TAKE(daemon->succession));
 }
 

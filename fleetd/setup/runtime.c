@@ -54,6 +54,8 @@ static int name_files(Runtime *runtime, const char *directory) {
         if (r == 0)
                 r = path_join(directory, "reboot", &runtime->reboot_path);
         if (r == 0)
+                r = path_join(directory, "api.sock", &runtime->socket_path);
+        if (r == 0)
                 r = path_join(directory, "guard", &runtime->guard_path);
         if (r == 0)
                 r = path_join(directory, "checks", &runtime->checks_directory);
@@ -97,6 +99,7 @@ void runtime_done(Runtime *runtime) {
         free(runtime->requests_path);
         free(runtime->reboot_path);
         free(runtime->guard_path);
+        free(runtime->socket_path);
         free(runtime->checks_directory);
         free(runtime->quadlet_directory);
         free(runtime->names_directory);

@@ -13,6 +13,7 @@ typedef struct Runtime {
         char *job_path;          /* owned; the file with the runs of global jobs */
         char *reboot_path;       /* owned; the file that exists once this boot was asked to end */
         char *guard_path;        /* owned; the file that the guard of Exclusive units reads */
+        char *socket_path;       /* owned; the link to the API's socket */
         char *files_directory;   /* owned; of attached files */
         char *quadlet_directory; /* owned; of Quadlet units */
         char *names_directory;   /* owned; of the answers for the resolver */

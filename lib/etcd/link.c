@@ -34,6 +34,7 @@
 #include <string.h>
 
 #include "lib/base/log.h"
+#include "lib/base/revoked.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 #include "lib/store/load.h"
@@ -136,7 +137,11 @@ static void link_tear_down(EtcdStore *etcd) {
 
         link->state = ETCD_LINK_SUSPECT;
         etcd_login_stop(&etcd->login);
+        etcd->store.cause = refusal_is_revocation(link->reason) ? STORE_CAUSE_REVOKED
+                                                                : STORE_CAUSE_OTHER;
         if (link->channel) {
+                if (grpc_channel_error(link->channel) == -EKEYREVOKED)
+                        etcd->store.cause = STORE_CAUSE_REVOKED;
                 link->silence_us = grpc_channel_silence_us(link->channel);
                 grpc_channel_abort(link->channel, link->reason);
         }
@@ -220,6 +225,7 @@ static void link_become_ready(EtcdStore *etcd) {
         EtcdLink *link = &etcd->link;
 
         link->state = ETCD_LINK_READY;
+        etcd->store.cause = STORE_CAUSE_OTHER;
         if (link->ready_since_us == 0)
                 link->ready_since_us = loop_now_us(etcd->store.loop);
         if (etcd->store.is_closing)

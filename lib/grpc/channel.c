@@ -473,6 +473,7 @@ static void channel_on_closed(GrpcChannel *channel) {
         int error = stream_error(channel->stream);
         char reason[512];
 
+        channel->error = error;
         if (explanation)
                 (void)snprintf(reason, sizeof reason, "%s", explanation);
         else if (channel->session && !channel->has_heard)
@@ -572,6 +573,10 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address) {
         return channel->stream && stream_peer(channel->stream, ret_address);
+}
+
+int grpc_channel_error(const GrpcChannel *channel) {
+        return channel->error;
 }
 
 uint64_t grpc_channel_silence_us(const GrpcChannel *channel) {

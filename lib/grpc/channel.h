@@ -81,6 +81,10 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 /* The server's address. Returns false while there is no connection. */
 bool grpc_channel_peer(const GrpcChannel *channel, Address *ret_address);
 
+/* The stream_error() that has ended the connection, or 0. -EKEYREVOKED is the alert of TLS for our
+ * certificate. */
+int grpc_channel_error(const GrpcChannel *channel);
+
 /* The `silence_us` for the next connection to this server: this channel's, doubled if the server
  * ended it because of too many PINGs. */
 uint64_t grpc_channel_silence_us(const GrpcChannel *channel);

@@ -22,6 +22,7 @@ struct GrpcChannel {
         char *authority; /* owned; the :authority of every call */
         GrpcMetadata metadata[GRPC_METADATA_MAX];
         size_t n_metadata;
+        int error;             /* stream_error(), once the stream has closed */
         List waiting;          /* GrpcCall.node; started, not submitted to HTTP/2 */
         List open;             /* GrpcCall.node; submitted */
         List events;           /* GrpcCall.event_node; have messages, or have ended */

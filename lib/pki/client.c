@@ -10,6 +10,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/env.h"
+#include "lib/base/revoked.h"
 #include "lib/base/text.h"
 #include "lib/pki/channel.h"
 #include "lib/pki/sign.h"
@@ -189,13 +190,22 @@ static bool is_complete(const Client *client, PkiGrant *grant) {
                pki_name_is_valid(grant->issued.name);
 }
 
+/* An older authority sends no code. */
+static int refusal_error(const char *code, const char *message) {
+        return (code ? streq(code, PKI_CODE_REVOKED) : refusal_is_revocation(message))
+                       ? -EKEYREVOKED
+                       : -EKEYREJECTED;
+}
+
 static int read_reply(const Client *client, const Server *server, PkiGrant *grant, Diag *diag) {
         const char *refused = pki_message_get(&grant->reply, "refused");
         const char *busy = pki_message_get(&grant->reply, "busy");
         uint64_t now_s = env_wall_us(env_system()) / US_PER_S, then_s;
 
         if (refused)
-                return pass_on(server, -EKEYREJECTED, refused, diag);
+                return pass_on(server,
+                               refusal_error(pki_message_get(&grant->reply, "code"), refused),
+                               refused, diag);
         if (busy)
                 return pass_on(server, -EAGAIN, busy, diag);
         if (client->request->backup)
@@ -353,9 +363,4 @@ int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag) {
         if (r < 0)
                 pki_grant_done(ret_grant);
         return r;
-}
-
-/* The protocol gives the reason only as text. */
-bool pki_is_key_revoked(int r, const Diag *diag) {
-        return r == -EKEYREJECTED && strstr(diag->message, "key has been revoked");
 }

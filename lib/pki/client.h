@@ -8,6 +8,10 @@
 
 enum { PKI_PORT = 4444 }; /* of fleet-authority.socket */
 
+/* Values of the field `code`, which comes with `refused`. */
+#define PKI_CODE_REVOKED "revoked"
+#define PKI_CODE_OTHER   "other"
+
 /* A request for a certificate: with a token, or else to renew one. All is borrowed. */
 typedef struct PkiRequest {
         PkiKind kind;
@@ -48,12 +52,10 @@ void pki_grant_done(PkiGrant *grant);
 
 /* Ask for a certificate. Nothing is sent before the server has proved to have the pinned key. It is safe to
  * repeat with the same key. Returns 0, or with a message (lower case, no full stop): -EINVAL for a bad address,
- * key or certificate; -ENOKEY for a false server; -EKEYREJECTED if the authority refuses; -ETIME if the clocks
+ * key or certificate; -ENOKEY for a false server; -EKEYREVOKED if the key is revoked; -EKEYREJECTED if the
+ * authority refuses for another reason; -ETIME if the clocks
  * differ too much; -EAGAIN if no authority could be reached or answer; -EBADMSG; -ENOMEM. */
 int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag);
-
-/* Do this result and message of a request say that its key has been revoked? */
-bool pki_is_key_revoked(int r, const Diag *diag);
 
 /* Split HOST, HOST:PORT, IPV6 or [IPV6]:PORT; the caller frees the host. The default is PKI_PORT. Returns 0, or
  * -ENOMEM or -EINVAL with a message. */

@@ -57,6 +57,7 @@ struct Store {
         Loop *loop; /* borrowed */
         StoreStats stats;
         char address[ADDRESS_BYTES]; /* see store_address() */
+        StoreCause cause;            /* the backend sets it before it reports */
         bool is_connected;
         bool is_closing;
         List listeners; /* StoreListener.node */

@@ -296,6 +296,10 @@ bool store_is_connected(const Store *store) {
         return store->is_connected;
 }
 
+StoreCause store_cause(const Store *store) {
+        return store->cause;
+}
+
 void store_set_connected(Store *store, bool is_connected, const char *detail) {
         if (store->is_connected == is_connected)
                 return;

@@ -228,6 +228,15 @@ typedef void (*StoreConnectionFn)(StoreListener *listener, bool is_connected, co
  * endpoint. Called once per endpoint and cause, not per attempt. */
 typedef void (*StoreTroubleFn)(StoreListener *listener, const char *why);
 
+/* The cause of a lost connection or of trouble, as far as a program acts on it. */
+typedef enum StoreCause {
+        STORE_CAUSE_OTHER,
+        STORE_CAUSE_REVOKED, /* the store says that our key or certificate is revoked */
+} StoreCause;
+
+/* The cause of what a listener is being told. */
+StoreCause store_cause(const Store *store);
+
 /* Is notified when the connection is made or lost; embed it, zero it before the first use. */
 struct StoreListener {
         StoreConnectionFn fn;

@@ -331,7 +331,8 @@ static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, co
 
 /* Handshake and data */
 
-/* Explains the error in OpenSSL's queue. Returns -EPROTO. */
+/* Explains the error in OpenSSL's queue. Returns -EPROTO, or -EKEYREVOKED if a server says that our
+ * certificate is revoked. */
 static int session_fail(TlsSession *session, Diag *diag) {
         const TlsSubject subject = {
                 .name = session->name,
@@ -340,14 +341,17 @@ static int session_fail(TlsSession *session, Diag *diag) {
                 .certificate = session->own,
                 .was_proven = session->is_proven,
         };
+        const unsigned long error = ERR_peek_error();
+        const bool is_revoked = session->name && ERR_GET_LIB(error) == ERR_LIB_SSL &&
+                                ERR_GET_REASON(error) == SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED;
 
         session->is_broken = true;
         if (session->refusal.message[0])
                 (void)diag_set(diag, 0, "%s", session->refusal.message);
         else
-                tls_explain_error(ERR_peek_error(), &subject, diag);
+                tls_explain_error(error, &subject, diag);
         ERR_clear_error();
-        return -EPROTO;
+        return is_revoked ? -EKEYREVOKED : -EPROTO;
 }
 
 /* Drops what only the handshake needs. */

@@ -10,7 +10,7 @@
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/fault.h"
 
-enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, YEAR_S = 365 * DAY_S };
+enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, YEAR_S = 365 * DAY_S, LIMIT_S = 600 };
 
 /* It notes its arguments, and then does what the file "act" beside it says. */
 static const char script[] = "#!/bin/sh\ncd \"${0%/*}\" && printf '%s;' \"$*\" >>runs && . ./act\n";
@@ -35,7 +35,8 @@ static void expect_run(VirtualEnv *env, Loop *loop, uint64_t delay_s, const char
         env->now_us += delay_s * US_PER_S;
         do
                 ck_assert_int_ge(loop_turn(loop, US_PER_MS), 0);
-        while (loop_next_due_us(loop) == UINT64_MAX || loop_next_due_us(loop) <= env->now_us);
+        while (loop_next_due_us(loop) == env->now_us + (uint64_t)LIMIT_S * US_PER_S ||
+               loop_next_due_us(loop) <= env->now_us);
         ck_assert_int_eq(file_read(path, 100, &runs, NULL), 0);
         ck_assert_str_eq(runs, arguments);
         ck_assert_int_eq(unlink(path), 0);
@@ -71,10 +72,19 @@ static void run_story(VirtualEnv *env, Loop *loop, Renewal *renewal) {
         renewal_retry(renewal);
         expect_run(env, loop, 0, "renew 192.0.2.1;");
         ck_assert_ptr_null(renewal_fault(renewal, expires_s));
+
+        put("act", "exec sleep 1000");
+        env->now_us += (uint64_t)1000 * US_PER_S;
+        ck_assert_int_ge(loop_turn(loop, 0), 0);
+        env->now_us += (uint64_t)LIMIT_S * US_PER_S;
+        ck_assert_int_ge(loop_turn(loop, 0), 0);
+        ck_assert_pstr_eq(renewal_fault(renewal, 1), "its certificate has expired, and cannot be "
+                                                     "renewed: it has not ended within 600 s");
+        ck_assert_uint_eq(loop_next_due_us(loop), env->now_us + 2 * (uint64_t)US_PER_S);
 }
 
 START_TEST(test_renewal_runs_when_due_moved_or_failed) {
-        _cleanup_(freep) char *program = NULL, *act = NULL;
+        _cleanup_(freep) char *program = NULL, *act = NULL, *runs = NULL;
         _cleanup_(loop_freep) Loop *loop = NULL;
         Renewal *renewal;
         VirtualEnv env;
@@ -88,6 +98,8 @@ START_TEST(test_renewal_runs_when_due_moved_or_failed) {
         ck_assert_int_eq(renewal_new(&renewal, loop, program), 0);
         run_story(&env, loop, renewal);
         renewal_free(renewal);
+        runs = path_of("runs");
+        (void)unlink(runs); /* the last run may have been killed before it wrote this */
         ck_assert(unlink(program) == 0 && unlink(act) == 0 && rmdir(folder) == 0);
 }
 END_TEST
