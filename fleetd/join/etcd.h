@@ -78,3 +78,6 @@ int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrLis
 
 /* Make this member of the cluster a voting member of its store. */
 int learner_join(Setup *setup, const char *address, const char *version, Diag *diag);
+
+/* The URL at which this machine reaches the store that it serves: the built-in one, or else its member. */
+int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag);

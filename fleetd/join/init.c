@@ -19,7 +19,7 @@
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 
-enum { JSON_MAX_BYTES = 64 * 1024, PROBE_US = 5 * US_PER_S };
+enum { JSON_MAX_BYTES = 64 * 1024 };
 
 /* The store that the cluster is to have. */
 typedef enum InitStore {
@@ -47,34 +47,12 @@ static bool is_replicated(const Init *init) {
 
 /* ---- looking */
 
-/* A question to a store. */
-typedef struct Probe {
-        StoreRequest request;
-        Loop *loop;
-        bool is_builtin;
-} Probe;
-
-static void on_status(StoreRequest *request, int status, const StoreReply *reply) {
-        Probe *probe = container_of(request, Probe, request);
-
-        probe->is_builtin = status == 0 && (!reply->status.version || !*reply->status.version);
-        loop_exit(probe->loop, 0);
-}
-
 /* Returns 1 if a machine serves its built-in store at this URL, 0 for etcd, or -EAGAIN. */
 static int probe_store(const Config *config, const char *urls, Diag *diag) {
-        _cleanup_(loop_freep) Loop *loop = NULL;
-        Probe probe = { 0 };
-        StorePlace place;
+        const StorePlaceOptions options = { urls, config->etcd_key_prefix, config };
+        _cleanup_(store_place_close) StorePlace place = { 0 };
 
-        if (loop_new(&loop, env_system()) < 0 ||
-            store_place_open(&place, loop, config, urls, true, diag) < 0)
-                return -EAGAIN;
-        probe.loop = loop;
-        if (store_status(place.store, &probe.request, PROBE_US, on_status) == 0)
-                (void)loop_run(loop);
-        store_place_close(&place);
-        return probe.is_builtin;
+        return store_place_open(&place, &options, diag) < 0 ? -EAGAIN : place.is_builtin;
 }
 
 static int probe_etcd(const Setup *setup, Diag *diag) {

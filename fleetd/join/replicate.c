@@ -15,6 +15,7 @@
 #include "fleetd/pki/machine.h"
 #include "fleetd/store-choice.h"
 #include "fleetd/store-tool/place.h"
+#include "lib/base/retry.h"
 #include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/registry/migrate.h"
@@ -80,9 +81,21 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
                 "give that up, first move to the built-in store with 'fleetd store copy'");
 }
 
+int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
+        int r = config->store_listen.n_items > 0
+                        ? serve_address_parse(config->store_listen.items[0], &listener, diag)
+                        : 0;
+
+        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
+                        : streq(listener.host, "::")    ? "::1"
+                                                        : listener.host,
+                        listener.port, ret_url);
+        return r;
+}
+
 /* Does not wait for the API: an interrupted run may have left the store closed. */
 static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
-        ServeAddress listener;
         int r;
 
         if (setup->config.store_listen.n_items == 0)
@@ -90,14 +103,7 @@ static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag
         configure_files(setup, "store", STATE_MACHINES_CA);
         r = configure_write(setup, diag);
         r = r ?: service_restart_fleet(setup, diag);
-        r = r ?: serve_address_parse(setup->config.store_listen.items[0], &listener, diag);
-        if (r < 0)
-                return r;
-        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
-                        : streq(listener.host, "::")    ? "::1"
-                                                        : listener.host,
-                        listener.port, ret_url);
-        return 0;
+        return r ?: etcd_own_url(&setup->config, ret_url, diag);
 }
 
 /* `ret_url` is "" if there is no store yet. */
@@ -112,55 +118,30 @@ static int find_source(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *
 
 /* ---- the move */
 
-/* The two stores. */
-typedef struct Move {
-        Loop *loop;
-        StorePlace from, to; /* `from` is zeroed if there is nothing to copy */
-        bool has_closed;
-} Move;
-
-static void move_done(Move *move) {
-        store_place_close(&move->from);
-        store_place_close(&move->to);
-        (void)loop_free(move->loop);
-}
-
+/* `loop` is that of the other store, or NULL. */
 static int open_place(const Setup *setup, Loop *loop, const char *url, StorePlace *place,
                       Diag *diag) {
-        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
-        StatePath ca = state_path(STATE_MACHINES_CA),
-                  certificate = state_path(STATE_MACHINE_CERTIFICATE),
-                  key = state_path(STATE_MACHINE_KEY);
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
         Config config = setup->config; /* borrowed */
+        const StorePlaceOptions options = { url, config.etcd_key_prefix,
+                                            begins_with(url, "https:") ? NULL : &config,
+                                            .loop = loop };
 
         config.etcd_username = config.etcd_password = (char *)"";
-        if (begins_with(url, "https:")) {
-                config.etcd_cafile = ca.text;
-                config.etcd_certfile = certificate.text;
-                config.etcd_keyfile = key.text;
-        }
-        while (store_place_open(place, loop, &config, url, true, diag) < 0) {
-                if (env_now_us(env_system()) >= deadline_us)
+        while (store_place_open(place, &options, diag) < 0)
+                if (!retry_pause(&retry))
                         return -ETIMEDOUT;
-                service_pause(POLL_MS);
-        }
         return 0;
 }
 
-static int copy(Setup *setup, Move *move, Diag *diag) {
-        const RegistryMigrateOptions options = { .prefix = setup->config.etcd_key_prefix,
-                                                 .from_name = move->from.name,
-                                                 .to_name = move->to.name,
-                                                 .copier = "'fleetd init --replicated'",
+static int copy(Setup *setup, BlockingStore *from, BlockingStore *to, Diag *diag) {
+        const RegistryMigrateOptions options = { .copier = "'fleetd init --replicated'",
                                                  .moves = true,
                                                  .replaces = true };
         RegistryMigrateReport report;
-        int r = registry_migrate(move->loop, move->from.store, move->to.store, &options, &report,
-                                 diag);
 
-        if (r < 0)
+        if (registry_migrate(from, to, &options, &report, diag) < 0)
                 return diag_wrap(diag, -EIO, "cannot copy the records");
-        move->has_closed = true;
         setup_report(setup, "moved %zu records to the replicated store", report.n_records);
         return 0;
 }
@@ -176,22 +157,24 @@ static void edit_store(Setup *setup, const char *address) {
         configure_files(setup, "etcd", STATE_MACHINES_CA);
 }
 
-static int switch_over(Setup *setup, Move *move, const char *address, Diag *diag) {
-        int r = move->from.store ? copy(setup, move, diag) : 0;
+/* `from` is zeroed if there is nothing to copy. */
+static int switch_over(Setup *setup, BlockingStore *from, BlockingStore *to, const char *address,
+                       Diag *diag) {
+        int r = from->store ? copy(setup, from, to, diag) : 0;
+        const bool has_closed = from->store && r == 0;
 
         edit_store(setup, address);
         r = r ?: configure_write(setup, diag);
-        if (r < 0 && move->has_closed)
-                (void)registry_open_store(move->loop, move->from.store,
-                                          setup->config.etcd_key_prefix, move->from.name,
-                                          &(Diag){ 0 });
+        if (r < 0 && has_closed)
+                (void)registry_open_store(from, &(Diag){ 0 });
         r = r ?: state_remove(STATE_ETCD_UNUSED, diag);
         r = r ?: service_start_fleet(setup, diag);
         return r ?: etcd_record(setup, true, diag);
 }
 
 /* The cluster accepts no changes meanwhile, so a lost terminal must not end this halfway. */
-static int switch_undisturbed(Setup *setup, Move *move, const char *address, Diag *diag) {
+static int switch_undisturbed(Setup *setup, BlockingStore *from, BlockingStore *to,
+                              const char *address, Diag *diag) {
         static const int signals[] = { SIGHUP, SIGINT, SIGTERM };
         struct sigaction former[ELEMENTSOF(signals)];
         int r;
@@ -199,7 +182,7 @@ static int switch_undisturbed(Setup *setup, Move *move, const char *address, Dia
         for (size_t i = 0; i < ELEMENTSOF(signals); i++)
                 (void)sigaction(signals[i], &(struct sigaction){ .sa_handler = SIG_IGN },
                                 &former[i]);
-        r = switch_over(setup, move, address, diag);
+        r = switch_over(setup, from, to, address, diag);
         for (size_t i = 0; i < ELEMENTSOF(signals); i++)
                 (void)sigaction(signals[i], &former[i], NULL);
         return r;
@@ -215,22 +198,21 @@ int replicate_begin(Setup *setup, const char *address, Diag *diag) {
 
 int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag) {
         char from[ETCD_URL_BYTES] = "", to[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
-        _cleanup_(move_done) Move move = { 0 };
+        _cleanup_(store_place_close) StorePlace target = { 0 }, source = { 0 };
         _cleanup_(freep) char *members = NULL;
         int r;
 
         etcd_format_url(address, ETCD_CLIENT_PORT, to);
         etcd_format_url(address, ETCD_PEER_PORT, peer);
         members = text_format("%s=%s", setup->identity.machine, peer);
-        r = members ? loop_new(&move.loop, env_system()) : -ENOMEM;
-        r = r ?: etcd_start_new(setup, members, true, diag);
-        r = r ?: open_place(setup, move.loop, to, &move.to, diag);
+        r = members ? etcd_start_new(setup, members, true, diag) : -ENOMEM;
+        r = r ?: open_place(setup, NULL, to, &target, diag);
         r = r ?: service_enable(setup, ETCD_UNIT, diag);
         if (r == 0 && moves)
                 r = find_source(setup, from, diag);
         if (r == 0 && *from)
-                r = open_place(setup, move.loop, from, &move.from, diag);
-        return r ?: switch_undisturbed(setup, &move, address, diag);
+                r = open_place(setup, target.own_loop, from, &source, diag);
+        return r ?: switch_undisturbed(setup, &source.blocking, &target.blocking, address, diag);
 }
 
 int replicate_resume(Setup *setup, const char *address, Diag *diag) {

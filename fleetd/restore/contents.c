@@ -4,11 +4,11 @@
 
 #include "fleetd/backup/authority.h"
 #include "fleetd/pki/authority.h"
-#include "fleetd/restore/session.h"
+#include "fleetd/store-tool/place.h"
 #include "lib/base/array.h"
 #include "lib/base/text.h"
 
-enum { BATCH_OPS = 100, BATCH_BYTES = 1000 * 1000 };
+enum { QUEUED_MAX = 1000 }; /* records of a backup that are in memory at once */
 
 StateFile authority_file_name(AuthorityFile file) {
         static const StateFile names[] = { STATE_AUTHORITY_SETTINGS, STATE_AUTHORITY_JOIN_CONF,
@@ -173,66 +173,21 @@ int contents_read(Contents *contents, const char *path, bool wants_files, Diag *
 typedef struct Stage {
         Contents *contents;
         const Staging *staging;
-        Session session;
-        StoreOp ops[BATCH_OPS]; /* their keys and values are owned */
-        size_t n_ops, n_bytes;
+        BlockingStore *store;
 } Stage;
-
-static void stage_clear(Stage *stage) {
-        for (size_t i = 0; i < stage->n_ops; i++) {
-                free((void *)stage->ops[i].key.data);
-                free((void *)stage->ops[i].value.data);
-        }
-        stage->n_ops = stage->n_bytes = 0;
-}
-
-static void stage_done(Stage *stage) {
-        stage_clear(stage);
-        session_done(&stage->session);
-}
-
-static int stage_flush(Stage *stage, Diag *diag) {
-        int r = stage->n_ops > 0 ? session_put(&stage->session, stage->ops, stage->n_ops, diag) : 0;
-
-        stage_clear(stage);
-        return r;
-}
 
 static int stage_add(Stage *stage, const BackupEntry *entry, Diag *diag) {
         _cleanup_(freep) char *key = text_format("%s%.*s", stage->contents->head.prefix,
-                                                 (int)entry->n_name_bytes, entry->name),
-                              *value = malloc(entry->n_value_bytes + 1);
-        int r = key && value ? 0 : -ENOMEM;
-        size_t n_key_bytes;
+                                                 (int)entry->n_name_bytes, entry->name);
+        const StoreBytes value = { entry->value, entry->n_value_bytes };
+        int r = key ? blocking_queue(stage->store, store_bytes(key), value, 0) : -ENOMEM;
 
-        if (r == 0 &&
-            (stage->n_ops == BATCH_OPS || stage->n_bytes + entry->n_value_bytes > BATCH_BYTES))
-                r = stage_flush(stage, diag);
-        if (r != 0)
-                return r;
-        memcpy(value, entry->value, entry->n_value_bytes);
-        n_key_bytes = strlen(key);
-        stage->n_bytes += n_key_bytes + entry->n_value_bytes;
-        stage->ops[stage->n_ops++] = (StoreOp){ .key = { TAKE(key), n_key_bytes },
-                                                .value = { TAKE(value), entry->n_value_bytes } };
-        return 0;
-}
-
-static int stage_put(Stage *stage, RecordKind kind, const char *rest, const void *value,
-                     Diag *diag) {
-        _cleanup_(freep) char *name = text_format("%s%s", record_format(kind)->word, rest);
-        _cleanup_(buf_done) Buf json = buf_make(STORE_REQUEST_MAX_BYTES);
-        int r = name ? schema_append(record_format(kind)->schema, value, &json) : -ENOMEM;
-
-        return r
-                       ?: stage_add(stage,
-                                    &(BackupEntry){ BACKUP_RECORD, name, strlen(name), json.data,
-                                                    json.n_bytes },
-                                    diag);
+        return r < 0 || stage->store->n_queued < QUEUED_MAX ? r
+                                                            : blocking_flush(stage->store, diag);
 }
 
 /* A revocation always counts; a role only if this machine has learned of a change since the backup. */
-static int stage_key(Stage *stage, const char *fingerprint, KeyRecord key, Diag *diag) {
+static int stage_key(Stage *stage, const char *fingerprint, KeyRecord key) {
         const Contents *contents = stage->contents;
         KnownKey *known = (KnownKey *)key_table_find(&contents->known, fingerprint);
 
@@ -244,10 +199,10 @@ static int stage_key(Stage *stage, const char *fingerprint, KeyRecord key, Diag 
         if (key.kind == HOLDER_PERSON && key.revoked_s == 0 &&
             contents->known_s >= contents->head.at_s)
                 key.role = known->role;
-        return stage_put(stage, RECORD_KEY, fingerprint, &key, diag);
+        return blocking_queue_record(stage->store, RECORD_KEY, fingerprint, &key);
 }
 
-static int stage_later_keys(Stage *stage, Diag *diag) {
+static int stage_later_keys(Stage *stage) {
         const Contents *contents = stage->contents;
         const KeyRecord person = { .kind = HOLDER_PERSON, .name = KEY_NAME_UNKNOWN };
         int r = 0;
@@ -258,7 +213,7 @@ static int stage_later_keys(Stage *stage, Diag *diag) {
                 if (!known->is_stored &&
                     (known->is_revoked || contents->known_s >= contents->head.at_s))
                         r = stage_key(stage, known->fingerprint,
-                                      known->is_revoked ? (KeyRecord){ 0 } : person, diag);
+                                      known->is_revoked ? (KeyRecord){ 0 } : person);
         }
         return r;
 }
@@ -297,7 +252,7 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
         case RECORD_KEY:
                 if (key_table_find(&stage->contents->known, rest) &&
                     key_record_decode(entry->value, entry->n_value_bytes, &key, NULL) == 0)
-                        return stage_key(stage, rest, key, diag);
+                        return stage_key(stage, rest, key);
                 return stage_add(stage, entry, diag);
         default:
                 return stage_add(stage, entry, diag);
@@ -306,7 +261,7 @@ static int stage_record(const BackupEntry *entry, void *userdata, Diag *diag) {
 
 /* The members keep their units until they have followed. The pause ends when fewer than the limit are
  * missing; if the one that had the store is too many for that, it is given up. */
-static int stage_machines(Stage *stage, Diag *diag) {
+static int stage_machines(Stage *stage) {
         const Contents *contents = stage->contents;
         const Staging *staging = stage->staging;
         _cleanup_(freep) Machine *missing = calloc(contents->n_machines + 1, sizeof(Machine));
@@ -320,8 +275,8 @@ static int stage_machines(Stage *stage, Diag *diag) {
 
                 if (!contents_awaits(machine, staging->machine))
                         continue;
-                r = stage_put(stage, RECORD_AWAITED, machine->id,
-                              &(AwaitedRecord){ machine->hostname }, diag);
+                r = blocking_queue_record(stage->store, RECORD_AWAITED, machine->id,
+                                          &(AwaitedRecord){ machine->hostname });
                 lost = machine->has_store ? machine->id : lost;
                 names[i] = (MetadataEntry){ .key = "hostname", .value = machine->hostname };
                 if (machine->was_member)
@@ -336,28 +291,33 @@ static int stage_machines(Stage *stage, Diag *diag) {
                 return r;
 
         pause.limit = evict_limit(staging->eviction_limit, pause.n_machines + 1);
-        r = pause_record_shorten(&pause) ?: stage_put(stage, RECORD_PAUSE, "", &pause, diag);
+        r = pause_record_shorten(&pause)
+                    ?: blocking_queue_record(stage->store, RECORD_PAUSE, "", &pause);
         if (r == 0 && lost && pause.limit <= 1)
-                r = stage_put(stage, RECORD_EVICT, lost, &(EvictRecord){ staging->now_s }, diag);
+                r = blocking_queue_record(stage->store, RECORD_EVICT, lost,
+                                          &(EvictRecord){ staging->now_s });
         return r;
 }
 
 int contents_stage(Contents *contents, const Staging *staging, Diag *diag) {
-        _cleanup_(stage_done) Stage stage = { .contents = contents, .staging = staging };
+        const StorePlaceOptions options = { staging->store, contents->head.prefix,
+                                            .creates = true };
+        _cleanup_(store_place_close) StorePlace place = { 0 };
+        Stage stage = { contents, staging, &place.blocking };
         const ClusterRecord cluster = { .epoch = staging->epoch,
                                         .unknown = contents->cluster.unknown };
         const OriginRecord origin = { staging->epoch * REGISTRY_EPOCH_REVISIONS };
         BackupHead head;
-        int r = session_open(&stage.session, NULL, staging->store, contents->head.prefix, diag);
+        int r = store_place_open(&place, &options, diag);
 
         for (size_t i = 0; i < contents->known.n_items; i++)
                 contents->known.items[i].is_stored = false;
         r = r ?: backup_read(staging->backup, &head, stage_record, &stage, diag);
         /* A key may be written only once in a transaction, and an unreadable one is written again. */
-        r = r ?: stage_flush(&stage, diag);
-        r = r ?: stage_later_keys(&stage, diag);
-        r = r ?: stage_machines(&stage, diag);
-        r = r ?: stage_put(&stage, RECORD_CLUSTER, "", &cluster, diag);
-        r = r ?: stage_put(&stage, RECORD_ORIGIN, "", &origin, diag);
-        return r ?: stage_flush(&stage, diag);
+        r = r ?: blocking_flush(stage.store, diag);
+        r = r ?: stage_later_keys(&stage);
+        r = r ?: stage_machines(&stage);
+        r = r ?: blocking_queue_record(stage.store, RECORD_CLUSTER, "", &cluster);
+        r = r ?: blocking_queue_record(stage.store, RECORD_ORIGIN, "", &origin);
+        return r ?: blocking_flush(stage.store, diag);
 }

@@ -20,7 +20,7 @@ void former_done(Former *former) {
                                       state_name(STATE_MACHINE_KEY), state_name(STATE_PKI), "" };
         char path[128];
 
-        session_done(&former->session);
+        store_place_close(&former->place);
         for (size_t i = 0; *former->directory && i < ELEMENTSOF(names); i++) {
                 (void)snprintf(path, sizeof(path), "%s/%s", former->directory, names[i]);
                 (void)remove(path);
@@ -107,28 +107,28 @@ static int note_epoch(const Record *record, void *userdata) {
         return 0;
 }
 
-static int note_closed(const Record *record, void *userdata) {
-        (void)record;
-        *(bool *)userdata = true;
-        return 0;
+int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag) {
+        *ret_epoch = 0;
+        return blocking_read(store, RECORD_CLUSTER, note_epoch, ret_epoch, diag)
+                       ?: blocking_read_closed(store, diag);
 }
 
 static int note_member(const Record *record, void *userdata) {
-        return contents_add_member(userdata, record->key.machine, &record->machine);
+        return record->is_bad
+                       ? 0
+                       : contents_add_member(userdata, record->key.machine, &record->machine);
 }
 
 /* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
 static int ask_store(Former *former, Contents *contents) {
-        Session *session = &former->session;
-        bool is_closed = false;
+        BlockingStore *store = &former->place.blocking;
         Diag diag = { 0 };
-        uint64_t epoch = 0;
-        int r = session_read(session, RECORD_CLUSTER, note_epoch, &epoch, &diag);
+        uint64_t epoch;
+        int r = former_read(store, &epoch, &diag);
 
-        r = r ?: session_read(session, RECORD_CLOSED, note_closed, &is_closed, &diag);
-        r = r ?: session_read(session, RECORD_MACHINE, note_member, contents, &diag);
-        if (r < 0 || is_closed || epoch < former->epoch) {
-                session_done(session);
+        r = r ?: blocking_read(store, RECORD_MACHINE, note_member, contents, &diag);
+        if (r < 0 || store->closed_at > 0 || epoch < former->epoch) {
+                store_place_close(&former->place);
                 return r == -ENOMEM ? r : 0;
         }
         former->answers = true;
@@ -136,20 +136,12 @@ static int ask_store(Former *former, Contents *contents) {
         return 0;
 }
 
-/* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
-static int open_configured(Former *former, const Config *config, const char *prefix) {
-        _cleanup_(buf_done) Buf urls = buf_make(URLS_MAX_BYTES);
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < config->etcd_servers.n_items; i++)
-                r = buf_printf(&urls, "%s%s", i > 0 ? "," : "", config->etcd_servers.items[i]);
-        return r ?: session_open(&former->session, config, urls.data, prefix, &(Diag){ 0 });
-}
-
 static int find_store(Former *former, const Setup *setup, Contents *contents, const Peers *peers,
                       Diag *diag) {
-        const char *authority = contents->files[FILE_MACHINES], *prefix = contents->head.prefix;
+        const char *authority = contents->files[FILE_MACHINES];
+        StorePlaceOptions options = { .prefix = contents->head.prefix, .is_probe = true };
         _cleanup_(buf_done) Buf urls = buf_make(URLS_MAX_BYTES);
+        _cleanup_(freep) char *configured = NULL;
         const Config *config = &setup->config;
         int r = list_open(peers, &urls);
 
@@ -158,16 +150,17 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
         if (r < 0)
                 return r;
         if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
-            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile))
-                r = open_configured(former, config, prefix);
-        else if (urls.data && (authority || contents->own_key))
-                r = session_open_own(&former->session,
-                                     authority ? former->directory
-                                               : state_directory(NULL, (char[PATH_MAX]){ 0 }),
-                                     urls.data, prefix, &(Diag){ 0 });
-        if (r < 0)
-                session_done(&former->session);
-        return former->session.registry ? ask_store(former, contents) : 0;
+            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile)) {
+                /* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
+                options.where = configured = strlist_join(&config->etcd_servers, ",");
+                options.config = config;
+        } else if (authority || contents->own_key) {
+                options.where = urls.data;
+                options.directory = authority ? former->directory : NULL;
+        }
+        if (!options.where || store_place_open(&former->place, &options, &(Diag){ 0 }) < 0)
+                return 0;
+        return ask_store(former, contents);
 }
 
 /* A built-in store without units is that of a fresh machine, or was emptied. */
@@ -210,7 +203,16 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                         "the store still answers%s%s. --force replaces it by the backup, and "
                         "discards all changes since",
                         former->answers ? " at " : "",
-                        former->answers ? former->session.place.name : "");
+                        former->answers ? former->place.blocking.name : "");
+}
+
+int former_replace(BlockingStore *store, const char *host, Diag *diag) {
+        char why[256];
+
+        (void)snprintf(why, sizeof(why),
+                       "a restore on %s has replaced it: run 'fleetd follow %s' on this machine",
+                       host, host);
+        return blocking_close(store, why, diag);
 }
 
 int former_close(Former *former, Setup *setup, Diag *diag) {
@@ -226,11 +228,10 @@ int former_close(Former *former, Setup *setup, Diag *diag) {
                 address = routed;
         r = machine_addresses(address, 1, &addresses, diag);
         r = r
-                    ?: session_close_store(&former->session,
-                                           addresses.n_items > 0 ? addresses.items[0] : "ADDRESS",
-                                           diag);
+                    ?: former_replace(&former->place.blocking,
+                                      addresses.n_items > 0 ? addresses.items[0] : "ADDRESS", diag);
         if (r < 0)
                 return diag_wrap(diag, r, "cannot close the former store");
-        setup_report(setup, "closed the former store at %s", former->session.place.name);
+        setup_report(setup, "closed the former store at %s", former->place.blocking.name);
         return 0;
 }

@@ -5,11 +5,11 @@
 
 #include "fleetd/join/setup.h"
 #include "fleetd/restore/contents.h"
-#include "fleetd/restore/session.h"
+#include "fleetd/store-tool/place.h"
 
 /* What was found. Zeroed is nothing. */
 typedef struct Former {
-        Session session;    /* open if the store of another machine answers */
+        StorePlace place;   /* open if the store of another machine answers */
         char directory[32]; /* with a certificate for that, if this machine has none; or "" */
         bool answers;
         uint64_t epoch; /* the highest that anybody knows of */
@@ -25,3 +25,9 @@ int former_close(Former *former, Setup *setup, Diag *diag);
 
 /* Free the members. */
 void former_done(Former *former);
+
+/* Read the epoch of a store, and whether it is closed. `*ret_epoch` is 0 if it has none. */
+int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag);
+
+/* Close a store that was read, for good, because the one at `host` has taken its place. */
+int former_replace(BlockingStore *store, const char *host, Diag *diag);

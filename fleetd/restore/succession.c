@@ -12,12 +12,10 @@
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/restore/command.h"
-#include "fleetd/restore/contents.h"
+#include "fleetd/restore/former.h"
 #include "fleetd/restore/peers.h"
 #include "fleetd/restore/restore.h"
-#include "fleetd/restore/session.h"
 #include "lib/base/file.h"
-#include "lib/serve/serve.h"
 
 enum {
         NETWORK_US = 5 * US_PER_S, /* after a boot, for any machine to answer */
@@ -88,41 +86,25 @@ static int ask(Peers *peers, Diag *diag) {
         return r;
 }
 
-static int own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
-        ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
-        int r = config->store_listen.n_items > 0
-                        ? serve_address_parse(config->store_listen.items[0], &listener, diag)
-                        : 0;
-
-        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
-                        : streq(listener.host, "::")    ? "::1"
-                                                        : listener.host,
-                        listener.port, ret_url);
-        return r;
-}
-
-static int note_epoch(const Record *record, void *userdata) {
-        *(uint64_t *)userdata = record->cluster.epoch;
-        return 0;
-}
-
 /* Returns 1 if the store on this machine has a lower epoch, and is closed now; or 0, or an error. */
 static int close_store(const char *host, uint64_t epoch, Diag *diag) {
-        _cleanup_(session_done) Session session = { 0 };
+        _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         char url[ETCD_URL_BYTES];
         uint64_t own = 0;
         int r = config_load(&config, NULL, environ, &notices, diag);
 
-        r = r ?: own_url(&config, url, diag);
+        r = r ?: etcd_own_url(&config, url, diag);
         r = r
-                    ?: session_open_own(&session, state_directory(NULL, (char[PATH_MAX]){ 0 }), url,
-                                        config.etcd_key_prefix, diag);
-        r = r ?: session_read(&session, RECORD_CLUSTER, note_epoch, &own, diag);
+                    ?: store_place_open(&place,
+                                        &(StorePlaceOptions){ url, config.etcd_key_prefix,
+                                                              .is_probe = true },
+                                        diag);
+        r = r ?: former_read(&place.blocking, &own, diag);
         if (r < 0 || own >= epoch)
                 return r;
-        r = session_close_store(&session, host, diag);
+        r = former_replace(&place.blocking, host, diag);
         if (r < 0)
                 return r;
         (void)printf(

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "fleetd/restore/session.h"
 #include "fleetd/store-tool/file.h"
+#include "fleetd/store-tool/place.h"
 #include "lib/base/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/maintenance.h"
@@ -82,15 +82,18 @@ static void print_restored(const char *path, const char *from, const SqliteResto
 }
 
 static int put_cluster(const char *path, const ClusterRecord *cluster, Diag *diag) {
-        _cleanup_(session_done) Session session = { 0 };
+        _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, &notices, diag);
 
-        r = r ?: session_open(&session, &config, path, config.etcd_key_prefix, diag);
-        return r
-                       ?: session_write(&session,
-                                        &(Record){ { RECORD_CLUSTER }, .cluster = *cluster }, diag);
+        r = r
+                    ?: store_place_open(
+                               &place,
+                               &(StorePlaceOptions){ path, config.etcd_key_prefix, &config }, diag);
+        r = r ?: blocking_read_closed(&place.blocking, diag);
+        r = r ?: blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
+        return r ?: blocking_flush(&place.blocking, diag);
 }
 
 /* The machines would refuse a copy from before `fleetd restore`, so it gets their epoch. */

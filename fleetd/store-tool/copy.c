@@ -75,70 +75,54 @@ static void print_result(const CopyArguments *arguments, const StorePlace *from,
         if (arguments->moves)
                 (void)printf(", %zu machines and %zu states of units", report->n_machines,
                              report->n_states);
-        (void)printf(" from %s, as of revision %" PRId64 ", to %s\n", from->name, report->revision,
-                     to->name);
+        (void)printf(" from %s, as of revision %" PRId64 ", to %s\n", from->blocking.name,
+                     report->revision, to->blocking.name);
         if (!arguments->moves)
                 return;
         (void)printf("%s is closed: the daemons that use it wait, and nothing is changed there any "
                      "more.\n",
-                     from->name);
+                     from->blocking.name);
         if (to->sqlite)
                 (void)printf("Have this machine use %s now (store=builtin), and serve it\n"
                              "(store_listen) to the others, which name its address "
                              "(etcd_servers); each by its configuration",
-                             to->name);
+                             to->blocking.name);
         else
-                (void)printf("Have every machine use %s now, by its configuration", to->name);
+                (void)printf("Have every machine use %s now, by its configuration",
+                             to->blocking.name);
         (void)printf(" and `systemctl restart fleet`. Those that do not\n"
                      "come within %d s are considered lost.\n",
                      REGISTRY_MIGRATE_LEASE_S);
 }
 
-/* Copies between two open stores, and prints the result. */
-static int copy_between(const CopyArguments *arguments, Loop *loop, const Config *config,
-                        const StorePlace *from, const StorePlace *to, Diag *diag) {
+static int copy_with(const CopyArguments *arguments, Diag *diag) {
+        _cleanup_(config_done) Config config = { 0 }, to_config = { 0 };
+        _cleanup_(store_place_close) StorePlace from = { 0 }, to = { 0 };
         char copier[512];
-        const RegistryMigrateOptions options = { .prefix = config->etcd_key_prefix,
-                                                 .from_name = from->name,
-                                                 .to_name = to->name,
-                                                 .copier = copier,
-                                                 .moves = arguments->moves,
-                                                 .replaces = arguments->replaces };
+        const RegistryMigrateOptions options = { copier, arguments->moves, arguments->replaces };
         RegistryMigrateReport report;
-        int r;
+        StorePlaceOptions how;
+        int r = read_config(&config, arguments->config, diag);
+
+        r = r ?: read_config(&to_config, arguments->to_config ?: arguments->config, diag);
+        how = (StorePlaceOptions){ arguments->from, config.etcd_key_prefix, &config };
+        r = r ?: store_place_open(&from, &how, diag);
+        how = (StorePlaceOptions){ arguments->to, config.etcd_key_prefix, &to_config,
+                                   .loop = from.own_loop, .creates = true };
+        r = r ?: store_place_open(&to, &how, diag);
+        if (r < 0)
+                return r;
+        if (streq(from.blocking.name, to.blocking.name))
+                return diag_set(diag, -EINVAL, "--from and --to are the same");
 
         describe_copier(copier, sizeof(copier));
-        r = registry_migrate(loop, from->store, to->store, &options, &report, diag);
+        r = registry_migrate(&from.blocking, &to.blocking, &options, &report, diag);
         if (r >= 0)
-                print_result(arguments, from, to, &report);
-        return r;
-}
-
-static int copy_with(const CopyArguments *arguments, Loop *loop, Diag *diag) {
-        _cleanup_(config_done) Config config = { 0 }, to_config = { 0 };
-        StorePlace from = { 0 }, to = { 0 };
-        int r;
-
-        r = read_config(&config, arguments->config, diag);
-        if (r == 0)
-                r = read_config(&to_config,
-                                arguments->to_config ? arguments->to_config : arguments->config,
-                                diag);
-        if (r == 0)
-                r = store_place_open(&from, loop, &config, arguments->from, true, diag);
-        if (r == 0)
-                r = store_place_open(&to, loop, &to_config, arguments->to, false, diag);
-        if (r == 0 && streq(from.name, to.name))
-                r = diag_set(diag, -EINVAL, "--from and --to are the same");
-        if (r == 0)
-                r = copy_between(arguments, loop, &config, &from, &to, diag);
-        store_place_close(&to);
-        store_place_close(&from);
+                print_result(arguments, &from, &to, &report);
         return r;
 }
 
 static int run_copy(int argc, char **argv) {
-        _cleanup_(loop_freep) Loop *loop = NULL;
         CopyArguments arguments = { 0 };
         Diag diag = { 0 };
         int r;
@@ -146,13 +130,8 @@ static int run_copy(int argc, char **argv) {
         r = store_command_parse(&store_subcommand_copy, argc, argv, &arguments, NULL, 0, &diag);
         if (r == 0 && (!arguments.from || !arguments.to))
                 r = diag_set(&diag, -EINVAL, "%s is missing", arguments.from ? "--to" : "--from");
-        if (r == 0) {
-                r = loop_new(&loop, env_system());
-                if (r < 0)
-                        diag_set(&diag, r, "%s", strerror(-r));
-        }
         if (r == 0)
-                r = copy_with(&arguments, loop, &diag);
+                r = copy_with(&arguments, &diag);
         if (r == 0)
                 return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
         (void)store_command_fail(&store_subcommand_copy, &diag);
@@ -179,36 +158,28 @@ static const StoreOption open_options[] = {
           .offset = offsetof(OpenArguments, config) },
 };
 
-static int open_with(const OpenArguments *arguments, const char *where, Loop *loop, Diag *diag) {
+static int open_with(const OpenArguments *arguments, const char *where, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 };
-        StorePlace place = { 0 };
-        int r;
+        _cleanup_(store_place_close) StorePlace place = { 0 };
+        int r = read_config(&config, arguments->config, diag);
 
-        r = read_config(&config, arguments->config, diag);
-        if (r == 0)
-                r = store_place_open(&place, loop, &config, where, true, diag);
-        if (r == 0)
-                r = registry_open_store(loop, place.store, config.etcd_key_prefix, place.name,
-                                        diag);
-        store_place_close(&place);
-        return r;
+        r = r
+                    ?: store_place_open(
+                               &place,
+                               &(StorePlaceOptions){ where, config.etcd_key_prefix, &config },
+                               diag);
+        return r ?: registry_open_store(&place.blocking, diag);
 }
 
 static int run_open(int argc, char **argv) {
-        _cleanup_(loop_freep) Loop *loop = NULL;
         OpenArguments arguments = { 0 };
         const char *where = NULL;
         Diag diag = { 0 };
         int r;
 
         r = store_command_parse(&store_subcommand_open, argc, argv, &arguments, &where, 1, &diag);
-        if (r == 0) {
-                r = loop_new(&loop, env_system());
-                if (r < 0)
-                        diag_set(&diag, r, "%s", strerror(-r));
-        }
         if (r == 0)
-                r = open_with(&arguments, where, loop, &diag);
+                r = open_with(&arguments, where, &diag);
         return r == 0 ? EXIT_SUCCESS : store_command_fail(&store_subcommand_open, &diag);
 }
 

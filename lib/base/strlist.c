@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "lib/base/array.h"
+#include "lib/base/buf.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
 
@@ -96,4 +97,13 @@ int strlist_copy(const StrList *list, StrList *ret_copy) {
         *ret_copy = copy;
         copy = (StrList){ 0 };
         return 0;
+}
+
+char *strlist_join(const StrList *list, const char *separator) {
+        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+
+        for (size_t i = 0; i < list->n_items; i++)
+                if (buf_printf(&text, "%s%s", i > 0 ? separator : "", list->items[i]) < 0)
+                        return NULL;
+        return buf_take_string(&text);
 }

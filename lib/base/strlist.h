@@ -43,3 +43,6 @@ bool strlist_equals(const StrList *a, const StrList *b);
 
 /* `ret_copy` = a copy of the list. Returns 0 or -ENOMEM. */
 int strlist_copy(const StrList *list, StrList *ret_copy);
+
+/* The strings with `separator` between them, which the caller frees; NULL if out of memory. */
+char *strlist_join(const StrList *list, const char *separator);

@@ -6,13 +6,7 @@
  * stores.
  */
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "lib/base/diag.h"
-#include "lib/loop/loop.h"
-#include "lib/store/store.h"
+#include "lib/registry/blocking.h"
 
 enum {
         /* The copy is complete, but the source has changed since. */
@@ -22,13 +16,10 @@ enum {
         REGISTRY_MIGRATE_LEASE_S = 300,
 };
 
-/* What to copy, and how. Strings are borrowed. The names of the stores are for messages. */
+/* What to copy, and how. */
 typedef struct RegistryMigrateOptions {
-        const char *prefix;    /* of the keys, in both stores */
-        const char *from_name; /* the source */
-        const char *to_name;   /* the target */
-        const char *copier;    /* who copies; distinguishes an interrupted copy from another */
-        bool moves;    /* the daemons will switch to the target: close the source, and copy the
+        const char *copier; /* borrowed: who copies; tells an interrupted copy from another */
+        bool moves;         /* the daemons will switch to the target: close the source, and copy the
                           machines' leases with the records attached to them */
         bool replaces; /* first remove the target's records; also proceed if an interrupted copy
                           has left either store closed */
@@ -43,7 +34,7 @@ typedef struct RegistryMigrateReport {
         size_t n_endpoints;
 } RegistryMigrateReport;
 
-/* Copy the records. The target is closed meanwhile, so that no daemon mistakes a part for the
+/* Copy the records between stores with one loop and one prefix. The target is closed meanwhile, so that no daemon mistakes a part for the
  * whole. It is checked and opened at the end, and stays closed if the copy fails. A source that was
  * closed for the copy is opened again if the copy fails. Returns 0; REGISTRY_MIGRATE_E_CHANGED with a
  * message, if the source was not closed and has changed meanwhile; or a negative errno with a
@@ -51,9 +42,9 @@ typedef struct RegistryMigrateReport {
  *
  *   -EEXIST   the target is not empty
  *   -EBUSY    machines are members of the target, or one of the stores is closed */
-int registry_migrate(Loop *loop, Store *from, Store *to, const RegistryMigrateOptions *options,
+int registry_migrate(BlockingStore *from, BlockingStore *to, const RegistryMigrateOptions *options,
                      RegistryMigrateReport *ret_report, Diag *diag);
 
 /* Open a closed store, whatever the reason it was closed for. Returns 0, -ENOENT if it is open, or
  * another negative errno, each with a message. */
-int registry_open_store(Loop *loop, Store *store, const char *prefix, const char *name, Diag *diag);
+int registry_open_store(BlockingStore *store, Diag *diag);

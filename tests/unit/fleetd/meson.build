@@ -7,7 +7,7 @@ endforeach
 
 test('fleetd store-place',
   executable('test-fleetd-store-place', 'test-store-place.c', etcd_proto[1], dependencies: [unit_test, nghttp2, protobuf_c],
-    link_with: [fleetd_parts, etcd_fixture, serve, builtin, etcd, store, model, unit, loop, base]),
+    link_with: [fleetd_parts, registry, etcd_fixture, serve, builtin, etcd, store, model, unit, loop, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 
 test('fleetd join',

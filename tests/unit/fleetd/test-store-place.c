@@ -24,7 +24,8 @@ static int open_and_close(bool denies_user, Diag *diag) {
         f.hides_status = true;
         f.denies_user = denies_user;
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", (unsigned)f.port);
-        r = store_place_open(&place, f.loop, &config, url, true, diag);
+        r = store_place_open(&place, &(StorePlaceOptions){ url, "/fleet", &config, .loop = f.loop },
+                             diag);
         store_place_close(&place);
         tear_down(&f);
         return r;

@@ -106,17 +106,24 @@ static bool has(const Fixture *f, int side, const char *key, const char *value) 
                 (found.n_bytes == strlen(value) && memcmp(found.data, value, found.n_bytes) == 0));
 }
 
+static int init_blocking(Fixture *f, int side, BlockingStore *store) {
+        *store = (BlockingStore){ f->loop, f->stores[side], names[side] };
+        return blocking_init(store, "/fleet");
+}
+
 static int copy(Fixture *f, int from, bool moves, bool replaces) {
-        const RegistryMigrateOptions options = { .prefix = "/fleet",
-                                                 .from_name = names[from],
-                                                 .to_name = names[!from],
-                                                 .copier = "a test",
-                                                 .moves = moves,
-                                                 .replaces = replaces };
+        const RegistryMigrateOptions options = { "a test", moves, replaces };
+        _cleanup_(blocking_done) BlockingStore source = { 0 }, target = { 0 };
+        int r = init_blocking(f, from, &source) ?: init_blocking(f, !from, &target);
 
         f->diag = (Diag){ 0 };
-        return registry_migrate(f->loop, f->stores[from], f->stores[!from], &options, &f->report,
-                                &f->diag);
+        return r ?: registry_migrate(&source, &target, &options, &f->report, &f->diag);
+}
+
+static int open_source(Fixture *f) {
+        _cleanup_(blocking_done) BlockingStore source = { 0 };
+
+        return init_blocking(f, 0, &source) ?: registry_open_store(&source, &f->diag);
 }
 
 static void expect_refused(const Fixture *f, int r, int expected, const char *words) {
@@ -258,10 +265,9 @@ START_TEST(test_breaking_off) {
         ck_assert_int_eq(count(&f, 1, "/", NULL), 8);
 
         /* Opening the source abandons the move. */
-        ck_assert_int_eq(registry_open_store(f.loop, f.stores[0], "/fleet", names[0], &f.diag), 0);
+        ck_assert_int_eq(open_source(&f), 0);
         ck_assert(!has(&f, 0, "/fleet/closed", NULL));
-        expect_refused(&f, registry_open_store(f.loop, f.stores[0], "/fleet", names[0], &f.diag),
-                       -ENOENT, "the one is open");
+        expect_refused(&f, open_source(&f), -ENOENT, "the one is open");
         tear_down(&f);
 }
 END_TEST

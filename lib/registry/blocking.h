@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* A store that a command uses by itself, past fleetd. Every function runs the loop until its requests
+ * have ended, so these are for programs that do nothing else. A request is repeated a few times while
+ * the store is unreachable or the outcome is unknown.
+ *
+ * Unless stated otherwise, a function returns 0, or a negative errno with a message that names the
+ * store.
+ */
+
+#include "lib/base/buf.h"
+#include "lib/base/diag.h"
+#include "lib/registry/registry.h"
+
+/* The caller sets the first four members, and zeroes the others. */
+typedef struct BlockingStore {
+        Loop *loop;         /* borrowed */
+        Store *store;       /* borrowed */
+        const char *name;   /* borrowed; for people */
+        bool is_probe;      /* it may well be gone: make each request once, with a short timeout */
+        Registry *registry; /* owned; encodes the keys */
+        Buf first, end;     /* the range of all keys below the prefix */
+        Buf closed;         /* the key of the record `closed` */
+        char *why_closed;   /* owned; the reason in that record, or NULL */
+        int64_t closed_at;  /* its revision; 0 = the store is open */
+        int64_t revision;   /* of the store, at its latest answer */
+        StoreOp *queue;     /* owned, with the keys and values: what blocking_flush() writes */
+        size_t n_queued;
+} BlockingStore;
+
+/* A buffer's contents, borrowed. */
+static inline StoreBytes blocking_bytes(const Buf *buf) {
+        return (StoreBytes){ .data = buf->data, .n_bytes = buf->n_bytes };
+}
+
+/* Set up for the records below `prefix`. Returns 0, or a negative errno without a message. In
+ * either case the caller has to call blocking_done(). */
+int blocking_init(BlockingStore *store, const char *prefix);
+
+/* Free the members. */
+void blocking_done(BlockingStore *store);
+
+/* Receive a key or a record, which is borrowed. They must make no request. Return 0, or a negative errno
+ * to stop with. */
+typedef int (*BlockingKeyFn)(const StoreKv *kv, void *userdata);
+typedef int (*BlockingRecordFn)(const Record *record, void *userdata);
+
+/* Call `take` for each key below the prefix, as of `revision` (0 = now), and after each page `then`, which
+ * may be NULL, and may make requests. */
+int blocking_list(BlockingStore *store, int64_t revision, bool keys_only, BlockingKeyFn take,
+                  int (*then)(void *userdata, Diag *diag), void *userdata, Diag *diag);
+
+/* Call `take` for each record of a kind, bad ones included. */
+int blocking_read(BlockingStore *store, RecordKind kind, BlockingRecordFn take, void *userdata,
+                  Diag *diag);
+
+/* Does the range contain any key? */
+int blocking_has(BlockingStore *store, const Buf *key, const Buf *end, bool *ret_has, Diag *diag);
+
+/* Queue a copy of a key and its value. Returns 0 or -ENOMEM, without a message. */
+int blocking_queue(BlockingStore *store, StoreBytes key, StoreBytes value, int64_t lease);
+
+/* The same for a record of a kind that has a schema. `rest` is its key after the kind's word. */
+int blocking_queue_record(BlockingStore *store, RecordKind kind, const char *rest,
+                          const void *value);
+
+/* Write and empty the queue, in which no key may be twice, in as many transactions as it takes. Each
+ * compares blocking_still_closed(), so one that arrives late changes nothing. Returns -EBUSY if that
+ * fails. */
+int blocking_flush(BlockingStore *store, Diag *diag);
+
+/* Make sure that the lease exists with its full TTL; an earlier attempt may have granted it. */
+int blocking_grant(BlockingStore *store, int64_t lease, int64_t ttl_s, Diag *diag);
+
+/* Read whether and why the store is closed, into `why_closed` and `closed_at`. */
+int blocking_read_closed(BlockingStore *store, Diag *diag);
+
+/* Close the store with a transaction. Its first operation writes the record `closed` and is filled
+ * in here. Once the transaction is written, its comparisons must no longer hold. Returns -EAGAIN
+ * without a message if a comparison fails. */
+int blocking_close_with(BlockingStore *store, StoreTxn *txn, StoreOp *ops, const char *why,
+                        Diag *diag);
+
+/* Close the store, and remove its leader's record, which ends the leader's right to write. Returns -EBUSY
+ * if it was opened or closed since blocking_read_closed(). */
+int blocking_close(BlockingStore *store, const char *why, Diag *diag);
+
+/* Open the store if it is still closed by the known commit. If it is not, that
+ * counts as success. */
+int blocking_reopen(BlockingStore *store, Diag *diag);
+
+/* A comparison that holds while the store is still closed by the known commit, or still open. It
+ * borrows from `store`. */
+StoreCompare blocking_still_closed(const BlockingStore *store);
