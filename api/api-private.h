@@ -114,6 +114,9 @@ typedef enum ApiChange {
 /* A step that follows a read. */
 typedef void (*ApiReadStep)(ApiCall *call, const RegistryPage *page);
 
+/* Takes a record of a scan. Returns 0, or an error that ends the call. */
+typedef int (*ApiScanTake)(ApiCall *call, const Record *record);
+
 /* A step that follows anything else. */
 typedef void (*ApiStep)(ApiCall *call);
 
@@ -142,6 +145,15 @@ typedef struct ApiFetch {
         ApiFetchSpan *span;  /* likewise; or NULL */
 } ApiFetch;
 
+/* A read of many records, page by page. */
+typedef struct ApiScan {
+        RegistryRange range; /* with a limit; `revision` is filled in if `is_consistent` */
+        ApiScanTake take;
+        ApiStep then;
+        bool is_consistent; /* all pages are read at one revision, which may get compacted */
+        bool is_stopped;    /* `take` may set it: no more records are wanted */
+} ApiScan;
+
 /* One request of a client. Embed it first in the object of its kind. */
 struct ApiCall {
         Api *api;                    /* borrowed */
@@ -156,6 +168,7 @@ struct ApiCall {
         unsigned n_retries; /* attempts that have ended without success */
         RegistryRead read;
         ApiReadStep read_then;
+        ApiScan scan;
         ApiFetch fetch;
         LevelCheck *level_check; /* owned, or NULL (level-check.h) */
         MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
@@ -219,12 +232,18 @@ void api_call_give_up(ApiCall *call, int status);
 
 /* Steps. Read, then run `then`. A failure answers and ends the call. */
 void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
+/* Read all pages of a range, whose key must outlive the scan, then run `then`. */
+void api_call_scan(ApiCall *call, ApiScan scan);
 /* Read `n_items` items, then run `then`; at once if there are no items. */
 void api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
                     ApiStep then);
 /* Commit call->write, then run `then`. Failures other than those of ApiWriteStep answer and end the
  * call. */
 void api_call_write(ApiCall *call, ApiWriteStep then);
+
+/* A key in the form of tokens and RegistryRange.after: "UNIT", "MACHINE" or "MACHINE/UNIT". The caller
+ * frees it; NULL = out of memory. */
+char *api_key_text(const RecordKey *key);
 
 /* Ask the store for its status. `then` gets every outcome. */
 void api_call_status(ApiCall *call, ApiStatusStep then);

@@ -15,6 +15,7 @@
 #include "api/api-private.h"
 #include "api/gate.h"
 #include "api/maintenance/members.h"
+#include "lib/base/text.h"
 #include "lib/model/entity/entity.h"
 #include "lib/store/load.h"
 #include "lib/store/space.h"
@@ -295,6 +296,53 @@ void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) 
         r = registry_read(call->api->registry, &call->read, range, on_read);
         if (r != 0)
                 api_call_fail(call, r);
+}
+
+char *api_key_text(const RecordKey *key) {
+        assert(key->machine || key->unit);
+
+        if (key->dns_name)
+                return text_format("%s/%s/%s", key->dns_name, key->machine, key->unit);
+        if (key->machine && key->unit)
+                return text_format("%s/%s", key->machine, key->unit);
+        return strdup(key->machine ? key->machine : key->unit);
+}
+
+static void on_scanned(ApiCall *call, const RegistryPage *page) {
+        _cleanup_(freep) char *after = NULL;
+        ApiScan *scan = &call->scan;
+        RegistryRange next;
+        RecordKey last;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && !scan->is_stopped && i < page->n_records; i++)
+                r = scan->take(call, &page->records[i]);
+        if (r != 0) {
+                api_call_fail(call, r);
+                return;
+        }
+        if (scan->is_consistent)
+                scan->range.revision = page->revision;
+        if (scan->is_stopped || !page->more || page->n_records == 0) {
+                scan->then(call);
+                return;
+        }
+
+        next = scan->range;
+        last = page->records[page->n_records - 1].key;
+        last.dns_name = next.key.dns_name ? NULL : last.dns_name;
+        next.after = after = api_key_text(&last);
+        if (after)
+                api_call_read(call, &next, on_scanned);
+        else
+                api_call_fail(call, -ENOMEM);
+}
+
+void api_call_scan(ApiCall *call, ApiScan scan) {
+        assert(!scan.range.key.machine && !scan.range.after && scan.range.limit > 0);
+
+        call->scan = scan;
+        api_call_read(call, &scan.range, on_scanned);
 }
 
 static void on_write(RegistryWrite *write, int status, int64_t revision) {

@@ -26,7 +26,8 @@ static void endpoints_done(ApiCall *call) {
         endpoint_list_done(&endpoints_of(call)->list);
 }
 
-static void reply(EndpointsCall *endpoints) {
+static void reply(ApiCall *call) {
+        const EndpointsCall *endpoints = endpoints_of(call);
         _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
         int r = endpoints->is_for_prometheus
                         ? endpoint_list_encode_targets(&endpoints->list,
@@ -35,9 +36,9 @@ static void reply(EndpointsCall *endpoints) {
                         : endpoint_list_encode(&endpoints->list, &body);
 
         if (r == 0)
-                api_call_reply(&endpoints->call, 200, &body);
+                api_call_reply(call, 200, &body);
         else
-                api_call_fail(&endpoints->call, r);
+                api_call_fail(call, r);
 }
 
 static bool has_port(const EndpointRecord *record, const char *name) {
@@ -47,43 +48,22 @@ static bool has_port(const EndpointRecord *record, const char *name) {
         return !*name;
 }
 
-static void on_page(ApiCall *call, const RegistryPage *page);
+static int take_endpoint(ApiCall *call, const Record *record) {
+        EndpointsCall *endpoints = endpoints_of(call);
 
-/* `last` is the last key of the page before, or NULL. */
-static void read_page(EndpointsCall *endpoints, const RecordKey *last, int64_t revision) {
-        _cleanup_(freep) char *after = NULL;
-        RegistryRange range = {
+        return !record->is_bad && has_port(&record->endpoint, endpoints->port)
+                       ? endpoint_list_add(&endpoints->list, record)
+                       : 0;
+}
+
+static void read_endpoints(EndpointsCall *endpoints) {
+        const RegistryRange range = {
                 .key = { RECORD_ENDPOINT, .dns_name = *endpoints->name ? endpoints->name : NULL },
-                .revision = revision,
                 .limit = STORE_PAGE_KEYS,
         };
 
-        if (last) {
-                range.after = after = list_key_text(
-                        &(RecordKey){ last->kind, last->machine, last->unit,
-                                      *endpoints->name ? NULL : last->dns_name });
-                if (!after) {
-                        api_call_fail(&endpoints->call, -ENOMEM);
-                        return;
-                }
-        }
-        api_call_read(&endpoints->call, &range, on_page);
-}
-
-static void on_page(ApiCall *call, const RegistryPage *page) {
-        EndpointsCall *endpoints = endpoints_of(call);
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < page->n_records; i++)
-                if (!page->records[i].is_bad &&
-                    has_port(&page->records[i].endpoint, endpoints->port))
-                        r = endpoint_list_add(&endpoints->list, &page->records[i]);
-        if (r < 0)
-                api_call_fail(call, r);
-        else if (page->more && page->n_records > 0)
-                read_page(endpoints, &page->records[page->n_records - 1].key, page->revision);
-        else
-                reply(endpoints);
+        api_call_scan(&endpoints->call,
+                      (ApiScan){ range, take_endpoint, reply, .is_consistent = true });
 }
 
 static bool read_label(const ApiCall *call, const char *parameter,
@@ -109,5 +89,5 @@ void api_endpoints(Api *api, HttpExchange *exchange, const char *name) {
                 api_call_error(&endpoints->call, 400,
                                "name and port must be DNS labels, as in name=web&port=http");
         else
-                read_page(endpoints, NULL, 0);
+                read_endpoints(endpoints);
 }

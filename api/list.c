@@ -104,7 +104,7 @@ static void on_skipped(ApiCall *call, const RegistryPage *page) {
                 return;
         }
         list->token.revision = page->revision;
-        list->token.after = list_key_text(&page->records[page->n_records - 1].key);
+        list->token.after = api_key_text(&page->records[page->n_records - 1].key);
         if (list->token.after)
                 read_page(list);
         else
@@ -140,16 +140,6 @@ size_t list_cut(const ListCall *list, const RegistryPage *page) {
                            (record->key.unit ? strlen(record->key.unit) : 0);
         }
         return n;
-}
-
-char *list_key_text(const RecordKey *key) {
-        assert(key->machine || key->unit);
-
-        if (key->dns_name)
-                return text_format("%s/%s/%s", key->dns_name, key->machine, key->unit);
-        if (key->machine && key->unit)
-                return text_format("%s/%s", key->machine, key->unit);
-        return strdup(key->machine ? key->machine : key->unit);
 }
 
 void list_reply(ListCall *list, Page page, const char *last) {

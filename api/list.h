@@ -59,10 +59,6 @@ RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last
 /* How many of the records that were read belong to the page. */
 size_t list_cut(const ListCall *list, const RegistryPage *page);
 
-/* A key in the form of tokens and RegistryRange.after: "UNIT", "MACHINE" or "MACHINE/UNIT". The caller
- * frees it; NULL = out of memory. */
-char *list_key_text(const RecordKey *key);
-
 /* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
  * key, at the revision in `list->token`. */
 void list_reply(ListCall *list, Page page, const char *last);

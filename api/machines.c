@@ -131,7 +131,7 @@ static int machines_take(MachinesCall *machines, const RegistryPage *page) {
 
         machines->more = page->more || n < page->n_records;
         machines->machines = calloc(n, sizeof(Machine));
-        machines->last = list_key_text(&page->records[n - 1].key);
+        machines->last = api_key_text(&page->records[n - 1].key);
         if (!machines->machines || !machines->last)
                 return -ENOMEM;
 

@@ -212,7 +212,7 @@ static int doctor_take_page(DoctorCall *doctor, const RegistryPage *page) {
         }
         if (doctor->n_keys >= 0)
                 doctor->n_keys = count_fitting_keys(page);
-        doctor->after = list_key_text(last);
+        doctor->after = api_key_text(last);
         return doctor->after ? 0 : -ENOMEM;
 }
 

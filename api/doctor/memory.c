@@ -15,7 +15,6 @@
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
-#include "api/list.h"
 #include "lib/base/array.h"
 
 enum { REPORTS_PER_PAGE = 4 }; /* each may have most of a megabyte */
@@ -64,42 +63,24 @@ static bool is_answer(const MemoryCall *memory, const Record *report) {
                bsearch(&lease, memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
 }
 
-static void read_reports(ApiCall *call, const RecordKey *last);
+static void reply(ApiCall *call) {
+        api_call_reply_value(call, &usages_schema, &memory_of(call)->usages);
+}
 
-static void on_reports(ApiCall *call, const RegistryPage *page) {
+static int take_report(ApiCall *call, const Record *record) {
+        const Usages *usages = &record->report.memory;
         MemoryCall *memory = memory_of(call);
         int r = 0;
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Usages *usages = &page->records[i].report.memory;
-
-                if (!is_answer(memory, &page->records[i]))
-                        continue;
-                for (size_t k = 0; r == 0 && k < usages->n_items; k++)
-                        r = usages_add(&memory->usages, usages->items[k]);
-        }
-        if (r < 0)
-                api_call_fail(call, r);
-        else if (page->more)
-                read_reports(call, &page->records[page->n_records - 1].key);
-        else
-                api_call_reply_value(call, &usages_schema, &memory->usages);
-}
-
-/* Reads the page after this key, or (NULL) the first. */
-static void read_reports(ApiCall *call, const RecordKey *last) {
-        _cleanup_(freep) char *after = last ? list_key_text(last) : NULL;
-        const RegistryRange range = { .key.kind = RECORD_REPORT,
-                                      .after = after,
-                                      .limit = REPORTS_PER_PAGE };
-
-        if (last && !after)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_read(call, &range, on_reports);
+        if (!is_answer(memory, record))
+                return 0;
+        for (size_t i = 0; r == 0 && i < usages->n_items; i++)
+                r = usages_add(&memory->usages, usages->items[i]);
+        return r;
 }
 
 static void on_keys(ApiCall *call, const RegistryPage *page) {
+        const RegistryRange reports = { .key.kind = RECORD_REPORT, .limit = REPORTS_PER_PAGE };
         Loop *loop = api_call_loop(call);
         MemoryCall *memory = memory_of(call);
         size_t n = 0;
@@ -107,7 +88,7 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; i < page->n_records; i++)
                 n += is_answer(memory, &page->records[i]);
         if (n >= memory->n_leases || loop_now_us(loop) >= memory->until_us)
-                read_reports(call, NULL);
+                api_call_scan(call, (ApiScan){ reports, take_report, reply });
         else
                 timer_set_in(loop, &memory->timer, DOCTOR_POLL_US);
 }
@@ -140,38 +121,23 @@ static void ask_daemons(ApiCall *call) {
         api_call_write(call, on_asked);
 }
 
-static void read_machines(ApiCall *call, const char *after);
-
-static void on_machines(ApiCall *call, const RegistryPage *page) {
+static int take_machine(ApiCall *call, const Record *record) {
         MemoryCall *memory = memory_of(call);
 
-        if (ARRAY_RESERVE(memory->leases, memory->n_leases + page->n_records) < 0) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        for (size_t i = 0; i < page->n_records; i++)
-                memory->leases[memory->n_leases++] = page->records[i].lease;
-        if (page->more && page->n_records > 0)
-                read_machines(call, page->records[page->n_records - 1].key.machine);
-        else
-                ask_daemons(call);
-}
-
-/* Reads the page after this machine, or (NULL) the first. Leases come only with the values. */
-static void read_machines(ApiCall *call, const char *after) {
-        const RegistryRange range = { .key.kind = RECORD_MACHINE,
-                                      .after = after,
-                                      .limit = STORE_PAGE_KEYS };
-
-        api_call_read(call, &range, on_machines);
+        if (ARRAY_RESERVE(memory->leases, memory->n_leases + 1) < 0)
+                return -ENOMEM;
+        memory->leases[memory->n_leases++] = record->lease;
+        return 0;
 }
 
 void api_memory(Api *api, HttpExchange *exchange, const char *name) {
+        /* Leases come only with the values. */
+        const RegistryRange machines = { .key.kind = RECORD_MACHINE, .limit = STORE_PAGE_KEYS };
         MemoryCall *memory = api_doctor_call_new(sizeof(*memory), api, exchange, &memory_vtable);
 
         (void)name;
         if (!memory)
                 return;
         memory->timer.fn = on_timer;
-        read_machines(&memory->call, NULL);
+        api_call_scan(&memory->call, (ApiScan){ machines, take_machine, ask_daemons });
 }

@@ -243,7 +243,7 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
         free(TAKE(events->last_key));
         if (!page->more)
                 events->i_kind++;
-        else if (!(events->last_key = list_key_text(&page->records[page->n_records - 1].key)))
+        else if (!(events->last_key = api_key_text(&page->records[page->n_records - 1].key)))
                 events_end(events);
         loop_defer(events_loop(events), &events->turn);
 }

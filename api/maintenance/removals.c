@@ -19,89 +19,66 @@ typedef struct RemovalCall {
         Removal removal;
         MachineName name; /* if it is a member */
         bool is_too_old;  /* its record would not say that it has the store */
-        char *after;      /* owned: the last part of the last key that was read */
         char machine[];
 } RemovalCall;
 
 static void removal_call_done(ApiCall *call) {
-        RemovalCall *self = container_of(call, RemovalCall, call);
-
-        removal_done(&self->removal);
-        free(self->after);
+        removal_done(&container_of(call, RemovalCall, call)->removal);
 }
 
 /* GET */
 
-static void read_page(RemovalCall *self, RecordKind kind, const char *after, ApiReadStep then) {
-        free(self->after);
-        self->after = after ? strdup(after) : NULL;
-        if (after && !self->after)
-                api_call_fail(&self->call, -ENOMEM);
-        else
-                api_call_read(&self->call,
-                              &(RegistryRange){ .key = { .kind = kind },
-                                                .after = self->after,
-                                                .limit = PAGE_RECORDS },
-                              then);
+static void reply(ApiCall *call) {
+        api_call_reply_value(call, &removal_schema,
+                             &container_of(call, RemovalCall, call)->removal);
 }
 
-static void on_placements(ApiCall *call, const RegistryPage *page) {
+static int take_placement(ApiCall *call, const Record *record) {
         RemovalCall *self = container_of(call, RemovalCall, call);
-        Removal *removal = &self->removal;
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                const Record *record = &page->records[i];
-
-                if (record->is_bad || !streq_optional(record->placement.home, self->machine))
-                        continue;
-                if (removal->n_data++ < REMOVAL_UNITS_MAX &&
-                    strlist_add(&removal->data, record->key.unit) < 0) {
-                        api_call_fail(call, -ENOMEM);
-                        return;
-                }
-        }
-        if (page->more && page->n_records > 0)
-                read_page(self, RECORD_PLACEMENT, page->records[page->n_records - 1].key.unit,
-                          on_placements);
-        else
-                api_call_reply_value(call, &removal_schema, removal);
+        if (record->is_bad || !streq_optional(record->placement.home, self->machine) ||
+            self->removal.n_data++ >= REMOVAL_UNITS_MAX)
+                return 0;
+        return strlist_add(&self->removal.data, record->key.unit);
 }
 
-static void on_machines(ApiCall *call, const RegistryPage *page) {
-        RemovalCall *self = container_of(call, RemovalCall, call);
-        Removal *removal = &self->removal;
+static void read_placements(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_PLACEMENT, .limit = PAGE_RECORDS };
+        const RemovalCall *self = container_of(call, RemovalCall, call);
 
-        for (size_t i = 0; i < page->n_records; i++) {
-                const MachineRecord *machine = page->records[i].is_bad ? &(MachineRecord){ 0 }
-                                                                       : &page->records[i].machine;
-
-                removal->is_store_built_in |= machine->has_store;
-                if (!streq(page->records[i].key.machine, self->machine))
-                        continue;
-                removal->is_member = true;
-                self->name = machine_name(self->machine, machine->hostname, false);
-                removal->has_store = machine->has_store;
-                removal->has_authority = machine->has_authority;
-                self->is_too_old = machine->level < feature_level(FEATURE_ACCESS);
-        }
-        if (page->more && page->n_records > 0)
-                read_page(self, RECORD_MACHINE, page->records[page->n_records - 1].key.machine,
-                          on_machines);
-        else if (self->is_too_old && !removal->is_store_built_in && !removal->is_store_replicated)
+        if (self->is_too_old && !self->removal.is_store_built_in &&
+            !self->removal.is_store_replicated)
                 api_call_error(call, 409,
                                "the fleetd of machine %s is too old to say whether it has the "
                                "store: upgrade it, or drain it and stop fleet there",
                                self->name.text);
         else
-                read_page(self, RECORD_PLACEMENT, NULL, on_placements);
+                api_call_scan(call, (ApiScan){ range, take_placement, reply });
+}
+
+static int take_machine(ApiCall *call, const Record *record) {
+        const MachineRecord *machine = record->is_bad ? &(MachineRecord){ 0 } : &record->machine;
+        RemovalCall *self = container_of(call, RemovalCall, call);
+        Removal *removal = &self->removal;
+
+        removal->is_store_built_in |= machine->has_store;
+        if (!streq(record->key.machine, self->machine))
+                return 0;
+        removal->is_member = true;
+        self->name = machine_name(self->machine, machine->hostname, false);
+        removal->has_store = machine->has_store;
+        removal->has_authority = machine->has_authority;
+        self->is_too_old = machine->level < feature_level(FEATURE_ACCESS);
+        return 0;
 }
 
 static void on_cluster(ApiCall *call, const RegistryPage *page) {
+        const RegistryRange range = { .key.kind = RECORD_MACHINE, .limit = PAGE_RECORDS };
         RemovalCall *self = container_of(call, RemovalCall, call);
 
         self->removal.is_store_replicated = page->n_records > 0 &&
                                             page->records->cluster.n_members > 0;
-        read_page(self, RECORD_MACHINE, NULL, on_machines);
+        api_call_scan(call, (ApiScan){ range, take_machine, read_placements });
 }
 
 /* DELETE */

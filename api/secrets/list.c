@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "api/list.h"
 #include "api/secrets/call.h"
 #include "lib/base/array.h"
 #include "lib/model/entity/secret.h"
@@ -14,14 +13,14 @@ enum { VERSIONS_PAGE_KEYS = 16 /* each may have CIPHER_DATA_MAX_BYTES */ };
 typedef struct SecretsCall {
         ApiCall call;
         SecretList list;
-        RegistryRange range; /* owns `after` */
 } SecretsCall;
 
-static void secrets_done(ApiCall *call) {
-        SecretsCall *secrets = container_of(call, SecretsCall, call);
+static SecretList *list_of(ApiCall *call) {
+        return &container_of(call, SecretsCall, call)->list;
+}
 
-        secret_list_done(&secrets->list);
-        free_text(secrets->range.after);
+static void secrets_done(ApiCall *call) {
+        secret_list_done(list_of(call));
 }
 
 /* Returns NULL if out of memory. */
@@ -33,8 +32,8 @@ static SecretEntry *entry_add(SecretList *list, const char *name) {
         return entry && entry->name ? entry : NULL;
 }
 
-static int take_current(SecretList *list, const Record *record) {
-        SecretEntry *entry = entry_add(list, record->key.unit);
+static int take_current(ApiCall *call, const Record *record) {
+        SecretEntry *entry = entry_add(list_of(call), record->key.unit);
 
         if (!entry)
                 return -ENOMEM;
@@ -42,7 +41,8 @@ static int take_current(SecretList *list, const Record *record) {
         return 0;
 }
 
-static int take_version(SecretList *list, const Record *record) {
+static int take_version(ApiCall *call, const Record *record) {
+        SecretList *list = list_of(call);
         SecretEntry *entry = secret_list_find(list, record->key.machine)
                                      ?: entry_add(list, record->key.machine);
 
@@ -60,38 +60,25 @@ static int take_version(SecretList *list, const Record *record) {
         return strlist_add(&entry->versions, record->key.unit);
 }
 
-static void on_page(ApiCall *call, const RegistryPage *page) {
-        SecretsCall *secrets = container_of(call, SecretsCall, call);
-        RegistryRange *range = &secrets->range;
-        const bool are_versions = range->key.kind == RECORD_SECRET;
-        int r = 0;
+static void reply(ApiCall *call) {
+        api_call_reply_value(call, &secret_list_schema, list_of(call));
+}
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++)
-                r = are_versions ? take_version(&secrets->list, &page->records[i])
-                                 : take_current(&secrets->list, &page->records[i]);
-        free_text(range->after);
-        range->after = page->more ? list_key_text(&page->records[page->n_records - 1].key) : NULL;
-        range->revision = page->revision;
-        if (!page->more) {
-                range->key.kind = RECORD_SECRET;
-                range->limit = VERSIONS_PAGE_KEYS;
-        }
+static void read_versions(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_SECRET,
+                                      .revision = call->scan.range.revision,
+                                      .limit = VERSIONS_PAGE_KEYS };
 
-        if (r < 0 || (page->more && !range->after))
-                api_call_fail(call, -ENOMEM);
-        else if (page->more || !are_versions)
-                api_call_read(call, range, on_page);
-        else
-                api_call_reply_value(call, &secret_list_schema, &secrets->list);
+        api_call_scan(call, (ApiScan){ range, take_version, reply, .is_consistent = true });
 }
 
 void api_secrets_list(Api *api, HttpExchange *exchange, const char *name) {
         static const ApiCallVtable vtable = { .done = secrets_done };
-        SecretsCall *secrets = api_call_new(sizeof(*secrets), api, exchange, &vtable);
+        const RegistryRange range = { .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
+        ApiCall *call = api_call_new(sizeof(SecretsCall), api, exchange, &vtable);
 
         (void)name;
-        if (!secrets)
-                return;
-        secrets->range = (RegistryRange){ .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
-        api_call_read(&secrets->call, &secrets->range, on_page);
+        if (call)
+                api_call_scan(call, (ApiScan){ range, take_current, read_versions,
+                                               .is_consistent = true });
 }

@@ -17,9 +17,9 @@ enum {
 
 typedef struct RemoveCall {
         SecretCall secret;
-        RegistryRange range; /* owns `after` */
-        StrList files;       /* hashes of the contents that pin it */
-        bool has_more;       /* versions remain after the present transaction */
+        char *user;    /* owned: a unit that has one of `files`, or NULL */
+        StrList files; /* hashes of the contents that pin it */
+        bool has_more; /* versions remain after the present transaction */
 } RemoveCall;
 
 static RemoveCall *remove_of(ApiCall *call) {
@@ -27,25 +27,8 @@ static RemoveCall *remove_of(ApiCall *call) {
 }
 
 static void remove_done(ApiCall *call) {
-        free_text(remove_of(call)->range.after);
+        free(remove_of(call)->user);
         strlist_done(&remove_of(call)->files);
-}
-
-static void read_kind(RemoveCall *self, RegistryRange range, ApiReadStep then) {
-        free_text(self->range.after);
-        self->range = range;
-        api_call_read(&self->secret.call, &self->range, then);
-}
-
-static void read_more(RemoveCall *self, const RegistryPage *page, ApiReadStep then) {
-        RegistryRange range = self->range;
-
-        range.revision = page->revision;
-        range.after = strdup(page->records[page->n_records - 1].key.unit);
-        if (range.after)
-                read_kind(self, range, then);
-        else
-                api_call_fail(&self->secret.call, -ENOMEM);
 }
 
 static void on_written(ApiCall *call, int status) {
@@ -73,37 +56,34 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
         api_call_write(call, on_written);
 }
 
-static void read_versions(RemoveCall *self, int64_t revision) {
-        read_kind(self,
-                  (RegistryRange){ .key = secret_call_version(&self->secret, NULL),
-                                   .revision = revision,
-                                   .limit = REMOVALS_MAX,
-                                   .keys_only = true },
-                  on_versions);
-}
+static void read_versions(ApiCall *call) {
+        const RemoveCall *self = remove_of(call);
+        const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
+                                      .revision = call->scan.range.revision,
+                                      .limit = REMOVALS_MAX,
+                                      .keys_only = true };
 
-static void on_units(ApiCall *call, const RegistryPage *page) {
-        RemoveCall *self = remove_of(call);
-
-        for (size_t i = 0; i < page->n_records; i++) {
-                const UnitRecord *unit = &page->records[i].unit;
-
-                if (strlist_has(&self->files, unit->file) ||
-                    (unit->rollout && strlist_has(&self->files, unit->rollout->former))) {
-                        api_call_error(call, 409,
-                                       "%s uses the secret %s: change or destroy the unit first",
-                                       page->records[i].key.unit, self->secret.name);
-                        return;
-                }
-        }
-        if (page->more)
-                read_more(self, page, on_units);
+        if (self->user)
+                api_call_error(call, 409, "%s uses the secret %s: change or destroy the unit first",
+                               self->user, self->secret.name);
         else
-                read_versions(self, page->revision);
+                api_call_read(call, &range, on_versions);
 }
 
-/* Returns 0 or -ENOMEM. */
-static int take_file(RemoveCall *self, const Record *record) {
+static int take_unit(ApiCall *call, const Record *record) {
+        RemoveCall *self = remove_of(call);
+        const UnitRecord *unit = &record->unit;
+
+        if (!strlist_has(&self->files, unit->file) &&
+            !(unit->rollout && strlist_has(&self->files, unit->rollout->former)))
+                return 0;
+        call->scan.is_stopped = true;
+        self->user = strdup(record->key.unit);
+        return self->user ? 0 : -ENOMEM;
+}
+
+static int take_file(ApiCall *call, const Record *record) {
+        RemoveCall *self = remove_of(call);
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r;
 
@@ -117,32 +97,23 @@ static int take_file(RemoveCall *self, const Record *record) {
                        : 0;
 }
 
-static void on_files(ApiCall *call, const RegistryPage *page) {
-        RemoveCall *self = remove_of(call);
-        int r = 0;
+static void read_units(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_UNIT,
+                                      .revision = call->scan.range.revision,
+                                      .limit = STORE_PAGE_KEYS };
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++)
-                r = take_file(self, &page->records[i]);
-        if (r < 0)
-                api_call_fail(call, r);
-        else if (page->more)
-                read_more(self, page, on_files);
-        else if (self->files.n_items == 0)
-                read_versions(self, page->revision);
+        if (remove_of(call)->files.n_items == 0)
+                read_versions(call);
         else
-                read_kind(self,
-                          (RegistryRange){ .key.kind = RECORD_UNIT,
-                                           .revision = page->revision,
-                                           .limit = STORE_PAGE_KEYS },
-                          on_units);
+                api_call_scan(call,
+                              (ApiScan){ range, take_unit, read_versions, .is_consistent = true });
 }
 
 static void remove_read(ApiCall *call) {
-        RemoveCall *self = remove_of(call);
+        const RegistryRange range = { .key.kind = RECORD_FILE, .limit = FILES_PAGE_KEYS };
 
-        strlist_done(&self->files);
-        read_kind(self, (RegistryRange){ .key.kind = RECORD_FILE, .limit = FILES_PAGE_KEYS },
-                  on_files);
+        strlist_done(&remove_of(call)->files);
+        api_call_scan(call, (ApiScan){ range, take_file, read_units, .is_consistent = true });
 }
 
 void api_secret_delete(Api *api, HttpExchange *exchange, const char *name) {

@@ -19,8 +19,7 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
         size_t n_records = list_cut(list, page), n_states = 0;
         bool more = page->more || n_records < page->n_records;
         _cleanup_(freep) UnitState *states = calloc(n_records + 1, sizeof(*states));
-        _cleanup_(freep) char *last = more ? list_key_text(&page->records[n_records - 1].key)
-                                           : NULL;
+        _cleanup_(freep) char *last = more ? api_key_text(&page->records[n_records - 1].key) : NULL;
 
         if (!states || (more && !last)) {
                 api_call_fail(call, -ENOMEM);

@@ -37,7 +37,7 @@ static int add_items(UnitsCall *units, const RegistryPage *page) {
         } while (r == 0 && n < page->n_records &&
                  units->files.n_nodes < units->list.call.token_limit);
         units->more = page->more || n < page->n_records;
-        units->last = list_key_text(&page->records[n - 1].key);
+        units->last = api_key_text(&page->records[n - 1].key);
         return units->last ? r : -ENOMEM;
 }
 

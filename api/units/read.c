@@ -173,8 +173,8 @@ static int units_cut(UnitsCall *units) {
                 return 0;
 
         free(units->last);
-        units->last = list_key_text(&(RecordKey){ .machine = units->items[n - 1].scheduled,
-                                                  .unit = units->items[n - 1].name });
+        units->last = api_key_text(&(RecordKey){ .machine = units->items[n - 1].scheduled,
+                                                 .unit = units->items[n - 1].name });
         units->more = true;
         return units->last ? 0 : -ENOMEM;
 }
