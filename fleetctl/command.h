@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A command is a row in a table: its help text, its arguments and the function that runs it. Each
- * file in commands/ defines one row; commands.c lists them. */
+/* A command is a row in a table: its help text, its arguments and the function that runs it. A
+ * file in commands/ defines one row, or several related ones; commands.c lists them. */
 
 #include <limits.h>
 #include <stddef.h>
@@ -46,6 +46,14 @@ typedef struct Command {
         int (*run)(Cli *cli);     /* runs it, prints any errors and returns the exit code */
 } Command;
 
+/* The rules for arguments that several commands share. Without units, fleet 1.0 exited with 0. */
+#define TAKES_UNITS(kind)                                            \
+        .args = (kind), .min_args = 1, .max_args = COMMAND_ARGS_ANY, \
+        .args_message = "No units given", .args_exit = EXIT_OK
+#define TAKES_MACHINES                                                              \
+        .args = COMMAND_ARGS_MACHINES, .min_args = 1, .max_args = COMMAND_ARGS_ANY, \
+        .args_message = "One or more machines must be named", .args_exit = EXIT_USAGE
+
 /* All commands, in the order in which help lists them. */
 extern const Command *const commands[];
 extern const size_t n_commands;
@@ -53,7 +61,7 @@ extern const size_t n_commands;
 /* Find a command by name. Returns NULL if there is none. */
 const Command *command_find(const char *name);
 
-/* The rows, each defined in commands/NAME.c. */
+/* The rows, defined in commands/. */
 extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_restart, cmd_scale,
         cmd_destroy, cmd_cat, cmd_list_units, cmd_list_unit_files, cmd_list_timers,
         cmd_list_endpoints, cmd_list_machines, cmd_status, cmd_journal, cmd_backup, cmd_doctor,

@@ -24,13 +24,12 @@ typedef struct Intent {
                 .name = "set", .metavar = "NAME",                                              \
                 .help = "The set that the folder's units belong to; by default what its file " \
                         "fleet.set says",                                                      \
-                .offset = offsetof(Options, set), .kind = FLAG_STRING                          \
+                FLAG_SETS(set)                                                                 \
         }
-#define TAKE_FROM_FLAG                                                      \
-        {                                                                   \
-                .name = "take-from", .metavar = "SET",                      \
-                .help = "Take over units that belong to this other set",    \
-                .offset = offsetof(Options, take_from), .kind = FLAG_STRING \
+#define TAKE_FROM_FLAG                                                                        \
+        {                                                                                     \
+                .name = "take-from", .metavar = "SET",                                        \
+                .help = "Take over units that belong to this other set", FLAG_SETS(take_from) \
         }
 #define PRUNE_FLAG                                                                     \
         {                                                                              \

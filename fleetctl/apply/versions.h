@@ -17,8 +17,5 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
 UnitFile *versions_get(const UnitVersions *versions, size_t number, Diag *diag);
 
 /* The row of --to. */
-#define TO_FLAG(help_text)                                                          \
-        {                                                                           \
-                .name = "to", .metavar = "N", .fallback = "1", .help = (help_text), \
-                .offset = offsetof(Options, to), .kind = FLAG_COUNT                 \
-        }
+#define TO_FLAG(help_text) \
+        { .name = "to", .metavar = "N", .fallback = "1", .help = (help_text), FLAG_SETS(to) }

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "fleetctl/client/local.h"
+#include "lib/backup/pages.h"
 #include "lib/base/buf.h"
 #include "lib/base/text.h"
 #include "lib/model/record/versions.h"
@@ -430,6 +431,70 @@ int client_memory(Client *client, Usages *ret_usages, Diag *diag) {
                 r = API_DECODE(usages_decode, &call.request, ret_usages, diag);
         usages_sort(ret_usages);
         return r;
+}
+
+typedef struct Reading {
+        HttpStream stream;
+        HttpRequest request;
+        int (*on_tick)(void *userdata);
+        void *userdata;
+} Reading;
+
+static int reading_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) {
+        return buf_append(&container_of(stream, Reading, stream)->request.reply, bytes, n_bytes);
+}
+
+static int reading_on_tick(HttpStream *stream) {
+        const Reading *reading = container_of(stream, Reading, stream);
+
+        return reading->on_tick(reading->userdata);
+}
+
+int client_measure(Client *client, int (*on_tick)(void *userdata), void *userdata,
+                   Usages *ret_usages, Diag *diag) {
+        Reading reading = { { reading_on_bytes, reading_on_tick },
+                            { .method = "GET", .path = "/fleet/v1/memory", .is_slow = true },
+                            on_tick,
+                            userdata };
+        int r = http_stream(client->http, &reading.request, &reading.stream, diag);
+
+        if (r == 0)
+                r = reading.request.status == HTTP_STATUS_NOT_FOUND
+                            ? feature_unsupported(FEATURE_MEMORY, diag)
+                            : api_reply_check(&reading.request, diag);
+        if (r == 0)
+                r = API_DECODE(usages_decode, &reading.request, ret_usages, diag);
+        usages_sort(ret_usages);
+        buf_done(&reading.request.reply);
+        return r;
+}
+
+int client_announced(Client *client, EndpointList *ret_list, Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", "endpoints", .feature = FEATURE_SERVICES };
+        int r = client_call_run(client, &call, diag);
+
+        return r < 0 ? r : API_DECODE(endpoint_list_decode, &call.request, ret_list, diag);
+}
+
+static int get_backup_page(const char *query, Buf *page, void *client, Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", "backup", .query = query, .feature = FEATURE_BACKUPS,
+                                    .request.is_slow = true };
+        int r = client_call_run(client, &call, diag);
+
+        if (r < 0)
+                return call.request.status == HTTP_STATUS_GONE ? -ESTALE : r;
+        buf_done(page);
+        *page = call.request.reply;
+        call.request.reply = (Buf){ 0 };
+        return 0;
+}
+
+int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
+                  Diag *diag) {
+        return backup_from_pages(&(BackupSource){ get_backup_page, .userdata = client }, path,
+                                 replaces, ret_head, diag);
 }
 
 int client_doctor(Client *client, DoctorOutcome *ret_outcome, Diag *diag) {

@@ -61,7 +61,6 @@ int attached_send(Client *client, const Unit *units, size_t n_units, Diag *diag)
 }
 
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag) {
-        enum { STATUS_FORBIDDEN = 403, STATUS_WRONG_METHOD = 405 };
         _cleanup_(client_call_done) ClientCall call = { "GET", "files", hash };
         _cleanup_(freep) const char *message = NULL;
         Buf *reply = &call.request.reply;
@@ -70,12 +69,13 @@ int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *dia
 
         if (r < 0)
                 return r;
-        if (call.request.status == STATUS_WRONG_METHOD)
+        if (call.request.status == HTTP_STATUS_BAD_METHOD)
                 return diag_set(diag, -EPERM, "the server is too old to send attached files");
-        if (call.request.status == STATUS_FORBIDDEN ||
+        if (call.request.status == HTTP_STATUS_FORBIDDEN ||
             call.request.status == HTTP_STATUS_NOT_FOUND) {
                 message = api_error_message(&call.request);
-                return diag_set(diag, call.request.status == STATUS_FORBIDDEN ? -EPERM : -ENOENT,
+                return diag_set(diag,
+                                call.request.status == HTTP_STATUS_FORBIDDEN ? -EPERM : -ENOENT,
                                 "%s", message ? message : "the server does not send the file");
         }
         r = api_reply_check(&call.request, diag);

@@ -13,9 +13,11 @@
 
 #include "fleetctl/client/http.h"
 #include "fleetctl/options/options.h"
+#include "lib/backup/file.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 #include "lib/base/strlist.h"
+#include "lib/model/entity/endpoint.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/entity/event.h"
 #include "lib/model/entity/versions.h"
@@ -141,6 +143,11 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
  * usages_done(), even after an error. Also returns -EOPNOTSUPP if the server is the 2.0.0 preview. */
 int client_memory(Client *client, Usages *ret_usages, Diag *diag);
 
+/* As client_memory(), but `on_tick` is called several times a second until the reply is complete. If it
+ * returns anything but 0, the request ends with that result. */
+int client_measure(Client *client, int (*on_tick)(void *userdata), void *userdata,
+                   Usages *ret_usages, Diag *diag);
+
 /* Read which missing machines keep their units because too many vanished at once (GET
  * /fleet/v1/evictions). A server without that route yields none. The caller calls
  * pause_record_done(). */
@@ -151,3 +158,11 @@ int client_evict(Client *client, const char *machine, Diag *diag);
 
 /* Run the cluster's health checks (GET /fleet/v1/doctor). The caller calls doctor_outcome_done(). */
 int client_doctor(Client *client, DoctorOutcome *ret_outcome, Diag *diag);
+
+/* Read all endpoints that units announce (GET /fleet/v1/endpoints). The caller calls
+ * endpoint_list_done(). Also returns -EOPNOTSUPP if the server is too old. */
+int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
+
+/* Write the cluster's records to a file (docs/backups.md), as backup_commit() does. */
+int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
+                  Diag *diag);

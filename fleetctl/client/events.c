@@ -13,7 +13,6 @@
 enum {
         LINE_MAX_BYTES = 2 * RECORD_MAX_BYTES,
         SILENCE_S = 3 * EVENTS_HEARTBEAT_S,
-        STATUS_GONE = 410,
 };
 
 typedef struct EventsReply {
@@ -67,7 +66,7 @@ static int reply_check(const HttpRequest *request, Diag *diag) {
 
         /* The message may have to fit one line of top, and no script of fleet 1.0 reads it. */
         (void)sscanf(refusal.message, "googleapi: Error %*d: %n", &n_prefix);
-        return diag_set(diag, request->status == STATUS_GONE ? -ESTALE : r, "%s",
+        return diag_set(diag, request->status == HTTP_STATUS_GONE ? -ESTALE : r, "%s",
                         refusal.message + n_prefix);
 }
 

@@ -14,7 +14,6 @@
 #include "lib/model/machine-name.h"
 
 enum {
-        STATUS_GONE = 410,
         ATTEMPTS = 3, /* if the store is compacted between two pages */
         LIST_MAX_BYTES = PATH_MAX_BYTES / 4,
 };
@@ -91,7 +90,7 @@ static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all
         call.query = text.data;
         r = r ?: client_call_run(client, &call, diag);
         if (r < 0)
-                return call.request.status == STATUS_GONE ? -ESTALE : r;
+                return call.request.status == HTTP_STATUS_GONE ? -ESTALE : r;
         r = API_DECODE(history_page_decode, &call.request, &page, diag);
         return r < 0 ? r : take_page(query, &page, all);
 }

@@ -38,7 +38,6 @@
 enum {
         URL_MAX_BYTES = 16 * 1024,
         RETRY_FIRST_MS = 50,
-        RETRY_MOST_MS = 400,
         UNAVAILABLE_TURNS = 2, /* other endpoints of a login that are asked after a 503 */
 };
 

@@ -29,8 +29,12 @@ enum {
 /* The statuses that fleetctl acts on (RFC 9110). */
 enum {
         HTTP_STATUS_OK = 200,
+        HTTP_STATUS_ACCEPTED = 202,
+        HTTP_STATUS_FORBIDDEN = 403,
         HTTP_STATUS_NOT_FOUND = 404,
         HTTP_STATUS_BAD_METHOD = 405,
+        HTTP_STATUS_CONFLICT = 409,
+        HTTP_STATUS_GONE = 410,
         HTTP_STATUS_INTERNAL = 500,
         HTTP_STATUS_UNAVAILABLE = 503,
 };

@@ -21,8 +21,7 @@ enum {
         LINE_MAX_BYTES = 1024 * 1024,
         ENTRY_MAX_BYTES = HTTP_REPLY_MAX_BYTES,
         RESUME_FACTOR = 10, /* times --request-timeout, as for a wait */
-        STATUS_FORBIDDEN = 403,
-        FETCH_ENDED = 1, /* ends the stream */
+        FETCH_ENDED = 1,    /* ends the stream */
 };
 
 typedef struct Fetch {
@@ -231,7 +230,7 @@ int logs_fetch(const Options *options, const char *machine, const LogsRequest *l
         if (r == FETCH_ENDED)
                 return fetch.exit_code;
         if (!fetch.has_begun && !fetch.is_broken && fetch.status != HTTP_STATUS_OK &&
-            fetch.status != STATUS_FORBIDDEN)
+            fetch.status != HTTP_STATUS_FORBIDDEN)
                 return -EHOSTUNREACH;
         return r == -EHOSTUNREACH ? -EPIPE : r;
 }

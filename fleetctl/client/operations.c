@@ -8,8 +8,6 @@
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 
-enum { STATUS_ACCEPTED = 202, STATUS_CONFLICT = 409 };
-
 static int call_run(const OperationsClient *operations, ClientCall *call, Diag *diag) {
         const Deadline deadline = deadline_begin(operations->timeout_ms);
         int r;
@@ -61,8 +59,8 @@ int operations_progress(const OperationsClient *operations, const OperationSpec 
         if (r < 0)
                 return r;
         if (call.request.status != HTTP_STATUS_OK)
-                return call.request.status == STATUS_ACCEPTED ? OPERATIONS_E_UNANSWERED
-                                                              : OPERATIONS_E_NONE;
+                return call.request.status == HTTP_STATUS_ACCEPTED ? OPERATIONS_E_UNANSWERED
+                                                                   : OPERATIONS_E_NONE;
         return API_DECODE(progress_record_decode, &call.request, ret_progress, diag);
 }
 
@@ -107,7 +105,7 @@ int operations_put_reboot(const OperationsClient *operations, const char *machin
                 return r;
         call.request.body = body;
         r = call_run(operations, &call, diag);
-        return r < 0 && call.request.status == STATUS_CONFLICT ? -EBUSY : r;
+        return r < 0 && call.request.status == HTTP_STATUS_CONFLICT ? -EBUSY : r;
 }
 
 int operations_delete_reboot(const OperationsClient *operations, const char *machine, Diag *diag) {

@@ -6,8 +6,6 @@
 
 #include "fleetctl/client/api.h"
 
-enum { STATUS_CONFLICT = 409 };
-
 /* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
         _cleanup_(freep) const char *message = NULL;
@@ -16,12 +14,12 @@ static int call_run(Client *client, ClientCall *call, Diag *diag) {
 
         if (r < 0)
                 return r;
-        if (request->status != HTTP_STATUS_NOT_FOUND && request->status != STATUS_CONFLICT)
+        if (request->status != HTTP_STATUS_NOT_FOUND && request->status != HTTP_STATUS_CONFLICT)
                 return api_reply_check(request, diag);
         message = api_error_message(request);
         if (!message)
                 return feature_unsupported(FEATURE_SET_RECORDS, diag);
-        return diag_set(diag, request->status == STATUS_CONFLICT ? -EOPNOTSUPP : -ENOENT, "%s",
+        return diag_set(diag, request->status == HTTP_STATUS_CONFLICT ? -EOPNOTSUPP : -ENOENT, "%s",
                         message);
 }
 

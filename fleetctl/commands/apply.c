@@ -16,8 +16,7 @@ static const Flag rows[] = {
         { .name = "canary",
           .metavar = "N",
           .help = "Update only N instances, or machines, of each service, and prune nothing",
-          .offset = offsetof(Options, canary),
-          .kind = FLAG_COUNT },
+          FLAG_SETS(canary) },
         UPDATE_FLAGS,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

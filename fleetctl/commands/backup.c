@@ -2,8 +2,6 @@
 
 /* backup: writes the cluster's records to a file. */
 
-#include "fleetctl/client/backup.h"
-
 #include <sys/stat.h>
 
 #include "fleetctl/cli.h"
@@ -33,10 +31,7 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { .name = "force",
-          .help = "Replace FILE if it exists",
-          .offset = offsetof(Options, force),
-          .kind = FLAG_BOOL },
+        { .name = "force", .help = "Replace FILE if it exists", FLAG_SETS(force) },
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

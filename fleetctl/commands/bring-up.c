@@ -1,25 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Makes a plan, then a Change per unit for the rollout. The desired state is sent even if the unit
+/* submit, load and start: create units that the cluster does not have yet, and set their desired state.
+ *
+ * Makes a plan, then a Change per unit for the rollout. The desired state is sent even if the unit
  * already has it, because that starts a unit that has died. */
-
-#include "fleetctl/commands/bring-up.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/offer.h"
+#include "fleetctl/units/plan.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/log.h"
 
-#define REPLACE_FLAG(help_text)                                                               \
-        {                                                                                     \
-                .name = "replace", .help = (help_text), .offset = offsetof(Options, replace), \
-                .kind = FLAG_BOOL                                                             \
-        }
+/* How the three commands differ. */
+typedef struct BringUp {
+        const char *verb;   /* in "Triggered unit X <verb>" */
+        const char *error;  /* printed if a request fails, in front of the reason */
+        const char *target; /* desired state to set; NULL = only create units, and let --replace
+                               change only inactive ones */
+} BringUp;
+
+#define REPLACE_FLAG(help_text) \
+        { .name = "replace", .help = (help_text), FLAG_SETS(replace) }
 #define SIGN_FLAG \
-        { .name = "sign", .offset = offsetof(Options, sign), .kind = FLAG_BOOL }
+        { .name = "sign", FLAG_SETS(sign) }
 
 static const char block_help[] = "Wait at most N times 2 seconds; 0 waits forever, even if no "
                                  "machine fits yet";
@@ -52,9 +58,9 @@ static const Flag start_rows[] = {
         SIGN_FLAG,
 };
 
-const FlagTable submit_flags = { submit_rows, ELEMENTSOF(submit_rows) };
-const FlagTable load_flags = { load_rows, ELEMENTSOF(load_rows) };
-const FlagTable start_flags = { start_rows, ELEMENTSOF(start_rows) };
+static const FlagTable submit_flags = { submit_rows, ELEMENTSOF(submit_rows) };
+static const FlagTable load_flags = { load_rows, ELEMENTSOF(load_rows) };
+static const FlagTable start_flags = { start_rows, ELEMENTSOF(start_rows) };
 
 static void print_findings(const Plan *plan) {
         for (size_t i = 0; i < plan->spelling.n_items; i++)
@@ -176,7 +182,7 @@ static int bring_up_planned(Work *work, Diag *diag) {
         return code;
 }
 
-int bring_up(Cli *cli, const BringUp *how) {
+static int bring_up(Cli *cli, const BringUp *how) {
         _cleanup_(work_done) Work work = { .cli = cli, .how = how };
         const PlanOptions options = { .replace = cli->options.replace,
                                       .only_inactive = !how->target,
@@ -191,3 +197,95 @@ int bring_up(Cli *cli, const BringUp *how) {
         return r < 0 ? cli_fail_because("Error creating units", r, &diag)
                      : bring_up_planned(&work, &diag);
 }
+
+static int run_submit(Cli *cli) {
+        static const BringUp how = {
+                .verb = "submit",
+                .error = "Error creating units",
+                .target = NULL,
+        };
+
+        return bring_up(cli, &how);
+}
+
+const Command cmd_submit = {
+        .name = "submit",
+        .usage = "[--replace] UNIT...",
+        .summary = "Add units to the cluster, without running them",
+        .description = "UNIT is the path of a unit file; if it has no suffix, .service is\n"
+                       "added. An instance such as web@1.service is created from its own\n"
+                       "file, from the template web@.service in the cluster, or from the\n"
+                       "template's file in the same directory. Drop-ins beside the file\n"
+                       "(web.service.d/*.conf) become part of the unit.\n"
+                       "\n"
+                       "Either all units are submitted, or none.\n",
+        .flags = &submit_flags,
+        TAKES_UNITS(COMMAND_ARGS_FILES),
+        .run = run_submit,
+};
+
+static int run_load(Cli *cli) {
+        static const BringUp how = {
+                .verb = "load",
+                .error = "Error loading units",
+                .target = "loaded",
+        };
+
+        return bring_up(cli, &how);
+}
+
+const Command cmd_load = {
+        .name = "load",
+        .usage = "[--no-block] [--block-attempts=N] [--replace] UNIT...",
+        .summary = "Place units on machines, without starting them",
+        .description = "Units that are not in the cluster yet are submitted first\n"
+                       "('fleetctl help submit'). Then fleet finds a machine for each, and\n"
+                       "gives the unit file to systemd there. A unit that was launched is\n"
+                       "stopped, and stays on its machine. One that is loaded already and\n"
+                       "has not changed is left alone, even if its timer has started it.\n"
+                       "\n"
+                       "Waits until that is done, or reports why it cannot be.\n",
+        .flags = &load_flags,
+        TAKES_UNITS(COMMAND_ARGS_FILES),
+        .run = run_load,
+};
+
+static int run_start(Cli *cli) {
+        static const BringUp how = {
+                .verb = "start",
+                .error = "Error starting units",
+                .target = "launched",
+        };
+
+        Diag diag = { 0 };
+        int r;
+
+        r = rollout_check_flags(&cli->options, &diag);
+        return r < 0 ? cli_fail_usage(cli, r, &diag) : bring_up(cli, &how);
+}
+
+const Command cmd_start = {
+        .name = "start",
+        .usage = "[--no-block] [--block-attempts=N] [--replace] [--parallel=N] "
+                 "[--healthy-for=SECONDS] UNIT...",
+        .summary = "Start units, and wait until they run",
+        .description =
+                "Units that are not in the cluster yet are submitted first\n"
+                "('fleetctl help submit'). Then fleet finds a machine for each, and\n"
+                "systemd starts it there. A unit that has died or failed is started\n"
+                "again.\n"
+                "\n"
+                "Waits until each unit is active or has finished successfully, and\n"
+                "reports why if one fails. A unit that fits no machine is reported\n"
+                "with the reason, and given up after 2 seconds unless\n"
+                "--block-attempts sets how long to wait. The cluster keeps looking\n"
+                "for a machine. A global unit is waited for on each machine.\n"
+                "\n"
+                "With --replace, running instances of a template are replaced one after\n"
+                "the other, and a global unit machine by machine. If one fails, the\n"
+                "command ends, and the others keep running with their old content. The same\n"
+                "command resumes from there. See docs/updates.md.\n",
+        .flags = &start_flags,
+        TAKES_UNITS(COMMAND_ARGS_FILES),
+        .run = run_start,
+};

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* drain: has the leader move the units off machines. */
+/* drain has the leader move the units off machines; undrain cancels that. */
 
 #include <errno.h>
 
@@ -59,15 +59,11 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { .name = "wait",
-          .help = "Wait until the units have moved",
-          .offset = offsetof(Options, wait),
-          .kind = FLAG_BOOL },
+        { .name = "wait", .help = "Wait until the units have moved", FLAG_SETS(wait) },
         { .name = "timeout",
           .metavar = "SECONDS",
           .help = "With --wait, exit with 1 after this time; the drain continues",
-          .offset = offsetof(Options, timeout_ms),
-          .kind = FLAG_SECONDS },
+          FLAG_SETS(timeout_ms) },
         MAINTENANCE_PARALLEL_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
@@ -84,10 +80,32 @@ const Command cmd_drain = {
                        "MACHINE is a host name, an address, an ID, or a pattern of host\n"
                        "names such as 'web*'.\n",
         .flags = &flags,
-        .args = COMMAND_ARGS_MACHINES,
-        .min_args = 1,
-        .max_args = COMMAND_ARGS_ANY,
-        .args_message = "One or more machines must be named",
-        .args_exit = EXIT_USAGE,
+        TAKES_MACHINES,
         .run = run,
+};
+
+static int run_undrain(Cli *cli) {
+        _cleanup_(maintenance_done) Maintenance maintenance = { 0 };
+        int code = maintenance_begin(&maintenance, cli, "drains");
+
+        for (size_t i = 0; code == EXIT_OK && i < maintenance.chosen.n_items; i++) {
+                const OperationSpec operation = { OPERATION_DRAIN, maintenance.chosen.items[i] };
+                int r = operations_cancel(&maintenance.operations, &operation, &maintenance.diag);
+
+                if (r < 0)
+                        return maintenance_fail(&maintenance, "undraining", operation.machine, r);
+                maintenance_print(stdout, "Machine %s takes units",
+                                  maintenance_name(&maintenance, operation.machine).text);
+        }
+        return code;
+}
+
+const Command cmd_undrain = {
+        .name = "undrain",
+        .usage = "MACHINE...",
+        .summary = "Let drained machines take units again",
+        .description = "Units that have moved away do not return by themselves: see\n"
+                       "rebalance. MACHINE is as for drain, and may be switched off.\n",
+        TAKES_MACHINES,
+        .run = run_undrain,
 };

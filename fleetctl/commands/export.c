@@ -29,8 +29,7 @@ static const Flag rows[] = {
         { .name = "set",
           .metavar = "NAME",
           .help = "Write only the units of this set; with an empty name, those of no set",
-          .offset = offsetof(Options, set),
-          .kind = FLAG_STRING },
+          FLAG_SETS(set) },
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

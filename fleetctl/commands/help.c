@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* help, --help, and fleetctl without a command. */
+/* help, --help, and fleetctl without a command; version and --version. */
 
-#include "fleetctl/help.h"
+#include <stdio.h>
+
 #include "fleetctl/cli.h"
+#include "fleetctl/help.h"
 
 static int run(Cli *cli) {
         const Command *command;
@@ -33,4 +35,19 @@ const Command cmd_help = {
         .args_message = "At most one command can be explained at a time",
         .args_exit = EXIT_USAGE,
         .run = run,
+};
+
+static int run_version(Cli *cli) {
+        (void)cli;
+        (void)puts("fleetctl version " FLEET_VERSION);
+        return EXIT_OK;
+}
+
+const Command cmd_version = {
+        .name = "version",
+        .usage = "",
+        .summary = "Show the version of fleetctl",
+        .description = "Shows the version of this program, without asking the cluster.\n",
+        .max_args = COMMAND_ARGS_ANY,
+        .run = run_version,
 };

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/client/announced.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/label.h"

@@ -254,8 +254,7 @@ static const Flag rows[] = {
         { .name = "metadata",
           .metavar = "LIST",
           .help = "Only machines with all of this metadata: KEY=VALUE, separated by commas",
-          .offset = offsetof(Options, metadata),
-          .kind = FLAG_STRING },
+          FLAG_SETS(metadata) },
         OUTPUT_FLAG(OUTPUT_HELP),
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

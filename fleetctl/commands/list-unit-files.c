@@ -207,13 +207,11 @@ static const Flag rows[] = {
           .metavar = "LIST",
           .help = "Only units whose current state is one of these: inactive, loaded, "
                   "launched; never global units",
-          .offset = offsetof(Options, state),
-          .kind = FLAG_STRING },
+          FLAG_SETS(state) },
         { .name = "dstate",
           .metavar = "LIST",
           .help = "Only units whose desired state is one of these: inactive, loaded, launched",
-          .offset = offsetof(Options, dstate),
-          .kind = FLAG_STRING },
+          FLAG_SETS(dstate) },
         LISTING_MACHINE_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
 };

@@ -73,8 +73,7 @@ static const Flag rows[] = {
           .metavar = "LIST",
           .help = "Only units whose load, active or sub state is one of these, as in "
                   "failed,activating",
-          .offset = offsetof(Options, state),
-          .kind = FLAG_STRING },
+          FLAG_SETS(state) },
         LISTING_MACHINE_FLAG,
         LOCAL_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),

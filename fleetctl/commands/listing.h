@@ -10,22 +10,15 @@
 #include "lib/model/quorum.h"
 
 /* The rows of flags that several lists have. */
-#define LISTING_FIELDS_FLAG(fallback_text, names)                                   \
-        {                                                                           \
-                .name = "fields", .metavar = "LIST", .fallback = (fallback_text),   \
-                .help = "Columns, of: " names, .offset = offsetof(Options, fields), \
-                .kind = FLAG_STRING                                                 \
+#define LISTING_FIELDS_FLAG(fallback_text, names)                                 \
+        {                                                                         \
+                .name = "fields", .metavar = "LIST", .fallback = (fallback_text), \
+                .help = "Columns, of: " names, FLAG_SETS(fields)                  \
         }
-#define LISTING_FULL_FLAG(text)                                                    \
-        {                                                                          \
-                .name = "full", .help = (text), .offset = offsetof(Options, full), \
-                .kind = FLAG_BOOL, .letter = 'l'                                   \
-        }
-#define LISTING_NO_LEGEND_FLAG                                            \
-        {                                                                 \
-                .name = "no-legend", .help = "Leave out the header",      \
-                .offset = offsetof(Options, no_legend), .kind = FLAG_BOOL \
-        }
+#define LISTING_FULL_FLAG(text) \
+        { .name = "full", .help = (text), FLAG_SETS(full), .letter = 'l' }
+#define LISTING_NO_LEGEND_FLAG \
+        { .name = "no-legend", .help = "Leave out the header", FLAG_SETS(no_legend) }
 #define LISTING_MACHINE_FLAG \
         MACHINE_FLAG("LIST", "Only units on these machines: host names, addresses or IDs")
 

@@ -277,12 +277,10 @@ static const Flag rows[] = {
         { .name = "token-file",
           .metavar = "FILE",
           .help = "Read the token from this file",
-          .offset = offsetof(Options, token_file),
-          .kind = FLAG_STRING },
+          FLAG_SETS(token_file) },
         { .name = "force",
           .help = "Replace the login that --cluster names, even if it is another's",
-          .offset = offsetof(Options, force),
-          .kind = FLAG_BOOL },
+          FLAG_SETS(force) },
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

@@ -292,12 +292,10 @@ static const Flag revoke_rows[] = {
         { .name = "key",
           .metavar = "KEY",
           .help = "Revoke only this key: a fingerprint, as in list-users, or a certificate's file",
-          .offset = offsetof(Options, key),
-          .kind = FLAG_STRING },
+          FLAG_SETS(key) },
         { .name = "force",
           .help = "With --key, also revoke the key of a machine",
-          .offset = offsetof(Options, force),
-          .kind = FLAG_BOOL },
+          FLAG_SETS(force) },
 };
 static const FlagTable revoke_flags = { revoke_rows, ELEMENTSOF(revoke_rows) };
 

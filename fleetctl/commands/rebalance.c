@@ -68,16 +68,12 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        { .name = "dry-run",
-          .help = "Only show what would move",
-          .offset = offsetof(Options, dry_run),
-          .kind = FLAG_BOOL },
+        { .name = "dry-run", .help = "Only show what would move", FLAG_SETS(dry_run) },
         { .name = "auto",
           .metavar = "SETTING",
           .help = "on: the cluster rebalances by itself after a machine has joined or returned; "
                   "off: it does not",
-          .offset = offsetof(Options, automatic),
-          .kind = FLAG_STRING },
+          FLAG_SETS(automatic) },
         MAINTENANCE_PARALLEL_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

@@ -487,14 +487,12 @@ static int run(Cli *cli) {
 static const Flag rows[] = {
         { .name = "force",
           .help = "Remove it although it has local data, or units cannot move",
-          .offset = offsetof(Options, force),
-          .kind = FLAG_BOOL },
+          FLAG_SETS(force) },
         { .name = "timeout",
           .metavar = "SECONDS",
           .fallback = "900",
           .help = "Exit with 1 if a step takes longer; the same command resumes",
-          .offset = offsetof(Options, timeout_ms),
-          .kind = FLAG_SECONDS },
+          FLAG_SETS(timeout_ms) },
         MAINTENANCE_PARALLEL_FLAG,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

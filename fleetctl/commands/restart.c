@@ -9,7 +9,6 @@
 #include <errno.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/commands/bring-up.h"
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
@@ -167,7 +166,6 @@ static int check_flags(Work *work, Diag *diag) {
 }
 
 static int run(Cli *cli) {
-        static const BringUp submit = { .verb = "submit", .error = "Error creating units" };
         _cleanup_(work_done) Work work = { .cli = cli };
         Diag diag = { 0 };
         int r;
@@ -185,7 +183,7 @@ static int run(Cli *cli) {
 
         /* Units that the cluster does not have yet are created, as section 2.6 of
          * docs/compatibility.md says, and are then inactive. */
-        r = bring_up(cli, &submit);
+        r = cmd_submit.run(cli);
         if (r != EXIT_OK)
                 return r;
         if (found_look_up(cli, &work.found) < 0)
@@ -211,10 +209,6 @@ const Command cmd_restart = {
                        "A global unit is restarted machine by machine. Of the instances of a\n"
                        "template, those that are down go first.\n",
         .flags = &restart_flags,
-        .args = COMMAND_ARGS_UNITS,
-        .min_args = 1,
-        .max_args = COMMAND_ARGS_ANY,
-        .args_message = "No units given",
-        .args_exit = EXIT_OK,
+        TAKES_UNITS(COMMAND_ARGS_UNITS),
         .run = run,
 };

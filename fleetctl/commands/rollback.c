@@ -23,8 +23,7 @@ static const Flag rows[] = {
         { .name = "set",
           .metavar = "NAME",
           .help = "Instead of naming units: undo the last apply that changed this set",
-          .offset = offsetof(Options, set),
-          .kind = FLAG_STRING },
+          FLAG_SETS(set) },
         UPDATE_FLAGS,
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };

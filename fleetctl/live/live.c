@@ -6,7 +6,6 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/usage.h"
 #include "lib/base/env.h"
 
 enum {

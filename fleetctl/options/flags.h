@@ -38,6 +38,17 @@ typedef struct FlagTable {
         size_t n_flags;
 } FlagTable;
 
+/* In a row: the field of Options that the flag sets, and the usual kind for its type. */
+/* clang-format off */
+#define FLAG_SETS(field)                                        \
+        .offset = offsetof(Options, field),                     \
+        .kind = _Generic((Options){ 0 }.field,                  \
+                         bool: FLAG_BOOL,                       \
+                         Count: FLAG_COUNT,                     \
+                         uint64_t: FLAG_SECONDS,                \
+                         const char *: FLAG_STRING)
+/* clang-format on */
+
 /* The rows of flags that many commands have, each with a help text of its own. */
 #define OUTPUT_FLAG(help_text)                                                             \
         {                                                                                  \
@@ -46,22 +57,19 @@ typedef struct FlagTable {
                 .kind = FLAG_FORMAT, .letter = 'o'                                         \
         }
 #define OUTPUT_HELP "table, or json for a JSON array of the API's objects"
-#define PARALLEL_FLAG(fallback_text, help_text)                                                \
-        {                                                                                      \
-                .name = "parallel", .metavar = "N", .fallback = (fallback_text),               \
-                .help = (help_text), .offset = offsetof(Options, parallel), .kind = FLAG_COUNT \
+#define PARALLEL_FLAG(fallback_text, help_text)                                  \
+        {                                                                        \
+                .name = "parallel", .metavar = "N", .fallback = (fallback_text), \
+                .help = (help_text), FLAG_SETS(parallel)                         \
         }
 #define LOCAL_FLAG                                                                         \
         {                                                                                  \
                 .name = "local",                                                           \
                 .help = "Only units on the machine that answers; works without the store", \
-                .offset = offsetof(Options, local), .kind = FLAG_BOOL                      \
+                FLAG_SETS(local)                                                           \
         }
-#define MACHINE_FLAG(metavar_text, help_text)                                      \
-        {                                                                          \
-                .name = "machine", .metavar = (metavar_text), .help = (help_text), \
-                .offset = offsetof(Options, machine), .kind = FLAG_STRING          \
-        }
+#define MACHINE_FLAG(metavar_text, help_text) \
+        { .name = "machine", .metavar = (metavar_text), .help = (help_text), FLAG_SETS(machine) }
 
 /* The flags that all commands accept. */
 extern const FlagTable global_flags;

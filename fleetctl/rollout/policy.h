@@ -70,10 +70,10 @@ RolloutPolicy rollout_policy(const Options *options);
 int rollout_check_flags(const Options *options, Diag *diag);
 
 /* The row of --healthy-for. */
-#define HEALTHY_FOR_FLAG(fallback_text, help_text)                                                \
-        {                                                                                         \
-                .name = "healthy-for", .metavar = "SECONDS", .fallback = (fallback_text),         \
-                .help = (help_text), .offset = offsetof(Options, healthy_for), .kind = FLAG_COUNT \
+#define HEALTHY_FOR_FLAG(fallback_text, help_text)                                        \
+        {                                                                                 \
+                .name = "healthy-for", .metavar = "SECONDS", .fallback = (fallback_text), \
+                .help = (help_text), FLAG_SETS(healthy_for)                               \
         }
 
 /* The row of --block-attempts, for commands that have a deadline without it. */
@@ -82,7 +82,7 @@ int rollout_check_flags(const Options *options, Diag *diag);
                 .name = "block-attempts", .metavar = "N",                                          \
                 .help = "Wait at most N times 2 seconds for each unit, instead of UpdateTimeout= " \
                         "or 10 minutes; 0 waits forever",                                          \
-                .offset = offsetof(Options, block_attempts), .kind = FLAG_COUNT                    \
+                FLAG_SETS(block_attempts)                                                          \
         }
 
 /* The row of --trace. */
@@ -91,7 +91,7 @@ int rollout_check_flags(const Options *options, Diag *diag);
                 .name = "trace",                                                             \
                 .help = "Export the rollout as an OpenTelemetry trace, to where the OTEL_* " \
                         "variables say",                                                     \
-                .offset = offsetof(Options, trace), .kind = FLAG_BOOL                        \
+                FLAG_SETS(trace)                                                             \
         }
 
 /* The rows that apply and rollback share. */
@@ -105,10 +105,9 @@ int rollout_check_flags(const Options *options, Diag *diag);
                 DEADLINE_FLAG, TRACE_FLAG,                                                         \
                 { .name = "no-revert",                                                             \
                   .help = "Leave a unit that fails as it is, for inspection",                      \
-                  .offset = offsetof(Options, no_revert),                                          \
-                  .kind = FLAG_BOOL },                                                             \
+                  FLAG_SETS(no_revert) },                                                          \
         {                                                                                          \
                 .name = "by", .metavar = "WHO",                                                    \
                 .help = "Author of the change, for 'fleetctl history'; by default USER@HOST",      \
-                .offset = offsetof(Options, by), .kind = FLAG_STRING                               \
+                FLAG_SETS(by)                                                                      \
         }

@@ -88,8 +88,7 @@ static const Flag down_rows[] = {
         BLOCK_ATTEMPTS_FLAG("Wait at most N times 2 seconds; 0 waits forever"),
         { .name = "strict",
           .help = "Fail, and change nothing, if a name or a pattern matches no unit",
-          .offset = offsetof(Options, strict),
-          .kind = FLAG_BOOL },
+          FLAG_SETS(strict) },
 };
 
 const FlagTable down_flags = { down_rows, ELEMENTSOF(down_rows) };

@@ -82,16 +82,10 @@ typedef struct WaitSpec {
 } WaitSpec;
 
 /* The rows of --no-block and --block-attempts with their help texts, for commands that wait. */
-#define NO_BLOCK_FLAG(help_text)                                                                \
-        {                                                                                       \
-                .name = "no-block", .help = (help_text), .offset = offsetof(Options, no_block), \
-                .kind = FLAG_BOOL                                                               \
-        }
-#define BLOCK_ATTEMPTS_FLAG(help_text)                                          \
-        {                                                                       \
-                .name = "block-attempts", .metavar = "N", .help = (help_text),  \
-                .offset = offsetof(Options, block_attempts), .kind = FLAG_COUNT \
-        }
+#define NO_BLOCK_FLAG(help_text) \
+        { .name = "no-block", .help = (help_text), FLAG_SETS(no_block) }
+#define BLOCK_ATTEMPTS_FLAG(help_text) \
+        { .name = "block-attempts", .metavar = "N", .help = (help_text), FLAG_SETS(block_attempts) }
 #define NO_BLOCK_HELP "Return at once, without waiting for the outcome"
 
 /* --no-block and --block-attempts with the usual help texts. */

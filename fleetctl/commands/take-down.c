@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Looks up the units, sorts them, sends the changes and waits. The decision depends on a unit's
+/* stop, unload and destroy: stop units that are in the cluster.
+ *
+ * Looks up the units, sorts them, sends the changes and waits. The decision depends on a unit's
  * desired state, not on its current one, so a unit that never found a machine can be stopped and
  * unloaded like any other. */
-
-#include "fleetctl/units/take-down.h"
 
 #include <errno.h>
 #include <stdio.h>
 
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/remove.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/model/job-state.h"
@@ -18,6 +19,17 @@ enum {
         NAMES_MAX_BYTES = 64 * 1024 * 1024,
         REQUEST_MAX_UNITS = 4096, /* docs/api.md */
 };
+
+/* How stop and unload differ. */
+typedef struct TakeDown {
+        const char *verb;      /* "stop" */
+        const char *done;      /* "stopped" */
+        const char *target;    /* desired state to set and to wait for */
+        bool may_run_anyway;   /* can something else have started a unit that is in that state? */
+        bool refuse_inactive;  /* is it an error if a unit is already meant to be inactive? */
+        bool unplaced_is_done; /* see WaitSpec */
+        bool wait_for_globals; /* wait until no machine runs a global unit */
+} TakeDown;
 
 /* What to do with a unit. */
 typedef enum Action {
@@ -170,10 +182,80 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         return conclude(&sorted, how, r, &diag);
 }
 
-int take_down(Cli *cli, const TakeDown *how) {
+static int take_down(Cli *cli, const TakeDown *how) {
         _cleanup_(found_done) Found found = { 0 };
 
         if (found_look_up(cli, &found) < 0)
                 return EXIT_FAILED;
         return found.n_units > 0 ? take_down_found(cli, &found, how) : found_fail_empty();
 }
+
+static int run_stop(Cli *cli) {
+        static const TakeDown how = {
+                .verb = "stop",
+                .done = "stopped",
+                .target = "loaded",
+                .may_run_anyway = true, /* its timer or socket, or an operator */
+                .refuse_inactive = true,
+                .unplaced_is_done = true,
+        };
+
+        return take_down(cli, &how);
+}
+
+const Command cmd_stop = {
+        .name = "stop",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
+        .summary = "Stop units, leaving them on their machines",
+        .description = "Stops the units and leaves them loaded on their machines, so that\n"
+                       "a later start is quick. Waits until they have ended. This also\n"
+                       "stops a loaded unit that its timer or socket has started.\n",
+        .flags = &down_flags,
+        TAKES_UNITS(COMMAND_ARGS_UNITS),
+        .run = run_stop,
+};
+
+static int run_unload(Cli *cli) {
+        static const TakeDown how = {
+                .verb = "unload",
+                .done = "unloaded",
+                .target = "inactive",
+                .wait_for_globals = true,
+        };
+
+        return take_down(cli, &how);
+}
+
+const Command cmd_unload = {
+        .name = "unload",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
+        .summary = "Stop units, and remove them from their machines",
+        .description = "Stops the units and removes their files from the machines. They\n"
+                       "stay in the cluster. Waits until they have ended and their\n"
+                       "ExecStop= commands have run.\n",
+        .flags = &down_flags,
+        TAKES_UNITS(COMMAND_ARGS_UNITS),
+        .run = run_unload,
+};
+
+static int run_destroy(Cli *cli) {
+        _cleanup_(found_done) Found found = { 0 };
+
+        if (found_look_up_even_damaged(cli, &found) < 0)
+                return EXIT_FAILED;
+        return found.n_units > 0 ? remove_units(cli, found.units, found.n_units, 0)
+                                 : found_fail_empty();
+}
+
+const Command cmd_destroy = {
+        .name = "destroy",
+        .usage = "[--no-block] [--block-attempts=N] [--strict] UNIT...",
+        .summary = "Stop units, and remove them from the cluster",
+        .description = "Stops the units, then removes their files from the machines and\n"
+                       "their content from the cluster. Waits until they have ended and\n"
+                       "their ExecStop= commands have run. This cannot be undone;\n"
+                       "'fleetctl cat UNIT' shows what would be lost.\n",
+        .flags = &down_flags,
+        TAKES_UNITS(COMMAND_ARGS_UNITS),
+        .run = run_destroy,
+};
