@@ -173,7 +173,7 @@ void http_tls_apply(TlsCheck *check, const Options *options) {
                 (void)libcurl.easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
                 (void)libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL);
         }
-        if (check->crls->lists.n_bytes > 0) {
+        if (check->crls->n_lists > 0) {
                 (void)libcurl.easy_setopt(easy, CURLOPT_CERTINFO, 1L);
                 (void)libcurl.easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
                 (void)libcurl.easy_setopt(easy, CURLOPT_PREREQDATA, check);

@@ -5,10 +5,10 @@
 
 #include <curl/curl.h>
 
-#include "fleetctl/client/crl.h"
 #include "fleetctl/client/endpoint.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
+#include "lib/pki/crl-check.h"
 
 /* Check the files that `options` name before connecting, so that the message can name one that
  * cannot be read. Without TLS they have no effect; for http:// that is logged as a warning. Returns

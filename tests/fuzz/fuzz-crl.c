@@ -5,7 +5,8 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/crl.h"
+#include "lib/base/macro.h"
+#include "lib/pki/crl-check.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
@@ -14,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
 
         fuzz_require(text, "there is memory");
         if (crls_parse(text, &crls) == 0)
-                fuzz_require(crls_check(&crls, text) != -EKEYREVOKED || crls.lists.n_bytes > 0,
+                fuzz_require(crls_check(&crls, text) != -EKEYREVOKED || crls.n_lists > 0,
                              "only a CRL revokes");
         return 0;
 }

@@ -15,7 +15,7 @@ fuzz_targets = {
   'check-reply': [health_parts, host, unit, base],
   'content-type': api_libraries,
   'config': [fleetd_parts, serve, etcd, store, model, unit, loop, base],
-  'crl': [fleetctl_parts, base],
+  'crl': [pki, base],
   'dns': [dns_parts, base],
   'entity': [model, unit, base],
   'events': [fleetctl_parts, model, unit, base],

@@ -3,15 +3,15 @@
 
 /* The CRLs of a CA file, by the rules of "CA files" in docs/configuration.md. Pure. */
 
-#include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
-
-#include "lib/base/buf.h"
 
 /* Make it with crls_parse(). */
 typedef struct Crls {
-        Buf lists;       /* the CRLs in DER, one after the other; empty = there are none */
-        Buf authorities; /* the file's certificates, likewise, if it has CRLs */
+        struct X509_crl_st **lists; /* owned */
+        size_t n_lists;
+        struct x509_st **authorities; /* owned: the file's certificates, if it has CRLs */
+        size_t n_authorities;
         int64_t until_s; /* when the first CRL expires, since the epoch; INT64_MAX = never */
 } Crls;
 

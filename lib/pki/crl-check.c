@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* libcurl's own check (CURLOPT_CRLFILE) demands a current CRL of every authority, and a chain up to a
+ * root. It offers no other, so this compares issuers and serial numbers itself. Nothing here makes a
+ * certificate trusted; libcurl has verified it before. A CRL is trusted for being in the CA file, like
+ * the authorities, so its signature is not checked. */
+
+#include "lib/pki/crl-check.h"
+
+#include <errno.h>
+#include <openssl/pem.h>
+
+#include "lib/base/array.h"
+#include "lib/pki/private.h"
+
+#define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"
+#define BEGIN_CRL         "-----BEGIN X509 CRL-----"
+
+enum { CHAIN_MAX = 10 };
+
+void crls_done(Crls *crls) {
+        while (crls->n_lists > 0)
+                X509_CRL_free(crls->lists[--crls->n_lists]);
+        while (crls->n_authorities > 0)
+                X509_free(crls->authorities[--crls->n_authorities]);
+        free(TAKE(crls->lists));
+        free(TAKE(crls->authorities));
+}
+
+/* Skipping a damaged CRL would admit those whom it lists, so only the block at `pem` is read. */
+static int crls_add(Crls *crls, const char *pem) {
+        const char *next = strstr(pem + 1, "-----BEGIN ");
+        _cleanup_(BIO_freep) BIO *bio = BIO_new_mem_buf(pem, next ? (int)(next - pem) : -1);
+        const ASN1_TIME *until;
+        X509_CRL *crl;
+        struct tm utc;
+
+        if (!bio || array_reserve(&crls->lists, crls->n_lists + 1, sizeof(void *)) < 0)
+                return -ENOMEM;
+        crl = PEM_read_bio_X509_CRL(bio, NULL, NULL, (char *)"");
+        if (!crl)
+                return -EBADMSG;
+        crls->lists[crls->n_lists++] = crl;
+
+        until = X509_CRL_get0_nextUpdate(crl);
+        if (until && ASN1_TIME_to_tm(until, &utc) && timegm(&utc) < crls->until_s)
+                crls->until_s = timegm(&utc);
+        return 0;
+}
+
+static int crls_add_authority(Crls *crls, const char *pem) {
+        X509 *authority;
+
+        if (array_reserve(&crls->authorities, crls->n_authorities + 1, sizeof(void *)) < 0)
+                return -ENOMEM;
+        authority = pki_parse_certificate(pem);
+        if (!authority)
+                return -EBADMSG;
+        crls->authorities[crls->n_authorities++] = authority;
+        return 0;
+}
+
+int crls_parse(const char *pem, Crls *ret_crls) {
+        Crls crls = { .until_s = INT64_MAX };
+        int r = 0;
+
+        for (const char *at = pem; r == 0 && (at = strstr(at, BEGIN_CRL)); at++)
+                r = crls_add(&crls, at);
+        for (const char *at = pem;
+             r == 0 && crls.n_lists > 0 && (at = strstr(at, BEGIN_CERTIFICATE)); at++)
+                r = crls_add_authority(&crls, at);
+        if (r < 0)
+                crls_done(&crls);
+        else
+                *ret_crls = crls;
+        return r;
+}
+
+static bool name_equals(const X509_NAME *a, const X509_NAME *b) {
+        const unsigned char *x, *y;
+        size_t n_x, n_y;
+
+        return X509_NAME_get0_der(a, &x, &n_x) && X509_NAME_get0_der(b, &y, &n_y) && n_x == n_y &&
+               memcmp(x, y, n_x) == 0;
+}
+
+/* Any entry counts, whatever its reason; X509_CRL_get0_by_serial() would skip some. */
+static bool is_listed(const Crls *crls, const X509 *certificate) {
+        for (size_t i = 0; i < crls->n_lists; i++) {
+                const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(crls->lists[i]);
+
+                if (!name_equals(X509_CRL_get_issuer(crls->lists[i]),
+                                 X509_get_issuer_name(certificate)))
+                        continue;
+                for (int k = 0; k < sk_X509_REVOKED_num(entries); k++)
+                        if (ASN1_INTEGER_cmp(X509_REVOKED_get0_serialNumber(
+                                                     sk_X509_REVOKED_value(entries, k)),
+                                             X509_get0_serialNumber(certificate)) == 0)
+                                return true;
+        }
+        return false;
+}
+
+/* The first authority of the file that has the name of the certificate's issuer; NULL if there is none,
+ * or if the certificate is a root. */
+static const X509 *find_issuer(const Crls *crls, const X509 *certificate) {
+        const X509_NAME *issuer = X509_get_issuer_name(certificate);
+
+        if (name_equals(issuer, X509_get_subject_name(certificate)))
+                return NULL;
+        for (size_t i = 0; i < crls->n_authorities; i++)
+                if (name_equals(X509_get_subject_name(crls->authorities[i]), issuer))
+                        return crls->authorities[i];
+        return NULL;
+}
+
+int crls_check(const Crls *crls, const char *pem) {
+        _cleanup_(X509_freep)
+                X509 *sent = pki_parse_certificate(strstr(pem, BEGIN_CERTIFICATE) ?: "");
+        const X509 *certificate = sent;
+
+        /* A server need not send the authorities that the file has. */
+        for (int depth = 0; certificate && depth < CHAIN_MAX; depth++) {
+                if (is_listed(crls, certificate))
+                        return -EKEYREVOKED;
+                certificate = find_issuer(crls, certificate);
+        }
+        return sent ? 0 : -EBADMSG;
+}
