@@ -6,7 +6,6 @@
  *
  * fleet-dns add-route|remove-route ADDRESS: lets containers reach it, or no longer (bridge.h). */
 
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -17,19 +16,6 @@
 #include "lib/base/log.h"
 
 enum { FIRST_SOCKET = 3 /* sd_listen_fds(3) */ };
-
-/* libsystemd would double this program's memory. */
-static void notify_ready(void) {
-        static const char ready[] = "READY=1";
-        const char *path = getenv("NOTIFY_SOCKET");
-        const int fd = path ? datagram_open(path) : -1;
-
-        if (fd < 0)
-                return;
-        (void)fcntl(fd, F_SETFL, 0);
-        (void)send(fd, ready, sizeof(ready) - 1, 0);
-        (void)close(fd);
-}
 
 static int listen_inherited(Resolver *resolver) {
         const long n = strtol(getenv("LISTEN_FDS") ?: "0", NULL, 10);
@@ -61,7 +47,7 @@ static int serve(const char *asked, const char *answers, const char *resolv_conf
         resolver_start(&resolver, loop, asked, answers, resolv_conf);
         r = listen_inherited(&resolver);
         if (r == 0) {
-                notify_ready();
+                datagram_notify_ready();
                 r = loop_run(loop);
         }
         resolver_done(&resolver);

@@ -19,38 +19,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/time.h>
-#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/base/datagram.h"
 #include "lib/base/env.h"
 #include "lib/host/files/guard.h"
 
 enum { END_US = 100 * US_PER_MS };
-
-/* Like sd_notify(3), but without that library, which is larger than this whole program. */
-static void notify_ready(void) {
-        static const char ready[] = "READY=1";
-        struct sockaddr_un address = { .sun_family = AF_UNIX };
-        const char *path = getenv("NOTIFY_SOCKET");
-        size_t n_path = path ? strlen(path) : 0;
-        int fd;
-
-        if (n_path == 0 || n_path >= sizeof(address.sun_path))
-                return;
-        memcpy(address.sun_path, path, n_path);
-        if (path[0] == '@')
-                address.sun_path[0] = '\0';
-
-        fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-        if (fd < 0)
-                return;
-        (void)sendto(fd, ready, sizeof(ready) - 1, 0, (const struct sockaddr *)&address,
-                     (socklen_t)(offsetof(struct sockaddr_un, sun_path) + n_path));
-        (void)close(fd);
-}
 
 /* Returns early on a signal. This clock also runs while the machine is suspended. */
 static void sleep_until(uint64_t us) {
@@ -94,7 +71,7 @@ int main(int argc, char *argv[]) {
                 return EXIT_FAILURE;
         }
 
-        notify_ready();
+        datagram_notify_ready();
         (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
         end_in(0); /* loads its code into memory for later */
         stand_guard(argv[1], until_us);

@@ -18,24 +18,19 @@
 
 static const char loopback[] = "127.0.0.1";
 
-enum { TARGET_BYTES = ADDRESS_BYTES + sizeof("[]:65535") };
-
-static const char *target_of(const Checked *unit, char room[TARGET_BYTES]) {
+static HostAndPort target_of(const Checked *unit) {
         char text[ADDRESS_BYTES];
 
         (void)address_format(&unit->probe.address.any, text);
-        (void)snprintf(room, TARGET_BYTES, strchr(text, ':') ? "[%s]:%u" : "%s:%u", text,
-                       unit->spec.check.port);
-        return room;
+        return address_join_port(text, unit->spec.check.port);
 }
 
 static void report(Checked *unit, ProbeOutcome outcome, const char *what) {
         const HealthCheck *check = &unit->spec.check;
-        char target[TARGET_BYTES];
 
         probe_report(unit, outcome, "%s%s%.100s: %s",
                      check->kind == HEALTH_CHECK_HTTP ? "GET http://" : "connect to ",
-                     target_of(unit, target), check->argument, what);
+                     target_of(unit).text, check->argument, what);
 }
 
 static void end(Checked *unit, ProbeOutcome outcome, const char *what) {
@@ -87,11 +82,10 @@ static void read_reply(Checked *unit) {
 static void send_request(Checked *unit) {
         _cleanup_(buf_done) Buf request = buf_make((size_t)64 * HEALTH_CHECK_MAX_BYTES);
         Probe *probe = &unit->probe;
-        char target[TARGET_BYTES];
         int r = buf_printf(&request,
                            "GET %s HTTP/1.1\r\nHost: %s\r\nUser-Agent: fleet-health\r\n"
                            "Accept: */*\r\nConnection: close\r\n\r\n",
-                           unit->spec.check.argument, target_of(unit, target));
+                           unit->spec.check.argument, target_of(unit).text);
 
         if (r == 0 && send(probe->fd, request.data, request.n_bytes, MSG_NOSIGNAL) < 0)
                 r = -errno;

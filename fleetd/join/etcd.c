@@ -18,8 +18,7 @@
 enum { POLL_MS = 100 };
 
 void etcd_format_url(const char *host, uint16_t port, char ret_url[static ETCD_URL_BYTES]) {
-        (void)snprintf(ret_url, ETCD_URL_BYTES,
-                       strchr(host, ':') ? "https://[%s]:%u" : "https://%s:%u", host, port);
+        (void)snprintf(ret_url, ETCD_URL_BYTES, "https://%s", address_join_port(host, port).text);
 }
 
 bool etcd_has_data(void) {

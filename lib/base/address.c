@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"
@@ -35,6 +36,14 @@ static bool is_reachable_v4(struct in_addr address) {
 
         return ip != INADDR_ANY && ip != INADDR_BROADCAST && ip >> 24 != IN_LOOPBACKNET &&
                !IN_MULTICAST(ip) && ip >> 16 != 0xa9fe; /* 169.254/16, link-local (RFC 3927) */
+}
+
+HostAndPort address_join_port(const char *host, uint16_t port) {
+        HostAndPort joined;
+
+        (void)snprintf(joined.text, sizeof(joined.text), strchr(host, ':') ? "[%s]:%u" : "%s:%u",
+                       host, port);
+        return joined;
 }
 
 bool address_is_reachable(const char *text) {

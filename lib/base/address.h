@@ -45,6 +45,12 @@ enum { ADDRESS_BYTES = 46 /* the longest numeric address, and NUL */ };
  * (::ffff:a.b.c.d) is written as IPv4. Returns false, and writes "", if it is not an IP address. */
 bool address_format(const struct sockaddr *address, char ret_text[static ADDRESS_BYTES]);
 
+/* "HOST:PORT", with brackets around an IPv6 address; there is room for any name of the DNS. */
+typedef struct HostAndPort {
+        char text[264];
+} HostAndPort;
+HostAndPort address_join_port(const char *host, uint16_t port);
+
 /* Can another machine reach this address? Private networks count, since clusters live there;
  * loopback, link-local, multicast and "any" do not, nor does text that is not a numeric address. */
 bool address_is_reachable(const char *text);

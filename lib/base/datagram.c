@@ -3,7 +3,9 @@
 #include "lib/base/datagram.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -30,4 +32,16 @@ int datagram_open(const char *path) {
                 return r;
         }
         return fd;
+}
+
+void datagram_notify_ready(void) {
+        static const char ready[] = "READY=1";
+        const char *path = getenv("NOTIFY_SOCKET");
+        const int fd = path ? datagram_open(path) : -1;
+
+        if (fd < 0)
+                return;
+        (void)fcntl(fd, F_SETFL, 0);
+        (void)send(fd, ready, sizeof(ready) - 1, 0);
+        (void)close(fd);
 }

@@ -8,3 +8,7 @@
  * the descriptor becomes writable once there is room. Returns the descriptor, which the caller
  * closes, or a negative errno. */
 int datagram_open(const char *path);
+
+/* Report READY=1, if a service manager asks for it; this may block. Like sd_notify(3), but without that
+ * library, which is larger than the programs that use this. */
+void datagram_notify_ready(void);

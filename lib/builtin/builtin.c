@@ -138,10 +138,7 @@ int builtin_client_new(Store **ret_store, Builtin *builtin) {
         static const StoreVtable vtable = {
                 .range = builtin_client_range,
                 .txn = builtin_client_txn,
-                .lease_grant = builtin_client_lease_grant,
-                .lease_keep_alive = builtin_client_lease_keep_alive,
-                .lease_revoke = builtin_client_lease_revoke,
-                .lease_query = builtin_client_lease_query,
+                .lease = builtin_client_lease,
                 .status = builtin_client_status,
                 .cancel = builtin_client_cancel,
                 .watch_start = builtin_client_watch_start,

@@ -54,16 +54,17 @@ static bool sqlite_call_kind_writes(SqliteCallKind kind) {
         return kind == CALL_GRANT || kind == CALL_REVOKE || kind == CALL_COMPACT;
 }
 
-SqliteCall *sqlite_call_new(Builtin *builtin, SqliteCallKind kind, SqliteCallFn on_end,
-                            void *owner) {
+SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, SqliteCallFn on_end, void *owner) {
         SqliteCall *call = calloc(1, sizeof(*call));
 
         if (!call)
                 return NULL;
 
         call->builtin = builtin;
-        call->kind = kind;
-        call->writes = sqlite_call_kind_writes(kind);
+        call->kind = task.kind;
+        call->id = task.id;
+        call->number = task.number;
+        call->writes = sqlite_call_kind_writes(task.kind);
         call->on_end = on_end;
         call->owner = owner;
         call->deadline.fn = sqlite_call_on_deadline;
@@ -73,8 +74,8 @@ SqliteCall *sqlite_call_new(Builtin *builtin, SqliteCallKind kind, SqliteCallFn 
 
 int sqlite_call_new_command(SqliteCall **ret_call, Builtin *builtin, const StoreCommand *command,
                             size_t max_ops, SqliteCallFn on_end, void *owner) {
-        _cleanup_(sqlite_call_freep)
-                SqliteCall *call = sqlite_call_new(builtin, CALL_COMMAND, on_end, owner);
+        _cleanup_(sqlite_call_freep) SqliteCall *call = sqlite_call_new(
+                builtin, (SqliteTask){ CALL_COMMAND }, on_end, owner);
 
         if (!call)
                 return -ENOMEM;

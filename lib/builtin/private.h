@@ -91,14 +91,8 @@ int builtin_client_range(Store *store, StoreRequest *request, const StoreRange *
                          uint64_t timeout_us);
 int builtin_client_txn(Store *store, StoreRequest *request, const StoreTxn *txn,
                        uint64_t timeout_us);
-int builtin_client_lease_grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                               uint64_t timeout_us);
-int builtin_client_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease,
-                                    uint64_t timeout_us);
-int builtin_client_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
-                                uint64_t timeout_us);
-int builtin_client_lease_query(Store *store, StoreRequest *request, int64_t lease,
-                               uint64_t timeout_us);
+int builtin_client_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                         uint64_t timeout_us);
 int builtin_client_status(Store *store, StoreRequest *request, uint64_t timeout_us);
 void builtin_client_cancel(StoreRequest *request);
 
@@ -112,18 +106,6 @@ void builtin_notify(Builtin *builtin, int64_t from);
 /* Save the position of every watch before the file is closed, and resume from there. */
 void builtin_hold_watches(Builtin *builtin);
 void builtin_resume_watches(Builtin *builtin);
-
-/* The kinds of call. */
-typedef enum SqliteCallKind {
-        CALL_COMMAND,
-        CALL_GRANT,
-        CALL_KEEP_ALIVE,
-        CALL_REVOKE,
-        CALL_QUERY,
-        CALL_LEASES,
-        CALL_COMPACT,
-        CALL_STATUS,
-} SqliteCallKind;
 
 typedef struct SqliteCall SqliteCall;
 
@@ -161,8 +143,7 @@ struct SqliteCall {
 };
 
 /* Create a call. Returns NULL when out of memory. */
-SqliteCall *sqlite_call_new(Builtin *builtin, SqliteCallKind kind, SqliteCallFn on_end,
-                            void *owner);
+SqliteCall *sqlite_call_new(Builtin *builtin, SqliteTask task, SqliteCallFn on_end, void *owner);
 
 /* Create a call for a command, which is copied. An invalid command ends with what
  * store_command_check() returns for it and `max_ops`. Returns 0 or -ENOMEM. */

@@ -108,40 +108,28 @@ int builtin_client_txn(Store *store, StoreRequest *request, const StoreTxn *txn,
 
 /* ---- other requests */
 
-static int seam_start_call(Store *store, StoreRequest *request, SqliteCallKind kind, int64_t id,
-                           int64_t number, uint64_t timeout_us) {
-        SqliteCall *call = sqlite_call_new(builtin_client(store)->builtin, kind, seam_on_end,
+static int seam_start_call(Store *store, StoreRequest *request, SqliteTask task,
+                           uint64_t timeout_us) {
+        SqliteCall *call = sqlite_call_new(builtin_client(store)->builtin, task, seam_on_end,
                                            request);
 
         if (!call)
                 return -ENOMEM;
-
-        call->id = id;
-        call->number = number;
         seam_start(store, request, call, timeout_us);
         return 0;
 }
 
-int builtin_client_lease_grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                               uint64_t timeout_us) {
-        return seam_start_call(store, request, CALL_GRANT, lease, ttl_s, timeout_us);
-}
+int builtin_client_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                         uint64_t timeout_us) {
+        static const SqliteCallKind kinds[] = { [STORE_KIND_LEASE_GRANT] = CALL_GRANT,
+                                                [STORE_KIND_LEASE_KEEP_ALIVE] = CALL_KEEP_ALIVE,
+                                                [STORE_KIND_LEASE_REVOKE] = CALL_REVOKE,
+                                                [STORE_KIND_LEASE_QUERY] = CALL_QUERY };
 
-int builtin_client_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease,
-                                    uint64_t timeout_us) {
-        return seam_start_call(store, request, CALL_KEEP_ALIVE, lease, 0, timeout_us);
-}
-
-int builtin_client_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
-                                uint64_t timeout_us) {
-        return seam_start_call(store, request, CALL_REVOKE, lease, 0, timeout_us);
-}
-
-int builtin_client_lease_query(Store *store, StoreRequest *request, int64_t lease,
-                               uint64_t timeout_us) {
-        return seam_start_call(store, request, CALL_QUERY, lease, 0, timeout_us);
+        return seam_start_call(store, request, (SqliteTask){ kinds[request->kind], lease, ttl_s },
+                               timeout_us);
 }
 
 int builtin_client_status(Store *store, StoreRequest *request, uint64_t timeout_us) {
-        return seam_start_call(store, request, CALL_STATUS, 0, 0, timeout_us);
+        return seam_start_call(store, request, (SqliteTask){ CALL_STATUS }, timeout_us);
 }

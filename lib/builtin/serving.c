@@ -37,49 +37,15 @@ int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const Store
         return r;
 }
 
-/* Starts any call other than a command. */
-static int serving_start_call(SqliteRequest *request, Builtin *builtin, SqliteCallKind kind,
-                              int64_t id, int64_t number, uint64_t timeout_us,
-                              SqliteRequestDone done) {
-        SqliteCall *call = sqlite_call_new(builtin, kind, serving_on_end, request);
+int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
+                        uint64_t timeout_us, SqliteRequestDone done) {
+        SqliteCall *call = sqlite_call_new(builtin, task, serving_on_end, request);
 
+        assert(task.kind != CALL_COMMAND);
         if (!call)
                 return -ENOMEM;
-
-        call->id = id;
-        call->number = number;
         serving_start(request, call, timeout_us, done);
         return 0;
-}
-
-int sqlite_request_grant(SqliteRequest *request, Builtin *builtin, int64_t id, int64_t ttl_s,
-                         uint64_t timeout_us, SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_GRANT, id, ttl_s, timeout_us, done);
-}
-
-int sqlite_request_keep_alive(SqliteRequest *request, Builtin *builtin, int64_t id,
-                              uint64_t timeout_us, SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_KEEP_ALIVE, id, 0, timeout_us, done);
-}
-
-int sqlite_request_revoke(SqliteRequest *request, Builtin *builtin, int64_t id, uint64_t timeout_us,
-                          SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_REVOKE, id, 0, timeout_us, done);
-}
-
-int sqlite_request_query(SqliteRequest *request, Builtin *builtin, int64_t id, bool wants_keys,
-                         uint64_t timeout_us, SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_QUERY, id, wants_keys, timeout_us, done);
-}
-
-int sqlite_request_leases(SqliteRequest *request, Builtin *builtin, uint64_t timeout_us,
-                          SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_LEASES, 0, 0, timeout_us, done);
-}
-
-int sqlite_request_compact(SqliteRequest *request, Builtin *builtin, int64_t revision,
-                           uint64_t timeout_us, SqliteRequestDone done) {
-        return serving_start_call(request, builtin, CALL_COMPACT, 0, revision, timeout_us, done);
 }
 
 void sqlite_request_cancel(SqliteRequest *request) {

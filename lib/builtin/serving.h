@@ -18,6 +18,29 @@
 
 typedef struct SqliteRequest SqliteRequest;
 
+/* The kinds of request, with their own outcomes. */
+typedef enum SqliteCallKind {
+        CALL_COMMAND,
+        /* Grant a lease with the TTL `number`, which may be raised. `id` 0 = draw a random one.
+         * STORE_E_LEASE_EXISTS, STORE_E_LEASE_TOO_LONG. */
+        CALL_GRANT,
+        CALL_KEEP_ALIVE, /* renew a lease once. STORE_E_NO_LEASE */
+        CALL_REVOKE,     /* end it and delete its keys, in one revision if it has any. Likewise */
+        CALL_QUERY,      /* look it up, with its keys if `number` is 1. Likewise */
+        CALL_LEASES,     /* list the leases */
+        /* Drop the history below the revision `number`, and end when that is done. STORE_E_COMPACTED: it
+         * was already compacted. STORE_E_FUTURE: the store has not reached that revision. */
+        CALL_COMPACT,
+        CALL_STATUS, /* only for the clients of store.h */
+} SqliteCallKind;
+
+/* What a request other than a command is to do. */
+typedef struct SqliteTask {
+        SqliteCallKind kind;
+        int64_t id; /* of the lease */
+        int64_t number;
+} SqliteTask;
+
 /* A lease. */
 typedef struct SqliteLeaseInfo {
         int64_t id;
@@ -55,31 +78,9 @@ struct SqliteRequest {
 int sqlite_request_command(SqliteRequest *request, Builtin *builtin, const StoreCommand *command,
                            uint64_t timeout_us, SqliteRequestDone done);
 
-/* Grant a lease. `id` 0 = draw a random one. The TTL may be raised. STORE_E_LEASE_EXISTS,
- * STORE_E_LEASE_TOO_LONG. */
-int sqlite_request_grant(SqliteRequest *request, Builtin *builtin, int64_t id, int64_t ttl_s,
-                         uint64_t timeout_us, SqliteRequestDone done);
-
-/* Renew a lease once. STORE_E_NO_LEASE. */
-int sqlite_request_keep_alive(SqliteRequest *request, Builtin *builtin, int64_t id,
-                              uint64_t timeout_us, SqliteRequestDone done);
-
-/* End a lease and delete its keys, in one revision if it has any. STORE_E_NO_LEASE. */
-int sqlite_request_revoke(SqliteRequest *request, Builtin *builtin, int64_t id, uint64_t timeout_us,
-                          SqliteRequestDone done);
-
-/* Look up a lease, with its keys if `wants_keys`. STORE_E_NO_LEASE. */
-int sqlite_request_query(SqliteRequest *request, Builtin *builtin, int64_t id, bool wants_keys,
-                         uint64_t timeout_us, SqliteRequestDone done);
-
-/* List the leases. */
-int sqlite_request_leases(SqliteRequest *request, Builtin *builtin, uint64_t timeout_us,
-                          SqliteRequestDone done);
-
-/* Drop the history below `revision`. The request ends when that is done. STORE_E_COMPACTED: it was
- * already compacted. STORE_E_FUTURE: the store has not reached that revision. */
-int sqlite_request_compact(SqliteRequest *request, Builtin *builtin, int64_t revision,
-                           uint64_t timeout_us, SqliteRequestDone done);
+/* Carry out anything else. */
+int sqlite_request_task(SqliteRequest *request, Builtin *builtin, SqliteTask task,
+                        uint64_t timeout_us, SqliteRequestDone done);
 
 /* Cancel a request: its callback runs from the loop with -ECANCELED. Does nothing if the request is
  * idle or already ending. A write may be carried out all the same. */

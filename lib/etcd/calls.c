@@ -293,26 +293,26 @@ int etcd_calls_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uin
         return call ? call_begin(call, etcd_encode_txn(&call->grpc, txn)) : -ENOMEM;
 }
 
-int etcd_calls_lease_grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                           uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_grant, timeout_us);
+int etcd_calls_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                     uint64_t timeout_us) {
+        EtcdStore *etcd = etcd_of(store);
+        EtcdCall *call;
 
-        return call ? call_begin(call, etcd_encode_lease_grant(&call->grpc, lease, ttl_s))
-                    : -ENOMEM;
-}
-
-int etcd_calls_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
-                            uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_revoke, timeout_us);
-
-        return call ? call_begin(call, etcd_encode_lease(&call->grpc, lease)) : -ENOMEM;
-}
-
-int etcd_calls_lease_query(Store *store, StoreRequest *request, int64_t lease,
-                           uint64_t timeout_us) {
-        EtcdCall *call = call_new(etcd_of(store), request, &method_query, timeout_us);
-
-        return call ? call_begin(call, etcd_encode_lease_query(&call->grpc, lease)) : -ENOMEM;
+        switch (request->kind) {
+        case STORE_KIND_LEASE_GRANT:
+                call = call_new(etcd, request, &method_grant, timeout_us);
+                return call ? call_begin(call, etcd_encode_lease_grant(&call->grpc, lease, ttl_s))
+                            : -ENOMEM;
+        case STORE_KIND_LEASE_REVOKE:
+                call = call_new(etcd, request, &method_revoke, timeout_us);
+                return call ? call_begin(call, etcd_encode_lease(&call->grpc, lease)) : -ENOMEM;
+        case STORE_KIND_LEASE_QUERY:
+                call = call_new(etcd, request, &method_query, timeout_us);
+                return call ? call_begin(call, etcd_encode_lease_query(&call->grpc, lease))
+                            : -ENOMEM;
+        default:
+                return etcd_leases_keep_alive(store, request, lease, timeout_us);
+        }
 }
 
 int etcd_calls_status(Store *store, StoreRequest *request, uint64_t timeout_us) {

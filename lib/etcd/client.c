@@ -108,10 +108,7 @@ static void etcd_push(Store *store) {
 static const StoreVtable etcd_vtable = {
         .range = etcd_calls_range,
         .txn = etcd_calls_txn,
-        .lease_grant = etcd_calls_lease_grant,
-        .lease_keep_alive = etcd_leases_keep_alive,
-        .lease_revoke = etcd_calls_lease_revoke,
-        .lease_query = etcd_calls_lease_query,
+        .lease = etcd_calls_lease,
         .status = etcd_calls_status,
         .members = etcd_survey_start,
         .compact = etcd_calls_compact,

@@ -550,7 +550,6 @@ static int channel_dial(GrpcChannel *channel, const GrpcTarget *target, uint64_t
 int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget *target,
                          uint64_t timeout_us, GrpcChannelLostFn lost, void *userdata) {
         _cleanup_(grpc_channel_freep) GrpcChannel *channel = channel_new(loop, lost, userdata);
-        bool is_ipv6 = strchr(target->host, ':');
         int r;
 
         if (!channel)
@@ -558,8 +557,7 @@ int grpc_channel_connect(GrpcChannel **ret_channel, Loop *loop, const GrpcTarget
 
         if (target->silence_us > 0)
                 channel->silence_us = target->silence_us;
-        channel->authority = text_format(is_ipv6 ? "[%s]:%u" : "%s:%u", target->host,
-                                         (unsigned)target->port);
+        channel->authority = strdup(address_join_port(target->host, target->port).text);
         if (!channel->authority)
                 return -ENOMEM;
 

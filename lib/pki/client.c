@@ -67,10 +67,7 @@ int pki_address_parse(const char *text, char **ret_host, uint16_t *ret_port, Dia
 }
 
 int pki_address_add(StrList *list, const char *host, uint16_t port) {
-        _cleanup_(freep) char *text = strchr(host, ':') ? text_format("[%s]:%u", host, port)
-                                                        : text_format("%s:%u", host, port);
-
-        return text ? strlist_add_once(list, text) : -ENOMEM;
+        return strlist_add_once(list, address_join_port(host, port).text);
 }
 
 void pki_grant_done(PkiGrant *grant) {

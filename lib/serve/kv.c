@@ -110,9 +110,8 @@ void serve_on_compact(GrpcServerCall *call, GrpcMessage *message, void *service)
         if (!request)
                 return;
 
-        serve_request_started(
+        serve_request_start(
                 request,
-                sqlite_request_compact(&request->request, request->serve->builtin,
-                                       ((Etcd__CompactionRequest *)request->message)->revision,
-                                       SERVE_TIMEOUT_US, serve_request_done));
+                (SqliteTask){ CALL_COMPACT,
+                              .number = ((Etcd__CompactionRequest *)request->message)->revision });
 }

@@ -27,9 +27,7 @@ void serve_on_grant(GrpcServerCall *call, GrpcMessage *message, void *service) {
                 return;
 
         grant = (const Etcd__LeaseGrantRequest *)request->message;
-        serve_request_started(
-                request, sqlite_request_grant(&request->request, request->serve->builtin, grant->id,
-                                              grant->ttl, SERVE_TIMEOUT_US, serve_request_done));
+        serve_request_start(request, (SqliteTask){ CALL_GRANT, grant->id, grant->ttl });
 }
 
 static void revoke_answer(ServeRequest *request, SqliteReply *reply) {
@@ -43,10 +41,8 @@ void serve_on_revoke(GrpcServerCall *call, GrpcMessage *message, void *service) 
         if (!request)
                 return;
 
-        serve_request_started(request,
-                              sqlite_request_revoke(&request->request, request->serve->builtin,
-                                                    ((Etcd__LeaseRequest *)request->message)->id,
-                                                    SERVE_TIMEOUT_US, serve_request_done));
+        serve_request_start(
+                request, (SqliteTask){ CALL_REVOKE, ((Etcd__LeaseRequest *)request->message)->id });
 }
 
 static void query_answer(ServeRequest *request, SqliteReply *reply) {
@@ -92,9 +88,7 @@ void serve_on_query(GrpcServerCall *call, GrpcMessage *message, void *service) {
 
         query = (const Etcd__LeaseTimeToLiveRequest *)request->message;
         request->failed = query_failed;
-        serve_request_started(
-                request, sqlite_request_query(&request->request, request->serve->builtin, query->id,
-                                              query->keys, SERVE_TIMEOUT_US, serve_request_done));
+        serve_request_start(request, (SqliteTask){ CALL_QUERY, query->id, query->keys });
 }
 
 static void leases_answer(ServeRequest *request, SqliteReply *reply) {
@@ -121,9 +115,7 @@ void serve_on_leases(GrpcServerCall *call, GrpcMessage *message, void *service) 
         if (!request)
                 return;
 
-        serve_request_started(request,
-                              sqlite_request_leases(&request->request, request->serve->builtin,
-                                                    SERVE_TIMEOUT_US, serve_request_done));
+        serve_request_start(request, (SqliteTask){ CALL_LEASES });
 }
 
 /* ---- keep-alives: a stream of requests, answered in order */
@@ -196,9 +188,10 @@ static int renewals_start(Renewals *renewals, ServeRequest *request) {
 
         request->call = NULL;
         request->stream = renewals;
-        r = sqlite_request_keep_alive(&request->request, request->serve->builtin,
-                                      ((const Etcd__LeaseRequest *)request->message)->id,
-                                      SERVE_TIMEOUT_US, keep_alive_done);
+        r = sqlite_request_task(
+                &request->request, request->serve->builtin,
+                (SqliteTask){ CALL_KEEP_ALIVE, ((const Etcd__LeaseRequest *)request->message)->id },
+                SERVE_TIMEOUT_US, keep_alive_done);
         if (r < 0)
                 return r;
 

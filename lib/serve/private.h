@@ -66,6 +66,9 @@ ServeRequest *serve_request_new(Serve *serve, GrpcServerCall *call, GrpcMessage 
 void serve_request_started(ServeRequest *request, int r);
 void serve_request_done(SqliteRequest *request, int status, SqliteReply *reply);
 
+/* Start a request other than a command. Takes over the request. */
+void serve_request_start(ServeRequest *request, SqliteTask task);
+
 /* Free a request that the store has completed. */
 void serve_request_free(ServeRequest *request);
 

@@ -173,6 +173,12 @@ void serve_request_started(ServeRequest *request, int r) {
                 serve_request_end(request, r);
 }
 
+void serve_request_start(ServeRequest *request, SqliteTask task) {
+        serve_request_started(request,
+                              sqlite_request_task(&request->request, request->serve->builtin, task,
+                                                  SERVE_TIMEOUT_US, serve_request_done));
+}
+
 void serve_request_done(SqliteRequest *sqlite_request, int status, SqliteReply *reply) {
         ServeRequest *request = container_of(sqlite_request, ServeRequest, request);
 

@@ -88,13 +88,11 @@ void serve_check_clients(Serve *serve) {
 /* Adds the URL for an address to those reported in the member list. */
 static int serve_note_url(Serve *serve, const ServeAddress *address, const ServeOptions *options) {
         const char *host = address->host;
-        char url[128];
 
         if (streq(host, "0.0.0.0") || streq(host, "::"))
                 host = options->host ? options->host : "127.0.0.1";
-        (void)snprintf(url, sizeof(url), strchr(host, ':') ? "%s://[%s]:%u" : "%s://%s:%u",
-                       options->tls ? "https" : "http", host, address->port);
-        return strlist_add(&serve->urls, url);
+        return strlist_addf(&serve->urls, "%s://%s", options->tls ? "https" : "http",
+                            address_join_port(host, address->port).text);
 }
 
 static int serve_listen(Serve *serve, const ServeOptions *options, Diag *diag) {

@@ -20,14 +20,10 @@ typedef struct StoreVtable {
         int (*range)(Store *store, StoreRequest *request, const StoreRange *range,
                      uint64_t timeout_us);
         int (*txn)(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us);
-        /* `lease` 0 = the store picks the number. */
-        int (*lease_grant)(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                           uint64_t timeout_us);
-        int (*lease_keep_alive)(Store *store, StoreRequest *request, int64_t lease,
-                                uint64_t timeout_us);
-        int (*lease_revoke)(Store *store, StoreRequest *request, int64_t lease,
-                            uint64_t timeout_us);
-        int (*lease_query)(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us);
+        /* Grant, keep alive, revoke or query, as request->kind says. Only a grant has a TTL, and may have
+         * `lease` 0: the store picks the number. */
+        int (*lease)(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                     uint64_t timeout_us);
         int (*status)(Store *store, StoreRequest *request, uint64_t timeout_us);
         /* NULL if the store has no members. */
         int (*members)(Store *store, StoreRequest *request, uint64_t timeout_us);

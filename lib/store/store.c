@@ -100,59 +100,41 @@ int store_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t
         return store_began(store, request, r);
 }
 
-static int grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                 uint64_t timeout_us, StoreDone done) {
-        int r = store_begin(store, request, STORE_KIND_LEASE_GRANT, done);
+static int start_lease(Store *store, StoreRequest *request, StoreKind kind, int64_t lease,
+                       int64_t ttl_s, uint64_t timeout_us, StoreDone done) {
+        int r = store_begin(store, request, kind, done);
 
-        assert(ttl_s > 0);
+        assert(kind == STORE_KIND_LEASE_GRANT ? ttl_s > 0 : lease != 0);
         if (r < 0)
                 return r;
         return store_began(store, request,
-                           store->vtable->lease_grant(store, request, lease, ttl_s, timeout_us));
+                           store->vtable->lease(store, request, lease, ttl_s, timeout_us));
 }
 
 int store_lease_grant(Store *store, StoreRequest *request, int64_t ttl_s, uint64_t timeout_us,
                       StoreDone done) {
-        return grant(store, request, 0, ttl_s, timeout_us, done);
+        return start_lease(store, request, STORE_KIND_LEASE_GRANT, 0, ttl_s, timeout_us, done);
 }
 
 int store_lease_grant_as(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
                          uint64_t timeout_us, StoreDone done) {
         assert(lease > 0);
-        return grant(store, request, lease, ttl_s, timeout_us, done);
+        return start_lease(store, request, STORE_KIND_LEASE_GRANT, lease, ttl_s, timeout_us, done);
 }
 
 int store_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
                            StoreDone done) {
-        int r = store_begin(store, request, STORE_KIND_LEASE_KEEP_ALIVE, done);
-
-        assert(lease != 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request,
-                           store->vtable->lease_keep_alive(store, request, lease, timeout_us));
+        return start_lease(store, request, STORE_KIND_LEASE_KEEP_ALIVE, lease, 0, timeout_us, done);
 }
 
 int store_lease_revoke(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
                        StoreDone done) {
-        int r = store_begin(store, request, STORE_KIND_LEASE_REVOKE, done);
-
-        assert(lease != 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request,
-                           store->vtable->lease_revoke(store, request, lease, timeout_us));
+        return start_lease(store, request, STORE_KIND_LEASE_REVOKE, lease, 0, timeout_us, done);
 }
 
 int store_lease_query(Store *store, StoreRequest *request, int64_t lease, uint64_t timeout_us,
                       StoreDone done) {
-        int r = store_begin(store, request, STORE_KIND_LEASE_QUERY, done);
-
-        assert(lease != 0);
-        if (r < 0)
-                return r;
-        return store_began(store, request,
-                           store->vtable->lease_query(store, request, lease, timeout_us));
+        return start_lease(store, request, STORE_KIND_LEASE_QUERY, lease, 0, timeout_us, done);
 }
 
 int store_status(Store *store, StoreRequest *request, uint64_t timeout_us, StoreDone done) {

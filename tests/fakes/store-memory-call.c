@@ -477,28 +477,12 @@ static int memory_call_start_number(Store *store, StoreRequest *request, StoreKi
         return 0;
 }
 
-int store_memory_lease_grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                             uint64_t timeout_us) {
-        return memory_call_start_number(store, request, STORE_KIND_LEASE_GRANT, lease, ttl_s,
-                                        timeout_us);
-}
-
-int store_memory_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease,
-                                  uint64_t timeout_us) {
-        return memory_call_start_number(store, request, STORE_KIND_LEASE_KEEP_ALIVE, 0, lease,
-                                        timeout_us);
-}
-
-int store_memory_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
-                              uint64_t timeout_us) {
-        return memory_call_start_number(store, request, STORE_KIND_LEASE_REVOKE, 0, lease,
-                                        timeout_us);
-}
-
-int store_memory_lease_query(Store *store, StoreRequest *request, int64_t lease,
-                             uint64_t timeout_us) {
-        return memory_call_start_number(store, request, STORE_KIND_LEASE_QUERY, 0, lease,
-                                        timeout_us);
+int store_memory_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                       uint64_t timeout_us) {
+        if (request->kind == STORE_KIND_LEASE_GRANT)
+                return memory_call_start_number(store, request, request->kind, lease, ttl_s,
+                                                timeout_us);
+        return memory_call_start_number(store, request, request->kind, 0, lease, timeout_us);
 }
 
 int store_memory_status(Store *store, StoreRequest *request, uint64_t timeout_us) {

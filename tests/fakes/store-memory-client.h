@@ -65,14 +65,8 @@ void store_memory_watch_resume(StoreWatch *watch);
 int store_memory_range(Store *store, StoreRequest *request, const StoreRange *range,
                        uint64_t timeout_us);
 int store_memory_txn(Store *store, StoreRequest *request, const StoreTxn *txn, uint64_t timeout_us);
-int store_memory_lease_grant(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
-                             uint64_t timeout_us);
-int store_memory_lease_keep_alive(Store *store, StoreRequest *request, int64_t lease,
-                                  uint64_t timeout_us);
-int store_memory_lease_revoke(Store *store, StoreRequest *request, int64_t lease,
-                              uint64_t timeout_us);
-int store_memory_lease_query(Store *store, StoreRequest *request, int64_t lease,
-                             uint64_t timeout_us);
+int store_memory_lease(Store *store, StoreRequest *request, int64_t lease, int64_t ttl_s,
+                       uint64_t timeout_us);
 int store_memory_status(Store *store, StoreRequest *request, uint64_t timeout_us);
 void store_memory_cancel(StoreRequest *request);
 

@@ -225,10 +225,7 @@ int store_memory_new(Store **ret_store, MemoryStore *memory, Loop *loop) {
         static const StoreVtable vtable = {
                 .range = store_memory_range,
                 .txn = store_memory_txn,
-                .lease_grant = store_memory_lease_grant,
-                .lease_keep_alive = store_memory_lease_keep_alive,
-                .lease_revoke = store_memory_lease_revoke,
-                .lease_query = store_memory_lease_query,
+                .lease = store_memory_lease,
                 .status = store_memory_status,
                 .cancel = store_memory_cancel,
                 .watch_start = store_memory_watch_start,

@@ -200,7 +200,7 @@ void leases_compare(Story *story, bool must_be_none) {
                 abort();
         comparing->story = story;
         comparing->must_be_none = must_be_none;
-        if (sqlite_request_leases(&comparing->request, server->builtin, US_PER_S, leases_on_list) <
-            0)
+        if (sqlite_request_task(&comparing->request, server->builtin, (SqliteTask){ CALL_LEASES },
+                                US_PER_S, leases_on_list) < 0)
                 abort();
 }

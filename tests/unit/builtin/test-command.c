@@ -151,22 +151,28 @@ static int command(const StoreCommand *what) {
 
 static int grant(int64_t id, int64_t ttl_s) {
         asked = (Asked){ 0 };
-        ck_assert_int_eq(
-                sqlite_request_grant(&asked.request, builtin, id, ttl_s, LIMIT_US, on_done), 0);
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_GRANT, id, ttl_s }, LIMIT_US,
+                                             on_done),
+                         0);
         return await(&asked);
 }
 
 static int look(int64_t id) {
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_query(&asked.request, builtin, id, true, LIMIT_US, on_done),
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_QUERY, id, true }, LIMIT_US,
+                                             on_done),
                          0);
         return await(&asked);
 }
 
 static int compact(int64_t revision) {
         asked = (Asked){ 0 };
-        ck_assert_int_eq(
-                sqlite_request_compact(&asked.request, builtin, revision, LIMIT_US, on_done), 0);
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_COMPACT, .number = revision },
+                                             LIMIT_US, on_done),
+                         0);
         return await(&asked);
 }
 
@@ -478,7 +484,9 @@ START_TEST(test_command_leases) {
         ck_assert_str_eq(asked.text, " a=/3/3/1/77 b=/2/2/1/77");
         ck_assert_int_eq(look(76), STORE_E_NO_LEASE);
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_leases(&asked.request, builtin, LIMIT_US, on_done), 0);
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin, (SqliteTask){ CALL_LEASES },
+                                             LIMIT_US, on_done),
+                         0);
         ck_assert_int_eq(await(&asked), 0);
         {
                 char text[128];
@@ -492,11 +500,15 @@ START_TEST(test_command_leases) {
         ck_assert_int_eq(look(77), 0);
         ck_assert_str_eq(asked.text, " a=/3/5/2/77");
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_keep_alive(&asked.request, builtin, 77, LIMIT_US, on_done),
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_KEEP_ALIVE, 77 }, LIMIT_US,
+                                             on_done),
                          0);
         ck_assert_int_eq(await(&asked), 0);
         asked = (Asked){ 0 };
-        ck_assert_int_eq(sqlite_request_revoke(&asked.request, builtin, 77, LIMIT_US, on_done), 0);
+        ck_assert_int_eq(sqlite_request_task(&asked.request, builtin,
+                                             (SqliteTask){ CALL_REVOKE, 77 }, LIMIT_US, on_done),
+                         0);
         ck_assert_int_eq(await(&asked), 0);
         ck_assert_int_eq(asked.reply.revision, 7);
         ck_assert_int_eq(command(&all), 0);

@@ -107,9 +107,9 @@ static void make_records(void) {
 
         opened_begin(&opened);
         opened.is_done = false;
-        ck_assert_int_eq(
-                sqlite_request_grant(&opened.request, opened.builtin, 7, 600, LIMIT_US, on_done),
-                0);
+        ck_assert_int_eq(sqlite_request_task(&opened.request, opened.builtin,
+                                             (SqliteTask){ CALL_GRANT, 7, 600 }, LIMIT_US, on_done),
+                         0);
         ck_assert_int_eq(await(&opened), 0);
         for (int i = 0; i < 3; i++)
                 ck_assert_int_eq(put(&opened, "k", "v", 0), 0);
@@ -191,9 +191,12 @@ START_TEST(test_sound_after_work) {
                 ck_assert_int_eq(command(&opened, &txn), 0);
                 ck_assert_int_eq(put(&opened, "l", "third", 0), 0);
                 opened.is_done = false;
-                ck_assert_int_eq(sqlite_request_compact(&opened.request, opened.builtin,
-                                                        opened.revision - round, LIMIT_US, on_done),
-                                 0);
+                ck_assert_int_eq(
+                        sqlite_request_task(
+                                &opened.request, opened.builtin,
+                                (SqliteTask){ CALL_COMPACT, .number = opened.revision - round },
+                                LIMIT_US, on_done),
+                        0);
                 ck_assert_int_eq(await(&opened), 0);
                 ck_assert_int_eq(look(file.path, &findings, &summary, &diag), 1);
                 ck_assert_str_eq(findings.text, "");
@@ -239,8 +242,10 @@ START_TEST(test_version_1) {
         ck_assert_int_eq(look(file.path, &findings, &summary, &diag), 1);
         ck_assert_int_eq(summary.n_changes, 9);
         opened.is_done = false;
-        ck_assert_int_eq(
-                sqlite_request_compact(&opened.request, opened.builtin, 9, LIMIT_US, on_done), 0);
+        ck_assert_int_eq(sqlite_request_task(&opened.request, opened.builtin,
+                                             (SqliteTask){ CALL_COMPACT, .number = 9 }, LIMIT_US,
+                                             on_done),
+                         0);
         ck_assert_int_eq(await(&opened), 0);
         ck_assert_int_eq(count(&opened, 9, &status), 4);
         opened_end(&opened);
