@@ -8,62 +8,123 @@
 #include "fleetd/setup/duration.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "lib/base/option.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/metadata.h"
 #include "lib/pki/sign.h"
 
 enum { TIMEOUT_DEFAULT_S = 120, TIMEOUT_MAX_S = 86400 };
 
-typedef enum Flag {
-        FLAG_ADDRESS,
-        FLAG_METADATA,
-        FLAG_STORE,
-        FLAG_NAME,
-        FLAG_LIFETIME,
-        FLAG_TOKEN_TTL,
-        FLAG_TOKEN_FILE,
-        FLAG_NO_TOKEN,
-        FLAG_WAIT,
-        FLAG_CLOSE,
-        FLAG_SECRETS_KEY,
-        FLAG_TIMEOUT,
-        FLAG_FORCE,
-        FLAG_HELP,
-} Flag;
+static int read_seconds(const char *text, uint64_t min_s, uint64_t max_s, uint64_t *ret_s,
+                        Diag *diag) {
+        uint64_t us;
+
+        if (duration_parse(text, &us) < 0 || us / US_PER_S < min_s || us / US_PER_S > max_s)
+                return diag_set(diag, -EINVAL,
+                                "write a time such as 90s, 5m or 24h, from %llus to %lluh",
+                                (unsigned long long)min_s, (unsigned long long)max_s / 3600);
+        *ret_s = us / US_PER_S;
+        return 0;
+}
+
+static int read_address(const char *text, void *field, Diag *diag) {
+        const AddressList parsed = address_list_parse(text, 1);
+
+        if (parsed.n_items == 0 || !address_format(&parsed.items[0].any, field) ||
+            !address_is_reachable(field))
+                return diag_set(diag, -EINVAL,
+                                "write an IPv4 or IPv6 address that other machines can reach");
+        return 0;
+}
+
+static int read_lifetime(const char *text, void *field, Diag *diag) {
+        return read_seconds(text, PKI_LIFETIME_MIN_S, PKI_LIFETIME_MAX_S, field, diag);
+}
+
+static int read_token_ttl(const char *text, void *field, Diag *diag) {
+        return read_seconds(text, 1, TOKEN_TTL_MAX_S, field, diag);
+}
+
+static int read_timeout(const char *text, void *field, Diag *diag) {
+        uint64_t timeout_s = 0;
+        int r = read_seconds(text, 1, TIMEOUT_MAX_S, &timeout_s, diag);
+
+        *(uint64_t *)field = timeout_s * US_PER_S;
+        return r;
+}
+
+static int read_metadata(const char *text, void *field, Diag *diag) {
+        _cleanup_(metadata_done) Metadata metadata = { 0 };
+
+        if (*(const char **)field)
+                return diag_set(diag, -EINVAL, "give it once, with commas between the pairs");
+        *(const char **)field = text;
+        if (text[strcspn(text, "\r\n")] || (strchr(text, '"') && strchr(text, '\'')))
+                return diag_set(diag, -EINVAL,
+                                "fleet.conf cannot hold a line break, or both kinds of quotes");
+        return metadata_parse(text, &metadata, diag);
+}
+
+static int read_name(const char *text, void *field, Diag *diag) {
+        return pki_host_is_valid(text) ? strlist_add_once(field, text)
+                                       : diag_set(diag, -EINVAL, "write a host name or an address");
+}
+
+static int read_path(const char *text, void *field, Diag *diag) {
+        *(const char **)field = text;
+        return *text ? 0 : diag_set(diag, -EINVAL, "name a file");
+}
+
+#define AT(member) offsetof(SetupOptions, member)
 
 static const struct {
-        Flag flag;
         const char *command; /* one or more; NULL = all */
-        const char *name, *value, *help;
+        Option option;
 } flags[] = {
-        { FLAG_ADDRESS, NULL, "--address", "IP", "the address by which others reach this machine" },
-        { FLAG_METADATA, NULL, "--metadata", "KEY=VALUE,..",
-          "replace the metadata of this machine" },
-        { FLAG_STORE, "init", "--replicated", NULL,
-          "run etcd as the store, and move the records there" },
-        { FLAG_STORE, "join", "--store", NULL, "also become a member of the replicated store" },
-        { FLAG_STORE, "restore", "--replicated", NULL,
-          "run etcd as the store, in place of the built-in one" },
-        { FLAG_SECRETS_KEY, "restore", "--secrets-key", "FILE",
-          "a copy of the cluster's secrets.key, on a fresh machine" },
-        { FLAG_NAME, "init restore", "--name", "HOST",
-          "a further name for its certificate; may be repeated" },
-        { FLAG_LIFETIME, "init", "--certificate-lifetime", "TIME",
-          "of new certificates, 2m to 87600h; at first a year" },
-        { FLAG_TOKEN_TTL, "init", "--token-ttl", "TIME", "how long the token is valid (24h)" },
-        { FLAG_TOKEN_FILE, "init", "--token-file", "FILE",
-          "write the token there, unless FILE has a valid one" },
-        { FLAG_TOKEN_FILE, "join", "--token-file", "FILE",
-          "read the token from there; - is standard input" },
-        { FLAG_NO_TOKEN, "init", "--no-token", NULL, "create no token" },
-        { FLAG_WAIT, "init", "--wait", NULL,
-          "on an open cluster: wait until the store is secured" },
-        { FLAG_CLOSE, "init", "--close", NULL,
-          "secure it now, without the members that are missing" },
-        { FLAG_TIMEOUT, NULL, "--timeout", "TIME", "the limit of each wait (2m)" },
-        { FLAG_FORCE, "init join restore", "--force", NULL,
-          "do what is otherwise refused with exit status 3" },
-        { FLAG_HELP, NULL, "--help", NULL, "print this" },
+        { NULL,
+          { "--address", "IP", "the address by which others reach this machine", AT(address),
+            read_address } },
+        { NULL,
+          { "--metadata", "KEY=VALUE,..", "replace the metadata of this machine", AT(metadata),
+            read_metadata } },
+        { "init",
+          { "--replicated", NULL, "run etcd as the store, and move the records there",
+            AT(wants_store) } },
+        { "join",
+          { "--store", NULL, "also become a member of the replicated store", AT(wants_store) } },
+        { "restore",
+          { "--replicated", NULL, "run etcd as the store, in place of the built-in one",
+            AT(wants_store) } },
+        { "restore",
+          { "--secrets-key", "FILE", "a copy of the cluster's secrets.key, on a fresh machine",
+            AT(secrets_key) } },
+        { "init restore",
+          { "--name", "HOST", "a further name for its certificate; may be repeated", AT(names),
+            read_name } },
+        { "init",
+          { "--certificate-lifetime", "TIME", "of new certificates, 2m to 87600h; at first a year",
+            AT(lifetime_s), read_lifetime } },
+        { "init",
+          { "--token-ttl", "TIME", "how long the token is valid (24h)", AT(token_ttl_s),
+            read_token_ttl } },
+        { "init",
+          { "--token-file", "FILE", "write the token there, unless FILE has a valid one",
+            AT(token_file), read_path } },
+        { "join",
+          { "--token-file", "FILE", "read the token from there; - is standard input",
+            AT(token_file), read_path } },
+        { "init", { "--no-token", NULL, "create no token", AT(wants_no_token) } },
+        { "init",
+          { "--wait", NULL, "on an open cluster: wait until the store is secured",
+            AT(wants_wait) } },
+        { "init",
+          { "--close", NULL, "secure it now, without the members that are missing",
+            AT(wants_close) } },
+        { NULL,
+          { "--timeout", "TIME", "the limit of each wait (2m)", AT(timeout_us), read_timeout } },
+        { "init join restore",
+          { "--force", NULL, "do what is otherwise refused with exit status 3", AT(is_forced) } },
+        { NULL, { "--help", NULL, "print this", AT(wants_help) } },
 };
 
 static bool belongs_to(size_t i, const char *command) {
@@ -96,95 +157,11 @@ void setup_options_help(const char *command) {
                                   "up at ADDRESS.\n");
         for (size_t i = 0; i < ELEMENTSOF(flags); i++)
                 if (belongs_to(i, command))
-                        (void)printf("  %s %-*s %s\n", flags[i].name,
-                                     28 - (int)strlen(flags[i].name),
-                                     flags[i].value ? flags[i].value : "", flags[i].help);
+                        (void)printf("  %s %-*s %s\n", flags[i].option.name,
+                                     28 - (int)strlen(flags[i].option.name),
+                                     flags[i].option.value ? flags[i].option.value : "",
+                                     flags[i].option.help);
         (void)puts("\nIt is safe to repeat. fleetd(8) has the details and the exit statuses.");
-}
-
-static int read_seconds(const char *text, uint64_t min_s, uint64_t max_s, uint64_t *ret_s,
-                        Diag *diag) {
-        uint64_t us;
-
-        if (duration_parse(text, &us) < 0 || us / US_PER_S < min_s || us / US_PER_S > max_s)
-                return diag_set(diag, -EINVAL,
-                                "write a time such as 90s, 5m or 24h, from %llus to %lluh",
-                                (unsigned long long)min_s, (unsigned long long)max_s / 3600);
-        *ret_s = us / US_PER_S;
-        return 0;
-}
-
-static int read_address(const char *text, char ret_address[static ADDRESS_BYTES], Diag *diag) {
-        const AddressList parsed = address_list_parse(text, 1);
-
-        if (parsed.n_items == 0 || !address_format(&parsed.items[0].any, ret_address) ||
-            !address_is_reachable(ret_address))
-                return diag_set(diag, -EINVAL,
-                                "write an IPv4 or IPv6 address that other machines can reach");
-        return 0;
-}
-
-static int check_metadata(const char *text, Diag *diag) {
-        _cleanup_(metadata_done) Metadata metadata = { 0 };
-
-        if (text[strcspn(text, "\r\n")] || (strchr(text, '"') && strchr(text, '\'')))
-                return diag_set(diag, -EINVAL,
-                                "fleet.conf cannot hold a line break, or both kinds of quotes");
-        return metadata_parse(text, &metadata, diag);
-}
-
-static int apply(SetupOptions *options, Flag flag, const char *value, Diag *diag) {
-        uint64_t timeout_s = 0;
-        int r = 0;
-
-        switch (flag) {
-        case FLAG_ADDRESS:
-                return read_address(value, options->address, diag);
-        case FLAG_METADATA:
-                if (options->metadata)
-                        return diag_set(diag, -EINVAL,
-                                        "give it once, with commas between the pairs");
-                options->metadata = value;
-                return check_metadata(value, diag);
-        case FLAG_NAME:
-                return pki_host_is_valid(value)
-                               ? strlist_add_once(&options->names, value)
-                               : diag_set(diag, -EINVAL, "write a host name or an address");
-        case FLAG_LIFETIME:
-                return read_seconds(value, PKI_LIFETIME_MIN_S, PKI_LIFETIME_MAX_S,
-                                    &options->lifetime_s, diag);
-        case FLAG_TOKEN_TTL:
-                return read_seconds(value, 1, TOKEN_TTL_MAX_S, &options->token_ttl_s, diag);
-        case FLAG_TIMEOUT:
-                r = read_seconds(value, 1, TIMEOUT_MAX_S, &timeout_s, diag);
-                options->timeout_us = timeout_s * US_PER_S;
-                break;
-        case FLAG_TOKEN_FILE:
-                options->token_file = value;
-                return *value ? 0 : diag_set(diag, -EINVAL, "name a file");
-        case FLAG_SECRETS_KEY:
-                options->secrets_key = value;
-                break;
-        case FLAG_NO_TOKEN:
-                options->wants_no_token = true;
-                break;
-        case FLAG_STORE:
-                options->wants_store = true;
-                break;
-        case FLAG_WAIT:
-                options->wants_wait = true;
-                break;
-        case FLAG_CLOSE:
-                options->wants_close = true;
-                break;
-        case FLAG_FORCE:
-                options->is_forced = true;
-                break;
-        case FLAG_HELP:
-                options->wants_help = true;
-                break;
-        }
-        return r;
 }
 
 /* Returns how many further arguments it has used. */
@@ -192,21 +169,9 @@ static int parse_flag(SetupOptions *options, const char *command, const char *wo
                       const char *next, Diag *diag) {
         const size_t n = strcspn(word, "=");
 
-        for (size_t i = 0; i < ELEMENTSOF(flags); i++) {
-                const bool uses_next = flags[i].value && !word[n];
-                const char *value = uses_next ? next : word + n + (word[n] == '=');
-                int r;
-
-                if (!belongs_to(i, command) || strlen(flags[i].name) != n ||
-                    strncmp(flags[i].name, word, n) != 0)
-                        continue;
-                if (!value)
-                        return diag_set(diag, -EINVAL, "%s needs %s", word, flags[i].value);
-                if (!flags[i].value && word[n])
-                        return diag_set(diag, -EINVAL, "%s takes no value", flags[i].name);
-                r = apply(options, flags[i].flag, value, diag);
-                return r < 0 ? diag_wrap(diag, r, "%s", flags[i].name) : uses_next;
-        }
+        for (size_t i = 0; i < ELEMENTSOF(flags); i++)
+                if (belongs_to(i, command) && option_matches(&flags[i].option, word))
+                        return option_take(&flags[i].option, word, next, options, diag);
         return diag_set(diag, -EINVAL, "there is no option %.*s", (int)(n < 24 ? n : 24), word);
 }
 

@@ -70,17 +70,10 @@ int store_command_main(int argc, char **argv) {
         return EXIT_FAILURE;
 }
 
-static const StoreOption *find_option(const StoreSubcommand *subcommand, const char *word,
-                                      const char **ret_value) {
-        for (size_t i = 0; i < subcommand->n_options; i++) {
-                const StoreOption *option = &subcommand->options[i];
-                size_t n = strlen(option->name);
-
-                if (strncmp(word, option->name, n) != 0 || (word[n] != '\0' && word[n] != '='))
-                        continue;
-                *ret_value = word[n] == '=' ? word + n + 1 : NULL;
-                return option;
-        }
+static const StoreOption *find_option(const StoreSubcommand *subcommand, const char *word) {
+        for (size_t i = 0; i < subcommand->n_options; i++)
+                if (option_matches(&subcommand->options[i], word))
+                        return &subcommand->options[i];
         return NULL;
 }
 
@@ -89,28 +82,20 @@ int store_command_parse(const StoreSubcommand *subcommand, int argc, char **argv
         size_t n = 0;
 
         for (int i = 1; i < argc; i++) {
-                const char *value = NULL;
-                const StoreOption *option = find_option(subcommand, argv[i], &value);
+                const StoreOption *option = find_option(subcommand, argv[i]);
+                int r = 0;
 
-                if (!option && argv[i][0] == '-')
-                        return diag_set(diag, -EINVAL, "there is no option %s", argv[i]);
-                if (!option && n == n_operands)
-                        return diag_set(diag, -EINVAL, "unexpected argument %s", argv[i]);
-                if (!option) {
+                if (option)
+                        r = option_take(option, argv[i], argv[i + 1], arguments, diag);
+                else if (argv[i][0] == '-')
+                        r = diag_set(diag, -EINVAL, "there is no option %s", argv[i]);
+                else if (n == n_operands)
+                        r = diag_set(diag, -EINVAL, "unexpected argument %s", argv[i]);
+                else
                         ret_operands[n++] = argv[i];
-                        continue;
-                }
-                if (!option->value && value)
-                        return diag_set(diag, -EINVAL, "%s takes no value", option->name);
-                if (!option->value) {
-                        *(bool *)((char *)arguments + option->offset) = true;
-                        continue;
-                }
-                if (!value && i + 1 < argc)
-                        value = argv[++i];
-                if (!value)
-                        return diag_set(diag, -EINVAL, "%s needs %s", option->name, option->value);
-                *(const char **)((char *)arguments + option->offset) = value;
+                if (r < 0)
+                        return r;
+                i += r;
         }
         return n == n_operands ? 0 : diag_set(diag, -EINVAL, "%s is missing", subcommand->operands);
 }

@@ -10,15 +10,10 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "lib/base/diag.h"
+#include "lib/base/option.h"
 
 /* An option of a subcommand. */
-typedef struct StoreOption {
-        const char *name;  /* including the dashes */
-        const char *value; /* its value, for the help; NULL = takes none */
-        const char *help;
-        size_t offset; /* of a bool, or of a const char *, in the subcommand's arguments */
-} StoreOption;
+typedef Option StoreOption;
 
 /* A subcommand. All strings are static. */
 typedef struct StoreSubcommand {

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The options of fleetd's commands, as rows of a table: --NAME, --NAME VALUE or --NAME=VALUE. */
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/base/diag.h"
+
+/* An option. Strings are static. */
+typedef struct Option {
+        const char *name;  /* including the dashes */
+        const char *value; /* its value, for the help; NULL = takes none */
+        const char *help;
+        size_t offset; /* of its field: a bool if it takes no value, else a const char * */
+        /* Checks the value and sets a field of any type, instead; or NULL. Returns 0, or a negative errno
+         * with a message. */
+        int (*read)(const char *value, void *field, Diag *diag);
+} Option;
+
+/* Is `word` this option, with or without a value? */
+bool option_matches(const Option *option, const char *word);
+
+/* Set the option's field in `arguments` from `word`, which matches, and from the `next` word, which may be
+ * NULL. Returns 1 if it has used `next`, else 0; or -EINVAL with a message, or the error of `read`. */
+int option_take(const Option *option, const char *word, const char *next, void *arguments,
+                Diag *diag);
