@@ -45,8 +45,8 @@ fleetctl_parts = static_library('fleetctl-parts',
   'commands/journal.c', 'commands/list-machines.c', 'commands/list-unit-files.c', 'commands/list-units.c', 'commands/listing.c',
   'commands/list-timers.c', 'commands/listing-facts.c',
   'commands/list-endpoints.c', 'commands/diff.c', 'commands/events.c', 'commands/history.c', 'commands/top.c', 'commands/ui.c',
-  'commands/plan.c', 'commands/restart.c', 'commands/rollback.c', 'commands/ssh.c', 'commands/ssh-all.c', 'commands/status.c', 'commands/status-json.c',
-  'commands/scale.c', 'commands/secret.c', 'commands/secrets-key.c', 'commands/take-down.c', 'commands/verify.c', 'commands/verify-folder.c',
+  'commands/plan.c', 'commands/restart.c', 'commands/rollback.c', 'commands/ssh.c', 'commands/status.c',
+  'commands/scale.c', 'commands/secret.c', 'commands/secrets-key.c', 'commands/take-down.c', 'commands/verify.c',
   c_args: get_option('prefer_static') ? ['-DFLEET_LIBCURL_IS_LINKED'] : [],
   include_directories: root, link_with: [http, placement, generation, backup, pki], dependencies: libcurl)
 
