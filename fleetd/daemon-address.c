@@ -97,6 +97,8 @@ void daemon_check_address(Daemon *daemon) {
                         serve_stats(daemon->serve).n_connections != daemon->n_seen_clients;
 
         renew_hostname(daemon);
+        if (daemon->renewal)
+                renewal_check_clock(daemon->renewal);
         if (has_news || loop_now_us(daemon->loop) - daemon->looked_us >= ADDRESS_LOOK_US)
                 daemon_renew_address(daemon);
 }
@@ -104,7 +106,11 @@ void daemon_check_address(Daemon *daemon) {
 /* ---- changes that the kernel reports */
 
 static void on_address_change(LoopTimer *timer) {
-        daemon_renew_address(container_of(timer, Daemon, address_change));
+        Daemon *daemon = container_of(timer, Daemon, address_change);
+
+        daemon_renew_address(daemon);
+        if (daemon->cluster.n_members > 0)
+                daemon_check_state(daemon, true);
 }
 
 /* Drops the details: every change leads to the same look-up. */

@@ -8,56 +8,35 @@
 #include "agent/usage.h"
 #include "fleetd/daemon-private.h"
 
-static const char removed_remedy[] =
-        "to come back, run 'fleetd join --force' here, with a token from "
-        "'fleetctl create-token' on a member";
-
-/* What to do if the store refuses this machine's certificate, which no waiting cures; or NULL. */
+/* What to do if the store refuses a certificate that was installed by hand; or NULL. */
 static const char *certificate_remedy(Daemon *daemon) {
         Certificate certificates[CERTIFICATES_MAX];
         size_t n = daemon_certificates(daemon, US_PER_S, certificates);
         uint64_t now_s = env_wall_us(loop_env(daemon->loop)) / US_PER_S;
 
-        for (size_t i = 0; i < n; i++) {
-                const char *path = certificates[i].path;
-
-                if (!streq(path, daemon->config->etcd_certfile) ||
-                    certificates[i].expires_s > now_s)
-                        continue;
-                if (!daemon_renews(daemon, path))
+        for (size_t i = 0; i < n; i++)
+                if (streq(certificates[i].path, daemon->config->etcd_certfile) &&
+                    certificates[i].expires_s <= now_s &&
+                    !daemon_renews(daemon, certificates[i].path))
                         return "its certificate has expired: renew it, and replace the file of "
                                "etcd_certfile";
-                return "its certificate has expired: run 'fleetctl create-token' on a member, and "
-                       "here the 'fleetd join' command that it prints. This machine keeps its ID "
-                       "and its units";
-        }
         return NULL;
 }
 
 ApiObstacle daemon_obstacle(void *userdata) {
         Daemon *daemon = userdata;
+        const ApiObstacle judged = daemon_explain(daemon, true);
 
-        if (daemon->is_removed && daemon_renews(daemon, daemon->config->etcd_certfile))
-                return (ApiObstacle){ "it was removed from the cluster", removed_remedy };
+        if (store_is_connected(daemon->store) && daemon->membership &&
+            membership_lease(daemon->membership) != 0)
+                return (ApiObstacle){ 0 };
+        if (judged.why)
+                return judged;
         if (!store_is_connected(daemon->store))
                 return (ApiObstacle){ .remedy = certificate_remedy(daemon),
                                       .is_replicated = daemon->member_servers.n_items > 0 };
-        if (daemon->membership && membership_lease(daemon->membership) != 0)
-                return (ApiObstacle){ 0 };
 
         switch (daemon_phase(daemon)) {
-        case PHASE_SET_BACK:
-                return (ApiObstacle){ "etcd was emptied or restored",
-                                      "to continue with etcd as it is, run 'systemctl restart "
-                                      "fleet' on every machine, "
-                                      "which stops the units that etcd does not know. If this is "
-                                      "the wrong etcd, bring the right one back" };
-        case PHASE_REPLACED:
-                return (ApiObstacle){
-                        "its store has a lower epoch than this machine knows: a restore has "
-                        "replaced it",
-                        "run 'fleetd follow ADDRESS' here, with the address of the restored store"
-                };
         case PHASE_ID_CONFLICT:
                 (void)snprintf(daemon->why_out, sizeof(daemon->why_out),
                                "another machine with its ID is in the cluster: %s",
@@ -127,6 +106,7 @@ static const char *open_store(const Daemon *daemon) {
 void daemon_report(ReportRecord *ret_report, void *userdata) {
         Daemon *daemon = userdata;
         const StateDisk disk = daemon_store_disk(daemon);
+        const ApiObstacle judged = daemon_explain(daemon, false);
 
         *ret_report = (ReportRecord){
                 .hostname = daemon->identity->hostname,
@@ -135,6 +115,8 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .store = daemon->endpoint,
                 .open_store = open_store(daemon),
                 .why = why_out(daemon),
+                .state_fault = judged.why,
+                .state_remedy = judged.remedy,
                 .is_host_lost = !host_is_ready(daemon->host),
                 .n_units = agent_stats(daemon->agent).n_units,
                 .n_late = agent_count_late(daemon->agent),

@@ -148,7 +148,7 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
         };
 }
 
-static int join(Daemon *daemon) {
+static int become_member(Daemon *daemon) {
         const MembershipListener listener = { .on_up = on_up,
                                               .on_down = on_down,
                                               .on_kept = on_renewed,
@@ -174,6 +174,17 @@ static int join(Daemon *daemon) {
         agent_set_address(daemon->agent, record.address, record.hostname);
         options.record = &record;
         return membership_new(&daemon->membership, daemon->registry, &options, &listener);
+}
+
+void daemon_try_joining(Daemon *daemon) {
+        const bool is_due = !daemon->membership && store_is_connected(daemon->store) &&
+                            daemon_may_join(daemon);
+        const int r = is_due ? become_member(daemon) : 0;
+
+        if (r < 0) {
+                log_line(LOG_ERR, "Cannot join the cluster: %s", strerror(-r));
+                daemon_close(daemon, DAEMON_EXIT_AGAIN);
+        }
 }
 
 int daemon_update_member(Daemon *daemon) {
@@ -225,7 +236,6 @@ static void log_connection(const Daemon *daemon, bool is_connected, const char *
 
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
         Daemon *daemon = container_of(listener, Daemon, connection);
-        int r = 0;
 
         if (daemon->is_closing)
                 return;
@@ -234,14 +244,10 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
         if (is_connected && daemon->membership) {
                 membership_renew_early(daemon->membership);
                 daemon_renew_address(daemon);
-        } else if (is_connected) {
-                r = join(daemon);
         }
-        if (r < 0) {
-                log_line(LOG_ERR, "Cannot join the cluster: %s", strerror(-r));
-                daemon_close(daemon, DAEMON_EXIT_AGAIN);
+        daemon_try_joining(daemon);
+        if (daemon->is_closing)
                 return;
-        }
         if (is_connected) {
                 daemon->was_connected = true;
                 timer_clear(&daemon->connect_deadline);

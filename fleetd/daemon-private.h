@@ -21,6 +21,7 @@
 #include "fleetd/notify.h"
 #include "fleetd/output.h"
 #include "fleetd/renewal.h"
+#include "fleetd/state/judge.h"
 #include "lib/base/state.h"
 #include "lib/base/strlist.h"
 #include "lib/builtin/builtin.h"
@@ -62,8 +63,7 @@ typedef enum DaemonPhase {
         PHASE_MEMBER,
         PHASE_LEADER,
         PHASE_CUT_OFF,
-        PHASE_SET_BACK,
-        PHASE_REPLACED,
+        PHASE_KEPT_OUT, /* by the state on disk */
         PHASE_ID_CONFLICT,
         PHASE_CLOSED,
         PHASE_FULL,
@@ -112,6 +112,7 @@ struct Daemon {
         Reboot *reboot;   /* NULL until this machine is first notified */
         Answers *answers; /* NULL unless this machine has a resolver */
         Renewal *renewal; /* NULL unless this machine has its certificate from the authority */
+        struct DiskState *state;
         struct StoreSearch *search; /* NULL unless the store is away */
         Backups *backups; /* NULL unless this machine makes automatic backups, or has some */
         Succession
@@ -231,6 +232,28 @@ bool daemon_note_cluster(Daemon *daemon, const Record *record);
 /* Fill the empty list with the URLs to use, if the store is replicated. Returns 0 or -ENOMEM. */
 int daemon_member_servers(const Daemon *daemon, const Config *config, StrList *urls);
 
+/* Begin to judge the state on disk (state/daemon.c): before the store is made, and once the registry knows
+ * the epoch. Both return 0 or -ENOMEM. Stop, before the store is closed. */
+int daemon_make_state(Daemon *daemon);
+int daemon_start_state(Daemon *daemon);
+void daemon_stop_state(Daemon *daemon);
+
+/* Judge it again if a file has changed, or at once; and keep the witness current. */
+void daemon_check_state(Daemon *daemon, bool is_urgent);
+
+/* BuiltinOptions.check. */
+int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag);
+
+/* The latest judgement. */
+StateJudgement daemon_judge(const Daemon *daemon);
+
+/* Its cause and remedy, borrowed until the next call; both NULL if nothing is wrong. With `only_obstacles`,
+ * likewise if it does not keep the machine out of the cluster. */
+ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles);
+
+/* False for a clone, and until the machine is known to be none. */
+bool daemon_may_join(const Daemon *daemon);
+
 /* While the store is away, ask the authority soon whether it has moved or this machine was removed;
  * and stop asking. Both may be repeated. */
 void daemon_start_search(Daemon *daemon);
@@ -302,6 +325,9 @@ void daemon_start_member(Daemon *daemon);
 
 /* This machine's key is revoked: delete its schedule and its copies of the backups. */
 void daemon_note_removal(Daemon *daemon);
+
+/* Become a member, unless the machine is one, has no store, or has to stay out. */
+void daemon_try_joining(Daemon *daemon);
 
 /* Is this machine a member, of a store that is reachable and open? */
 bool daemon_is_available(const Daemon *daemon);

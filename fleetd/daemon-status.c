@@ -51,14 +51,7 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
                 [PHASE_MEMBER] = { "Member of the cluster", NULL },
                 [PHASE_LEADER] = { "Member of the cluster, leading it", NULL },
-                [PHASE_SET_BACK] = { "Not in the cluster: etcd was emptied or restored; units run, "
-                                     "the API answers 503. "
-                                     "To continue with etcd as it is, restart fleet on every "
-                                     "machine",
-                                     NULL },
-                [PHASE_REPLACED] = { "Not in the cluster: a restore has replaced this store; units "
-                                     "run, the API answers 503. Run 'fleetd follow' here",
-                                     NULL },
+                [PHASE_KEPT_OUT] = { "Not in the cluster; units run, the API answers 503", NULL },
                 [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's "
                                         "ID. See "
                                         "fleetctl doctor",
@@ -87,10 +80,9 @@ DaemonPhase daemon_phase(const Daemon *daemon) {
                 return PHASE_FROM_DISK;
         if (!store_is_connected(daemon->store))
                 return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
-        if (daemon->membership && membership_is_set_back(daemon->membership))
-                return registry_store_epoch(daemon->registry) < registry_epoch(daemon->registry)
-                               ? PHASE_REPLACED
-                               : PHASE_SET_BACK;
+        if (daemon->membership ? membership_is_set_back(daemon->membership)
+                               : daemon_judge(daemon).verdict == VERDICT_OTHER_MACHINE)
+                return PHASE_KEPT_OUT;
         if (daemon->membership && membership_why_closed(daemon->membership))
                 return PHASE_CLOSED;
         if (daemon->membership && membership_id_conflict(daemon->membership))
@@ -147,7 +139,7 @@ static void report_leaving(Daemon *daemon) {
         daemon->n_leaving_reported = n;
         (void)snprintf(text, sizeof(text), "Leaving the cluster: %llu units are still here",
                        (unsigned long long)n);
-        notify_status(&daemon->notify, text);
+        notify_status(&daemon->notify, text, 0);
 }
 
 /* Runs only when the loop is awake anyway, and a daemon that nobody monitors sends no request. */
@@ -160,15 +152,31 @@ static void refresh_space(Daemon *daemon) {
                 store_space_refresh(daemon->store, SPACE_MONITORED_US);
 }
 
+/* The commands of fleetd wait for a member, and give up on these errors (join/service.c). */
+static void report_phase(Daemon *daemon, DaemonPhase phase) {
+        const bool is_in = phase == PHASE_MEMBER || phase == PHASE_LEADER;
+        const bool is_lost = daemon->sqlite && daemon_judge(daemon).verdict == VERDICT_STORE_LOST;
+        const ApiObstacle judged = daemon_explain(daemon, true);
+        const char *why = is_in && !is_lost ? "" : judged.why ?: daemon->trouble;
+        char text[sizeof(daemon->trouble) + 2 * (size_t)PHASE_TEXT_BYTES], words[PHASE_TEXT_BYTES];
+
+        phase_text(daemon, phase, words);
+        (void)snprintf(text, sizeof(text), "%s%s%s%s%s", words, *why ? ": " : "", why,
+                       why == judged.why ? "; " : "", why == judged.why ? judged.remedy : "");
+        notify_status(&daemon->notify, text,
+                      phase == PHASE_ID_CONFLICT ? ENOTUNIQ
+                      : is_lost                  ? ENODATA
+                                                 : 0);
+}
+
 static void on_status(LoopHook *hook) {
         Daemon *daemon = container_of(hook, Daemon, status);
         DaemonPhase phase = daemon_phase(daemon);
-        bool shows_trouble = *daemon->trouble && phase != PHASE_MEMBER && phase != PHASE_LEADER;
-        char text[sizeof(daemon->trouble) + PHASE_TEXT_BYTES + 2], words[PHASE_TEXT_BYTES];
 
         note_turn(daemon);
         log_target_report_lost();
         daemon_check_address(daemon);
+        daemon_check_state(daemon, false);
         refresh_space(daemon);
         if (phase == PHASE_LEAVING) {
                 report_leaving(daemon);
@@ -179,10 +187,7 @@ static void on_status(LoopHook *hook) {
 
         daemon->phase = phase;
         daemon->is_trouble_new = false;
-        phase_text(daemon, phase, words);
-        (void)snprintf(text, sizeof(text), "%s%s%s", words, shows_trouble ? ": " : "",
-                       shows_trouble ? daemon->trouble : "");
-        notify_status(&daemon->notify, text);
+        report_phase(daemon, phase);
 }
 
 static int append_health(const Daemon *daemon, Buf *out) {

@@ -186,7 +186,9 @@ static int serve_builtin(Daemon *daemon) {
 
 static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
         const StatePath path = state_path(STATE_STORE);
-        const BuiltinOptions options = { .path = path.text };
+        const BuiltinOptions options = { .path = path.text,
+                                         .check = daemon_check_builtin,
+                                         .userdata = daemon };
         int r;
 
         daemon->store_name = "the built-in store";
@@ -210,7 +212,8 @@ int daemon_make_store(Daemon *daemon) {
 
         daemon_load_cluster(daemon);
         choice = daemon_choose_store(daemon->config, remembered);
-        r = choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice);
+        r = daemon_make_state(daemon);
+        r = r ?: (choice.is_builtin ? make_builtin(daemon, &choice) : make_etcd(daemon, &choice));
         if (r < 0)
                 return r;
 
@@ -278,4 +281,5 @@ void daemon_free_store(Daemon *daemon) {
         strlist_done(&daemon->found_servers);
         strlist_done(&daemon->member_servers);
         cluster_record_done(&daemon->cluster);
+        free(TAKE(daemon->state));
 }

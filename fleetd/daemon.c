@@ -115,6 +115,7 @@ void daemon_close(Daemon *daemon, int exit_code) {
         if (daemon->is_closing)
                 return;
 
+        daemon_stop_state(daemon);
         daemon->is_closing = true;
         daemon->exit_code = exit_code;
         notify_stopping(&daemon->notify, daemon->leave == LEAVE_DONE);
@@ -343,7 +344,7 @@ static int daemon_start(Daemon *daemon) {
         r = engine_new(&daemon->engine, daemon->registry, &engine_options);
         if (r < 0)
                 return r;
-        r = daemon_start_epoch(daemon) ?: daemon_start_keys(daemon);
+        r = daemon_start_epoch(daemon) ?: daemon_start_state(daemon) ?: daemon_start_keys(daemon);
         if (r < 0)
                 return r;
         r = make_api(daemon);

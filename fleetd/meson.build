@@ -1,7 +1,7 @@
 # Everything except main() and the wiring, for fleetd and its unit tests.
 fleetd_parts = static_library('fleetd-parts', 'address.c', 'boot/disk.c', 'journal.c', 'log-flow.c', 'log-target.c', 'nonblock.c', 'output.c', 'cpu-slice.c',
   'renewal.c', 'secrets-key.c', 'store-choice.c', 'setup/config.c', 'setup/config-keys.c', 'setup/config-value.c', 'setup/duration.c', 'setup/facts.c', 'setup/identity.c',
-  'setup/runtime.c',  'store-tool/backup.c', 'store-tool/check.c', 'store-tool/command.c', 'store-tool/copy.c',
+  'setup/runtime.c',  'state/judge.c', 'state/witness.c', 'store-tool/backup.c', 'store-tool/check.c', 'store-tool/command.c', 'store-tool/copy.c',
   'store-tool/file.c', 'store-tool/place.c', 'quadlet/podman.c',
   include_directories: root)
 
@@ -24,7 +24,7 @@ answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'ans
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
-fleetd = executable('fleetd', leak_check, openapi_document, 'main.c', 'backup/daemon.c', 'boot/wiring.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-answers.c', 'daemon-doctor.c', 'daemon-keys.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-renewal.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'members/follow.c', 'members/search.c', 'memory.c', 'metrics.c', 'metrics-units.c', 'notify.c', 'restore/daemon.c',
+fleetd = executable('fleetd', leak_check, openapi_document, 'main.c', 'backup/daemon.c', 'boot/wiring.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c', 'daemon-answers.c', 'daemon-doctor.c', 'daemon-keys.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-renewal.c', 'daemon-status.c', 'daemon-store.c', 'listen.c', 'members/follow.c', 'members/search.c', 'memory.c', 'metrics.c', 'metrics-units.c', 'notify.c', 'restore/daemon.c', 'state/daemon.c',
   include_directories: root,
   c_args: '-DFLEET_PKI="@0@"'.format(guard_dir / 'fleet-pki'),
   # The kernel maps code in runs of 64 kB, so what an idle daemon executes is kept together. The linker still drops unused functions.

@@ -157,6 +157,6 @@ void notify_extend(Notify *notify, uint64_t us) {
         send_message(notify, NOTIFY_EXTEND, "EXTEND_TIMEOUT_USEC=%llu", (unsigned long long)us);
 }
 
-void notify_status(Notify *notify, const char *text) {
-        send_message(notify, NOTIFY_STATUS, "STATUS=%s", text);
+void notify_status(Notify *notify, const char *text, int error) {
+        send_message(notify, NOTIFY_STATUS, "STATUS=%s\nERRNO=%d", text, error);
 }

@@ -41,11 +41,11 @@ void notify_start(Notify *notify, Loop *loop);
 void notify_stop(Notify *notify);
 
 /* Report that the daemon is reloading its configuration (until notify_ready()); that it is ready;
- * that it is stopping, and whether its units have left; or a status text. */
+ * that it is stopping, and whether its units have left; or a status text, with a positive errno or 0. */
 void notify_reloading(Notify *notify);
 void notify_ready(Notify *notify);
 void notify_stopping(Notify *notify, bool has_left);
-void notify_status(Notify *notify, const char *text);
+void notify_status(Notify *notify, const char *text, int error);
 
 /* Ask for this much more time to stop, counted from now. */
 void notify_extend(Notify *notify, uint64_t us);

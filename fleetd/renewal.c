@@ -101,11 +101,15 @@ Renewal *renewal_free(Renewal *renewal) {
 }
 
 void renewal_set_address(Renewal *renewal, const char *address) {
-        if (streq(address, renewal->address) &&
-            llabs(clock_s(renewal) - renewal->clock_s) < MINUTE_S)
+        if (streq(address, renewal->address))
                 return;
         (void)snprintf(renewal->address, sizeof(renewal->address), "%s", address);
         run_soon(renewal);
+}
+
+void renewal_check_clock(Renewal *renewal) {
+        if (llabs(clock_s(renewal) - renewal->clock_s) >= MINUTE_S)
+                run_soon(renewal);
 }
 
 void renewal_retry(Renewal *renewal) {

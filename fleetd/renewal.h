@@ -15,8 +15,11 @@ int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program);
 /* Free it, and end a run. Takes NULL; returns NULL. */
 Renewal *renewal_free(Renewal *renewal);
 
-/* Tell it the machine's address, or "". It also notices here that the clock was set. */
+/* Tell it the machine's address, or "". */
 void renewal_set_address(Renewal *renewal, const char *address);
+
+/* Have it look whether the clock was set, which may make a renewal due. Cheap. */
+void renewal_check_clock(Renewal *renewal);
 
 /* If the last run has failed, try again now. */
 void renewal_retry(Renewal *renewal);

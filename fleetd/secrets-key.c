@@ -33,7 +33,10 @@ static int run_add(const char *path, Keyring *keyring, Diag *diag) {
 
         if (r == 0)
                 r = keyring_generate(keyring, env_system(), diag);
-        return r < 0 ? r : keyring_write(path, keyring, diag);
+        r = r ?: keyring_write(path, keyring, diag);
+        if (r == 0)
+                (void)fprintf(stderr, "Added a key to %s; " KEYRING_COPY_ADVICE ".\n", path);
+        return r;
 }
 
 static int run_list(const char *path, Keyring *keyring, Diag *diag) {

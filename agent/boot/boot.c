@@ -247,7 +247,8 @@ static const char *why_ignored(int error) {
         case -EXDEV:
                 return "it is from another cluster or machine";
         case -ETIME:
-                return "its last contact with the store is older than schedule_max_age";
+                return "its last contact with the store is older than schedule_max_age, or the "
+                       "clock is wrong";
         default:
                 return strerror(-error);
         }

@@ -102,7 +102,10 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
         char label[256];
 
         (void)findings_label(report->hostname, report->address, label);
-        if (report->why)
+        if (report->state_fault)
+                findings_add(findings, id, report->state_remedy ?: "see journalctl -u fleet there",
+                             "on %s: %s", label, report->state_fault);
+        else if (report->why)
                 findings_add(findings, id,
                              "if both were made from one image, give this one an ID of its "
                              "own: " MACHINE_NEW_ID_COMMAND
@@ -156,7 +159,9 @@ static void check_ttl(Findings *findings, const DoctorView *view, HashNode *cons
         for (size_t i = 0; i < view->machines.n_nodes; i++) {
                 const DoctorMachine *machine = container_of(machines[i], DoctorMachine, node);
 
-                if (!machine->is_present || !machine->record.has_auto_ttl)
+                /* A longer one is that of a move of the store, which the machine gives up when it follows. */
+                if (!machine->is_present || !machine->record.has_auto_ttl ||
+                    !cluster_ttl_is_valid(machine->record.ttl_s))
                         continue;
                 if (machine->record.ttl_s > longest_s) {
                         longest_s = machine->record.ttl_s;

@@ -56,23 +56,35 @@ static void remove_done(Remove *self) {
 
 /* ---- which machine */
 
+static int add_known(Remove *self, const char *id, const char *hostname) {
+        _cleanup_(machine_done) Machine machine = { .id = strdup(id) };
+        const int r = machine.id ? machine_record_facts(&(MachineRecord){ .hostname = hostname },
+                                                        &machine.facts)
+                                 : -ENOMEM;
+
+        return r ?: machines_take(&self->maintenance.machines, &machine, 1);
+}
+
+/* An older fleetd has no such record. */
+static int add_store_members(Remove *self) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        int r = 0;
+
+        (void)client_get_cluster(self->client, &cluster, &(Diag){ 0 });
+        for (size_t i = 0; r == 0 && i < cluster.n_members; i++)
+                r = add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
+        return r;
+}
+
 /* A machine that is gone may be known only by its key. */
 static int add_key_holders(Remove *self, bool are_revoked) {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < self->keys.n_items; i++) {
                 const KeyRecord *key = &self->keys.items[i].key;
-                _cleanup_(machine_done) Machine machine = { 0 };
 
-                if (key->kind != HOLDER_MACHINE || !key->name ||
-                    (key->revoked_s > 0) != are_revoked)
-                        continue;
-                machine.id = strdup(key->name);
-                r = machine.id ? machine_record_facts(&(MachineRecord){ .hostname = key->hostname },
-                                                      &machine.facts)
-                               : -ENOMEM;
-                if (r == 0)
-                        r = machines_take(&self->maintenance.machines, &machine, 1);
+                if (key->kind == HOLDER_MACHINE && key->name && (key->revoked_s > 0) == are_revoked)
+                        r = add_known(self, key->name, key->hostname);
         }
         return r;
 }
@@ -107,13 +119,18 @@ static int find_among_known(Remove *self, const char *word) {
         return self->id ? 0 : -ENOMEM;
 }
 
-/* Machines that were removed count last: a new one may have the name of an old one. */
+/* Several may have one name. Members count first, then those that only have a key, as after a join that was
+ * refused, and then those that were removed. */
 static int find(Remove *self, const char *word) {
         Maintenance *maintenance = &self->maintenance;
         int r = client_list_keys(self->client, &self->keys, &maintenance->diag)
                         ?: machines_add_missing(self->client, &maintenance->machines, &maintenance->diag)
-                        ?: add_key_holders(self, false) ?: find_among_known(self, word);
+                        ?: find_among_known(self, word);
 
+        if (r == -ENXIO)
+                r = add_store_members(self) ?: find_among_known(self, word);
+        if (r == -ENXIO)
+                r = add_key_holders(self, false) ?: find_among_known(self, word);
         if (r == -ENXIO)
                 r = add_key_holders(self, true) ?: find_among_known(self, word);
         if (r != 0)

@@ -232,8 +232,10 @@ static int run(Cli *cli) {
                      streq(verb, "prune") ? "the only one " : "", round.fan.n_jobs,
                      round.fan.n_jobs == 1 ? "" : "s");
         if (streq(verb, "replace"))
-                (void)puts("To retire the former keys, run 'fleetctl secret reencrypt', and then "
-                           "'fleetctl secrets-key prune'.");
+                (void)puts(
+                        "/var/lib/fleet/secrets.key has changed; " KEYRING_COPY_ADVICE
+                        ".\nTo retire the former keys, run 'fleetctl secret reencrypt', and then "
+                        "'fleetctl secrets-key prune'.");
         return EXIT_OK;
 }
 

@@ -16,14 +16,15 @@
 extern const CipherEngine fleet_cipher_engine;
 
 /* The caller frees the result. */
-static int run_job(const CipherJob *job, CipherResult **ret_result, Diag *diag) {
+static int run_job(const CipherJob *job, const char *keyring, CipherResult **ret_result,
+                   Diag *diag) {
         CipherResult *result = calloc(1, sizeof(*result) + CIPHER_DATA_MAX_BYTES + 1);
         int r;
 
         *ret_result = result;
         if (!result)
                 return -ENOMEM;
-        r = fleet_cipher_engine.run(job, state_path(STATE_SECRETS_KEY).text, result);
+        r = fleet_cipher_engine.run(job, keyring ?: state_path(STATE_SECRETS_KEY).text, result);
         return r < 0 ? diag_set(diag, r, "cannot %s %s: %s",
                                 job->verb == CIPHER_ENCRYPT ? "encrypt" : "decrypt", job->name,
                                 result->why.message)
@@ -47,7 +48,7 @@ static int write_file(BackupWriter *writer, StateFile file, Diag *diag) {
                 return r == -ENOENT ? 0 : r;
         r = run_job(
                 &(CipherJob){ CIPHER_ENCRYPT, name, .input = text, .n_input_bytes = strlen(text) },
-                &result, diag);
+                NULL, &result, diag);
         if (r < 0)
                 return r;
         value = text_format("%s %s", result->key, result->data);
@@ -73,8 +74,8 @@ static int keep_text(const void *value, size_t n_bytes, void *userdata, Diag *di
         return *text ? 0 : diag_set(diag, -ENOMEM, "out of memory");
 }
 
-int backup_authority_decrypt(const BackupEntry *entry, char **ret_name, char **ret_text,
-                             Diag *diag) {
+int backup_authority_decrypt(const BackupEntry *entry, const char *keyring, char **ret_name,
+                             char **ret_text, Diag *diag) {
         _cleanup_(freep) char *name = strndup(entry->name, entry->n_name_bytes);
         _cleanup_(freep) CipherResult *result = NULL;
         char key[KEYRING_ID_BYTES] = "";
@@ -90,7 +91,7 @@ int backup_authority_decrypt(const BackupEntry *entry, char **ret_name, char **r
                                   .input = entry->value + sizeof(key),
                                   .n_input_bytes = entry->n_value_bytes - sizeof(key),
                                   .use = keep_text, .userdata = ret_text },
-                    &result, diag);
+                    keyring, &result, diag);
         if (r == 0)
                 *ret_name = TAKE(name);
         return r;

@@ -10,8 +10,8 @@
 /* Write an entry for each file. -ENOKEY without a usable secrets key; then nothing was written. */
 int backup_authority_write(BackupWriter *writer, Diag *diag);
 
-/* Decrypt an entry of the type BACKUP_ENCRYPTED. The name is "authority/FILE", checked to be no more than
+/* Decrypt an entry of the type BACKUP_ENCRYPTED, with the keys in that file; NULL = this machine's. The name is "authority/FILE", checked to be no more than
  * that. The caller frees both strings, the text with pki_secret_freep(). -ENOKEY if the secrets key is
  * missing; -EKEYREJECTED if it is wrong or the entry was changed. */
-int backup_authority_decrypt(const BackupEntry *entry, char **ret_name, char **ret_text,
-                             Diag *diag);
+int backup_authority_decrypt(const BackupEntry *entry, const char *keyring, char **ret_name,
+                             char **ret_text, Diag *diag);

@@ -24,6 +24,7 @@
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/setup/config.h"
+#include "fleetd/state/facts.h"
 #include "lib/model/entity/entity.h"
 
 enum {
@@ -82,23 +83,30 @@ static bool have_keys_changed(const Run *run) {
         return false;
 }
 
+/* A backup after a replacement displaces none: the admin may have chosen wrongly, and more than once. */
 static int make_if_due(Run *run, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
-        uint64_t due_s = backup_due_in_s(run->head.at_s, machine_now_s());
+        const uint64_t due_s = backup_due_in_s(run->head.at_s, machine_now_s());
+        const bool is_replaced = state_has(STATE_BACKUP_DUE) ||
+                                 (run->head.at_s > 0 && have_keys_changed(run));
         int r = 0;
 
-        if (!run->is_forced && due_s > 0 && !have_keys_changed(run)) {
+        if (!run->is_forced && !is_replaced && due_s > 0) {
                 run->delay_s = due_s < run->delay_s ? due_s : run->delay_s;
                 return 0;
         }
-        if (!run->is_forced)
+        if (!run->is_forced && !is_replaced) {
                 r = local_get("units", &page_schema, &page, 0, diag);
-        if (r == 0 && !run->is_forced && page.n_units == 0) {
-                run->delay_s = AGAIN_S;
-                return 0;
+                if (r == 0 && page.n_units == 0) {
+                        run->delay_s = AGAIN_S;
+                        return 0;
+                }
         }
+        r = r ?: state_check_authority(run->machine, diag);
         r = r ?: lock(run, diag);
         r = r ?: backup_make(run->cluster.backup.at_s, run->path, &run->head, diag);
+        if (r == 0 && is_replaced)
+                return state_remove(STATE_BACKUP_DUE, diag);
         return r == 0 && run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : r;
 }
 

@@ -98,7 +98,8 @@ void daemon_check_backups(Daemon *daemon) {
         const char *machine = daemon->identity->machine;
         const bool may_make = daemon->config->backup_generations > 0 &&
                               (daemon->sqlite || cluster_record_member(&daemon->cluster, machine));
-        const bool is_prompt = strlist_has(&backup->copies, machine) || state_has(STATE_BACKUPS);
+        const bool is_prompt = strlist_has(&backup->copies, machine) || state_has(STATE_BACKUPS) ||
+                               state_has(STATE_BACKUP_DUE);
         Backups *backups = may_make || is_prompt ? backups_get(daemon) : daemon->backups;
 
         if (backups)

@@ -292,7 +292,7 @@ static int make_authorities(Setup *setup, Init *init, bool *ret_has_new_settings
                 r = secure_begin(diag);
         /* Another cluster has certified that one, and may have revoked it. */
         if (r == 0 && is_new)
-                r = state_remove(STATE_MACHINE_KEY, diag);
+                r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0 && is_new)
                 r = state_remove(STATE_CLUSTER, diag);
         (void)state_read(STATE_AUTHORITY_SETTINGS, &before, NULL);
@@ -325,13 +325,17 @@ static int make_keys(Setup *setup, Init *init, Diag *diag) {
         if (r < 0)
                 return r;
         if (r > 0)
-                setup_report(setup, "created the key for secrets, %s", keyring.text);
+                setup_report(setup, "created the key for secrets, %s; " KEYRING_COPY_ADVICE,
+                             keyring.text);
         if (setup_credentials(setup, init->pin, &init->certificate) == CREDENTIALS_VALID &&
             init->store != INIT_STORE_MOVED && init->store != INIT_STORE_NEW && !has_new_settings &&
             !setup->must_certify && machine_certificate_names(init->address))
                 return 0;
         r = authority_certify_self(setup->identity.machine, init->address, &init->certificate,
                                    diag);
+        if (r == 0 && setup->options.lifetime_s > 0)
+                r = authority_apply_lifetime(setup->identity.machine, init->address,
+                                             &init->certificate, diag);
         if (r == 0)
                 setup_report(setup, "signed the certificate of this machine");
         return r;
@@ -357,8 +361,8 @@ static int write_settings(const Setup *setup, const Init *init, Diag *diag) {
 
 /* ---- the records */
 
-static int record_key(const Setup *setup, const Init *init, Diag *diag) {
-        const KeyRequest request = { .fingerprint = init->certificate.fingerprint,
+int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag) {
+        const KeyRequest request = { .fingerprint = certificate->fingerprint,
                                      .kind = HOLDER_MACHINE,
                                      .name = setup->identity.machine,
                                      .hostname = setup->identity.hostname };
@@ -371,8 +375,8 @@ static int record_key(const Setup *setup, const Init *init, Diag *diag) {
         return r < 0 ? diag_wrap(diag, r, "cannot record the key of this machine") : 0;
 }
 
-static int create_token(const Setup *setup, const Init *init, bool is_for_store,
-                        char ret_text[static PKI_TOKEN_BYTES], Diag *diag) {
+int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
+                      char ret_text[static PKI_TOKEN_BYTES], Diag *diag) {
         char hash[PKI_DIGEST_BYTES], path[64];
         const TokenRequest request = {
                 .token = { .hash = hash, .kind = HOLDER_MACHINE, .is_for_store = is_for_store },
@@ -380,7 +384,7 @@ static int create_token(const Setup *setup, const Init *init, bool is_for_store,
         };
         _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES);
         PkiToken token;
-        int r = pki_token_new(init->pin, &token);
+        int r = pki_token_new(pin, &token);
 
         if (r == 0)
                 r = pki_token_hash(&token, hash);
@@ -432,7 +436,7 @@ static int keep_token_file(Setup *setup, const Init *init, Diag *diag) {
                                 "--token-file: %s exists, and is not a file with a token", path);
         if (former && *former && is_good_token(setup, init, &token))
                 return 0;
-        r = create_token(setup, init, setup->options.wants_store, text, diag);
+        r = init_create_token(setup, init->pin, setup->options.wants_store, text, diag);
         if (r < 0)
                 return r;
         text[strlen(text) + 1] = '\0';
@@ -468,9 +472,9 @@ static int conclude(Setup *setup, const Init *init, Diag *diag) {
         if (setup->options.token_file)
                 r = keep_token_file(setup, init, diag);
         else if (!setup->options.wants_no_token)
-                r = create_token(setup, init, false, token, diag);
+                r = init_create_token(setup, init->pin, false, token, diag);
         if (r == 0 && *token && setup->options.wants_store)
-                r = create_token(setup, init, true, store_token, diag);
+                r = init_create_token(setup, init->pin, true, store_token, diag);
         if (r < 0)
                 return r;
 
@@ -509,14 +513,22 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         return r ?: write_settings(setup, init, diag);
 }
 
+/* A store file and backups that it has are from before it joined, or copies. */
+static int leave_cluster(Setup *setup, Diag *diag) {
+        if (authority_is_here() || configure_uses_builtin(setup) ||
+            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
+                return 0;
+        return repair_begin_afresh(setup, diag);
+}
+
 static int set_up(Setup *setup, Init *init, Diag *diag) {
-        int r = prepare(setup, init, diag);
+        int r = prepare(setup, init, diag) ?: leave_cluster(setup, diag);
 
         if (r == 0)
                 r = is_replicated(init) ? start_replicated(setup, init, diag)
                                         : start(setup, init, diag);
         if (r == 0)
-                r = record_key(setup, init, diag);
+                r = init_record_key(setup, &init->certificate, diag);
         if (r == 0)
                 r = service_enable(setup, "fleet-authority.socket", diag);
         if (r == 0)
@@ -526,8 +538,15 @@ static int set_up(Setup *setup, Init *init, Diag *diag) {
 
 static int run(Setup *setup, Diag *diag) {
         Init init = { 0 };
+        int r = repair_files(setup, diag) ?: set_up(setup, &init, diag);
 
-        return set_up(setup, &init, diag) ?: conclude(setup, &init, diag);
+        /* Only a running fleetd can tell that the store is lost. */
+        if (r == -ENODATA && setup->options.is_forced) {
+                r = join_retire_authorities(setup, diag) ?: etcd_retire(setup, diag);
+                r = r ?: repair_begin_afresh(setup, diag);
+                r = r ?: set_up(setup, &init, diag);
+        }
+        return r ?: conclude(setup, &init, diag);
 }
 
 int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
@@ -536,7 +555,7 @@ int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *re
         int r = set_up(setup, &init, diag);
 
         memcpy(ret_address, init.address, ADDRESS_BYTES);
-        return r < 0 || !ret_token ? r : create_token(setup, &init, false, ret_token, diag);
+        return r < 0 || !ret_token ? r : init_create_token(setup, init.pin, false, ret_token, diag);
 }
 
 int command_init(int argc, char **argv, Diag *diag) {

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "fleetd/backup/folder.h"
 #include "fleetd/join/command.h"
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
@@ -203,7 +202,8 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         request.attempt_us = setup->options.timeout_us < 20 * US_PER_S ? setup->options.timeout_us
                                                                        : 0;
         r = send_request(&request, join, diag);
-        if (r != -EAGAIN || (!request.token && (setup->options.token || setup->options.token_file)))
+        if ((r != -EAGAIN && r != -ETIME) ||
+            (!request.token && (setup->options.token || setup->options.token_file)))
                 return r;
 
         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
@@ -332,12 +332,8 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
 
 /* They may still be needed for the members that stay behind. */
 int join_retire_authorities(Setup *setup, Diag *diag) {
-        StatePath to;
-        const int r = service_stop_authority(diag) ?: state_set_aside(STATE_AUTHORITY, &to, diag);
-
-        if (r == 0)
-                setup_report(setup, "moved the former authorities to %s", to.text);
-        return r;
+        return service_stop_authority(diag)
+                       ?: setup_set_aside(setup, STATE_AUTHORITY, "authorities", diag);
 }
 
 /* With --store, learner.c decides by what etcd says. */
@@ -352,17 +348,22 @@ static bool keeps_member(const Setup *setup, const Join *join) {
 static int install(Setup *setup, Join *join, Diag *diag) {
         int r = join->settings.error;
 
-        /* They are of another cluster. A machine's own may still be needed; copies are not. */
+        /* They are of another cluster. */
         if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
-                r = join->uses_builtin || authority_is_here()
-                            ? state_set_aside(STATE_BACKUPS, &(StatePath){ 0 }, diag)
-                            : backup_folder_prune(0, diag);
+                r = setup_set_aside(setup, STATE_BACKUPS, "backups", diag);
         if (r == 0 && !keeps_member(setup, join))
                 r = etcd_retire(setup, diag);
         if (r == 0 && !keeps_member(setup, join) && authority_is_here())
                 r = join_retire_authorities(setup, diag);
-        if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
+        if (r == 0 && (join->credentials < CREDENTIALS_UNUSABLE ||
+                       (join->key && setup->options.is_forced && !keeps_member(setup, join))))
                 r = state_remove(STATE_CLUSTER, diag);
+        /* With a token, the admin has chosen the store as it is now. */
+        if (r == 0 && join->key)
+                r = state_remove(STATE_WITNESS, diag);
+        if (r == 0 && join->key &&
+            !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
+                r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0)
                 r = service_note_restart(diag);
         if (r == 0)

@@ -142,17 +142,31 @@ int service_start_fleet(Setup *setup, Diag *diag) {
         return r;
 }
 
+/* What fleetd has told systemd (fleetd/daemon-status.c). */
+static long status_errno(void) {
+        _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
+
+        return strtol(property("--property=StatusErrno", &out), NULL, 10);
+}
+
+bool service_has_lost_store(void) {
+        return status_errno() == ENODATA;
+}
+
 int service_await_member(const Setup *setup, Diag *diag) {
         const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
 
         for (unsigned n = 1; local_call("GET", "machines", NULL, CALL_US, NULL, diag) != 200; n++) {
                 const bool is_late = env_now_us(env_system()) >= deadline_us;
-                const char *status = is_late || n % 5 == 0 ? property("--property=StatusText", &out)
-                                                           : "";
+                const long error = is_late || n % 5 == 0 ? status_errno() : 0;
+                const char *status = is_late || error ? property("--property=StatusText", &out)
+                                                      : "";
 
-                /* The words of fleetd/daemon-status.c. */
-                if (strstr(status, "another machine has this machine's ID"))
+                if (error == ENODATA)
+                        return diag_set(diag, -ENODATA,
+                                        "fleetd does not use its store. Its status: %s", status);
+                if (error == ENOTUNIQ)
                         return diag_set(diag, -ENOTUNIQ,
                                         "a member of the cluster has this machine's ID, %s. If "
                                         "both were made "

@@ -7,7 +7,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "fleetd/pki/machine.h"
+#include "fleetd/state/facts.h"
 #include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"
@@ -18,14 +18,12 @@ enum {
         LOCK_GRACE_US = 60 * US_PER_S,
 };
 
-static const char lock_path[] = "/run/fleet-setup.lock";
-
 static int take_lock(Setup *setup, Diag *diag) {
         const Retry retry = retry_for(setup->options.timeout_us + LOCK_GRACE_US, 50);
 
-        setup->lock_fd = open(lock_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        setup->lock_fd = open(SETUP_LOCK_PATH, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
         if (setup->lock_fd < 0)
-                return diag_set(diag, -EIO, "cannot open %s: %s", lock_path, strerror(errno));
+                return diag_set(diag, -EIO, "cannot open %s: %s", SETUP_LOCK_PATH, strerror(errno));
         while (flock(setup->lock_fd, LOCK_EX | LOCK_NB) < 0)
                 if (!retry_pause(&retry))
                         return diag_set(diag, -ETIMEDOUT,
@@ -68,6 +66,7 @@ static int exit_status(int error) {
         case -EINVAL:
                 return 2;
         case -EALREADY: /* this machine refuses */
+        case -ENODATA:
                 return 3;
         case -EKEYREJECTED:
         case -EKEYREVOKED:
@@ -132,29 +131,35 @@ void setup_report(Setup *setup, const char *format, ...) {
         setup->has_changed = true;
 }
 
+int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag) {
+        StatePath to;
+        const int r = state_set_aside(file, &to, diag);
+
+        if (r == 0 && *to.text)
+                setup_report(setup, "moved the former %s to %s", what, to.text);
+        return r;
+}
+
 Credentials setup_credentials(const Setup *setup, const char *pin,
                               PkiCertificate *ret_certificate) {
-        _cleanup_(freep) char *authorities = NULL, *certificate = NULL;
-        _cleanup_(pki_secret_freep) char *key = NULL;
-        char fingerprint[PKI_DIGEST_BYTES];
-        PkiCertificate authority;
-        int r;
+        StateSurvey survey;
 
-        if (state_read(STATE_MACHINES_CA, &authorities, NULL) < 0 ||
-            pki_certificate_read(authorities, &authority) < 0)
+        state_survey(&survey, setup->identity.machine, &setup->config, pin);
+        *ret_certificate = survey.own;
+        survey.facts.damaged &= STATE_FILES(STATE_JOIN_SETTINGS) - STATE_FILES(STATE_PKI);
+        switch (state_judge(&survey.facts).verdict) {
+        case VERDICT_NOT_JOINED:
                 return CREDENTIALS_NONE;
-        if (!streq(authority.fingerprint, pin))
+        case VERDICT_OTHER_CLUSTER:
                 return CREDENTIALS_FOREIGN;
-        if (!state_has(STATE_AUTHORITIES) || !state_has(STATE_PIN) || !state_has(STATE_PEOPLE_CA) ||
-            state_read(STATE_MACHINE_CERTIFICATE, &certificate, NULL) < 0 ||
-            state_read(STATE_MACHINE_KEY, &key, NULL) < 0 ||
-            pki_certificate_read(certificate, ret_certificate) < 0 ||
-            pki_key_fingerprint(key, fingerprint) < 0 ||
-            !streq(fingerprint, ret_certificate->fingerprint) ||
-            !streq(ret_certificate->name, setup->identity.machine))
+        case VERDICT_DAMAGED:
+        case VERDICT_OTHER_MACHINE:
+        case VERDICT_SHARED_KEY:
                 return CREDENTIALS_UNUSABLE;
-        r = pki_certificate_verify(certificate, authorities, machine_now_s());
-        return r == 0               ? CREDENTIALS_VALID
-               : r == -EKEYREJECTED ? CREDENTIALS_UNUSABLE
-                                    : CREDENTIALS_EXPIRED;
+        case VERDICT_EXPIRED:
+        case VERDICT_CLOCK_BEHIND:
+                return CREDENTIALS_EXPIRED;
+        default:
+                return CREDENTIALS_VALID;
+        }
 }

@@ -20,6 +20,9 @@
 #include "lib/model/entity/entity.h"
 #include "lib/pki/token.h"
 
+/* Whoever changes the state on disk, other than fleetd and its renewals, has an flock() on it. */
+#define SETUP_LOCK_PATH "/run/fleet-setup.lock"
+
 /* Unless fleet.conf has others. */
 enum { SETUP_API_PORT = 4443, SETUP_STORE_PORT = 2379 };
 
@@ -62,6 +65,21 @@ Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificat
  * PKI_TOKEN_BYTES, or is NULL for no token. */
 int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
                   Diag *diag);
+
+/* For `fleetd replace-authorities`: record this machine's key; and create a token for machines, with which the
+ * authority admits them also while it accepts no others. */
+int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag);
+int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
+                      char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
+
+/* Set a file or folder aside, if it exists, and report that. `what` names it for people. */
+int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
+
+/* Repair what the survey finds on a machine with the authorities, or refuse (state/repair.c). */
+int repair_files(Setup *setup, Diag *diag);
+
+/* Set aside the store and the backups, so that `fleetd init` begins a new cluster. */
+int repair_begin_afresh(Setup *setup, Diag *diag);
 
 /* Stop this machine's authority, and rename its folder. */
 int join_retire_authorities(Setup *setup, Diag *diag);
@@ -131,8 +149,12 @@ int service_restart_fleet(Setup *setup, Diag *diag);
 /* The same; then wait as service_await_member(). */
 int service_start_fleet(Setup *setup, Diag *diag);
 
-/* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID. */
+/* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID; -ENODATA
+ * if the built-in store has lost its records. */
 int service_await_member(const Setup *setup, Diag *diag);
+
+/* Does fleetd say that its built-in store has lost its records? */
+bool service_has_lost_store(void);
 
 /* local_get() and local_each_machine(), with one attempt, and without starting fleetd. */
 int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);

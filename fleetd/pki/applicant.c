@@ -23,9 +23,12 @@ static int read_renewal(Applicant *applicant, const PkiCertificate *certificate,
                         ? "run 'fleetd join' with a token, which keeps the machine's units"
                         : "ask for an invitation, and run 'fleetctl login'";
 
-        if (r == -ETIME)
-                return diag_set(diag, -EKEYREJECTED,
-                                "the certificate is not valid yet: set the authority's clock");
+        /* This clock is behind, or one was ahead. The renewal is to be valid in either case. */
+        if (r == -ETIME) {
+                r = pki_certificate_verify(peer, issuer->certificates[applicant->kind],
+                                           certificate->issued_s);
+                applicant->least_expiry_s = certificate->expires_s;
+        }
         if (r == -EKEYEXPIRED)
                 return diag_set(diag, -EKEYREJECTED, "the certificate has expired: %s", remedy);
         if (r < 0 || !pki_name_is_valid(certificate->name))

@@ -17,7 +17,8 @@ typedef struct Applicant {
         char name[PKI_NAME_BYTES];     /* "" for a person with a token, whose invitation has it */
         char hostname[PKI_NAME_BYTES]; /* or "" */
         char fingerprint[PKI_DIGEST_BYTES];
-        StrList addresses; /* owned: those that a machine's certificate is to name */
+        uint64_t least_expiry_s; /* as in PkiSubject */
+        StrList addresses;       /* owned: those that a machine's certificate is to name */
         char etcd_version[PEER_VERSION_BYTES]; /* "" unless it is to become a member of the store */
 } Applicant;
 

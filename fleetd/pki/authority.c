@@ -191,13 +191,17 @@ static int join_file(const char *text, StateFile name, char **ret_text, Diag *di
         return *ret_text ? 0 : diag_set(diag, -ENOMEM, "out of memory");
 }
 
+/* Nobody checks this machine's clock, so its certificate has no start. */
 static int certify(const char *key, const char *machine_id, const char *address,
-                   PkiCertificate *ret_certificate, Diag *diag) {
+                   uint64_t least_expiry_s, PkiCertificate *ret_certificate, Diag *diag) {
         _cleanup_(freep) char *certificate = NULL, *chain = NULL, *trusted = NULL;
         _cleanup_(authority_done) Authority authority = { 0 };
         _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
         _cleanup_(strlist_done) StrList hosts = { 0 };
-        PkiSubject subject = { PKI_MACHINE, machine_id, key, &hosts };
+        PkiSubject subject = {
+                PKI_MACHINE,         machine_id, key, &hosts, .least_expiry_s = least_expiry_s,
+                .has_no_start = true
+        };
         int r;
 
         r = authority_load(&authority, diag);
@@ -231,11 +235,21 @@ static int certify(const char *key, const char *machine_id, const char *address,
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag) {
         _cleanup_(pki_secret_freep) char *key = NULL;
+        PkiCertificate present = { 0 };
         char directory[PATH_MAX];
         int r = pki_file_key(state_directory(NULL, directory), state_name(STATE_MACHINE_KEY), &key,
                              diag);
 
-        return r < 0 ? r : certify(key, machine_id, address, ret_certificate, diag);
+        (void)machine_read_certificate(STATE_MACHINE_CERTIFICATE, &present, NULL, NULL);
+        return r ?: certify(key, machine_id, address, present.expires_s, ret_certificate, diag);
+}
+
+int authority_apply_lifetime(const char *machine_id, const char *address,
+                             PkiCertificate *ret_certificate, Diag *diag) {
+        _cleanup_(pki_secret_freep) char *key = NULL;
+
+        return state_read(STATE_MACHINE_KEY, &key, diag)
+                       ?: certify(key, machine_id, address, 0, ret_certificate, diag);
 }
 
 int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag) {
@@ -250,5 +264,5 @@ int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag) {
                 return diag_set(diag, -EBADMSG, "cannot use %s",
                                 state_path(STATE_MACHINE_CERTIFICATE).text);
         /* The first host stays first, since it is shown with tokens. */
-        return certify(key, own.name, hosts.items[0], ret_certificate, diag);
+        return certify(key, own.name, hosts.items[0], own.expires_s, ret_certificate, diag);
 }

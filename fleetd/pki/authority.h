@@ -39,9 +39,13 @@ void authority_done(Authority *authority);
 /* Sign and install this machine's own certificate, as machine_install() does; makes a key if there is none. It
  * names the hosts of the settings, `address` (may be NULL), those of the interfaces, and the loopback. A
  * member of the replicated store also gets its certificate for the peer port.
- * `ret_certificate` may be NULL. */
+ * It expires no earlier than the present one, since the clock may be behind. `ret_certificate` may be NULL. */
 int authority_certify_self(const char *machine_id, const char *address,
                            PkiCertificate *ret_certificate, Diag *diag);
+
+/* The same for a machine that has a key, when the lifetime has been changed: it may expire earlier. */
+int authority_apply_lifetime(const char *machine_id, const char *address,
+                             PkiCertificate *ret_certificate, Diag *diag);
 
 /* The same for a machine that has a certificate, with a new key. */
 int authority_change_own_key(PkiCertificate *ret_certificate, Diag *diag);

@@ -10,6 +10,7 @@
 #include "fleetd/members/command.h"
 #include "fleetd/pki/command.h"
 #include "fleetd/restore/command.h"
+#include "fleetd/state/facts.h"
 #include "lib/base/macro.h"
 
 static const struct {
@@ -22,7 +23,7 @@ static const struct {
         { "follow", command_follow }, { "succession", command_succession },
         { "secure", command_secure }, { "members", command_members },
         { "renew", command_renew },   { "replace-authorities", command_replace },
-        { "serve", command_serve },
+        { "serve", command_serve },   { "check", command_check },
 };
 
 int main(int argc, char **argv) {

@@ -9,18 +9,21 @@
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/command.h"
 #include "fleetd/pki/machine.h"
+#include "fleetd/state/facts.h"
 #include "lib/base/address.h"
 
 /* The installed certificate. */
 typedef struct Present {
         PkiCertificate certificate;
         bool has_address;
+        bool is_premature; /* it was signed by a clock that was ahead, or this one is behind */
 } Present;
 
 static int look(const char *address, Present *ret_present, Diag *diag) {
+        _cleanup_(authority_done) Authority authority = { 0 };
+        PkiCertificate *certificate = &ret_present->certificate;
         _cleanup_(strlist_done) StrList hosts = { 0 };
-        int r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, &ret_present->certificate,
-                                         &hosts, diag);
+        int r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, certificate, &hosts, diag);
 
         if (r == -EBADMSG)
                 return diag_set(diag, r, "%s is damaged: run 'fleetd %s' again",
@@ -29,21 +32,22 @@ static int look(const char *address, Present *ret_present, Diag *diag) {
         if (r < 0)
                 return r;
         ret_present->has_address = !*address || strlist_has(&hosts, address);
+        ret_present->is_premature = machine_now_s() + PKI_BACKDATE_S < certificate->issued_s;
+        /* One that this machine has signed has no start. */
+        if (certificate->issued_s <= PKI_BACKDATE_S && authority_load(&authority, NULL) == 0 &&
+            certificate->expires_s > authority.settings.lifetime_s[PKI_MACHINE])
+                certificate->issued_s = certificate->expires_s -
+                                        authority.settings.lifetime_s[PKI_MACHINE];
         return 0;
 }
 
 static bool is_due(const Present *present) {
-        uint64_t now_s = machine_now_s();
-
-        /* The last: it was signed by a clock that has been set back since. */
-        return !present->has_address || now_s >= pki_certificate_due_s(&present->certificate) ||
-               now_s + PKI_BACKDATE_S < present->certificate.issued_s;
+        return !present->has_address || present->is_premature ||
+               machine_now_s() >= pki_certificate_due_s(&present->certificate);
 }
 
 static int renew(const char *address, Present *present, Diag *diag) {
-        int r = authority_is_here()
-                        ? authority_certify_self(present->certificate.name, address, NULL, diag)
-                        : machine_renew(address, diag);
+        int r = state_renew(present->certificate.name, address, diag);
 
         if (r == 0)
                 r = look(address, present, diag);

@@ -4,9 +4,7 @@
  * authority, and its own certificate is valid under both. A machine that joins trusts only the new ones, so the
  * second step concerns no other machine. Either step may be repeated. */
 
-#include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "fleetd/join/setup.h"
 #include "fleetd/pki/authority.h"
@@ -15,6 +13,7 @@
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "fleetd/pki/peers.h"
+#include "fleetd/state/facts.h"
 #include "lib/base/keyring.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/access.h"
@@ -22,7 +21,7 @@
 #include "lib/model/machine-name.h"
 #include "lib/pki/sign.h"
 
-enum { STORE_US = 30 * US_PER_S, BODY_MAX_BYTES = 64 * 1024 };
+enum { STORE_US = 30 * US_PER_S };
 
 static const char usage[] =
         "Usage: fleetd replace-authorities [--finish [--force]]\n"
@@ -60,34 +59,22 @@ static int check_alone(Diag *diag) {
                         cluster.n_members);
 }
 
-static int invite_machines(const char *pin, Diag *diag) {
-        _cleanup_(buf_done) Buf json = buf_make(BODY_MAX_BYTES);
+static int invite_machines(const Setup *setup, const char *pin, Diag *diag) {
         _cleanup_(freep) char *authorities = NULL, *host = NULL;
-        char hash[PKI_DIGEST_BYTES], text[PKI_TOKEN_BYTES];
-        PkiToken token;
+        char token[PKI_TOKEN_BYTES];
         uint16_t port;
-        int r;
+        int r = init_create_token(setup, pin, false, token, diag)
+                        ?: state_read(STATE_AUTHORITIES, &authorities, diag);
 
-        if (pki_token_new(pin, &token) < 0 || pki_token_hash(&token, hash) < 0 ||
-            token_request_encode(&(TokenRequest){ .token = { hash, HOLDER_MACHINE } }, &json) < 0)
-                return diag_set(diag, -ENOMEM, "cannot make a token");
-        (void)snprintf(text, sizeof(text), "tokens/%s", token.id);
-        r = local_send("PUT", text, json.data, STORE_US, NULL, diag);
-        (void)snprintf(text, sizeof(text), "%s:%s\n", token.id, hash);
-        if (r == 0)
-                r = state_write(STATE_AUTHORITY_ONLY_TOKENS, text, diag);
-        if (r == 0)
-                r = state_read(STATE_AUTHORITIES, &authorities, diag);
         if (r < 0)
                 return r;
-
         authorities[strcspn(authorities, "\n")] = '\0';
         (void)pki_address_parse(authorities, &host, &port, NULL);
-        pki_token_format(&token, text);
         (void)printf("The authorities are new. The store still admits the former certificates.\n"
+                     "There is a new key in %s; " KEYRING_COPY_ADVICE ".\n"
                      "On every other machine, run:   fleetd join --force %s %s\n"
                      "Then run here:                 fleetd replace-authorities --finish\n",
-                     host ? host : "ADDRESS", text);
+                     state_path(STATE_SECRETS_KEY).text, host ? host : "ADDRESS", token);
         return 0;
 }
 
@@ -140,18 +127,25 @@ static int list_behind(uint64_t since_s, Diag *diag) {
 
 /* ---- files */
 
+/* Unless an interrupted run has done so: that has noted which key was first before. */
 static int add_secrets_key(Diag *diag) {
         const StatePath path = state_path(STATE_SECRETS_KEY);
         _cleanup_(keyring_done) Keyring keyring = { 0 };
+        _cleanup_(freep) char *former = NULL;
         int r = keyring_read(path.text, &keyring, diag);
 
-        if (r == 0 || r == -ENOENT)
-                r = keyring_generate(&keyring, env_system(), diag);
-        return r < 0 ? r : keyring_write(path.text, &keyring, diag);
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (state_read(STATE_AUTHORITY_REPLACED_KEY, &former, NULL) == 0 &&
+            !streq(former, keyring.keys[0].id))
+                return 0;
+        r = state_write(STATE_AUTHORITY_REPLACED_KEY, keyring.keys[0].id, diag);
+        r = r ?: keyring_generate(&keyring, env_system(), diag);
+        return r ?: keyring_write(path.text, &keyring, diag);
 }
 
 /* The last write ends STAGE_PREPARED. */
-static int write_successors(const Authority *former, const char *pin, Diag *diag) {
+static int write_successors(const Authority *former, Diag *diag) {
         _cleanup_(pki_secret_freep) char *machines = NULL, *people = NULL;
         _cleanup_(freep) char *cross = NULL;
         uint64_t now_s = machine_now_s();
@@ -166,7 +160,7 @@ static int write_successors(const Authority *former, const char *pin, Diag *diag
                 StateFile file;
                 const char *text;
         } files[] = {
-                { STATE_AUTHORITY_REPLACED_PIN, pin },
+
                 { STATE_AUTHORITY_ONLY_TOKENS, "" },
                 { STATE_AUTHORITY_FORMER, former->certificates[PKI_MACHINE] },
                 { STATE_AUTHORITY_CROSS, cross },
@@ -180,21 +174,10 @@ static int write_successors(const Authority *former, const char *pin, Diag *diag
 }
 
 /* Gives this machine a new key, and records it. */
-static int certify_anew(Diag *diag) {
-        _cleanup_(buf_done) Buf json = buf_make(BODY_MAX_BYTES);
-        char hostname[HOST_NAME_MAX + 1] = "";
+static int change_own_key(const Setup *setup, Diag *diag) {
         PkiCertificate own;
-        int r = authority_change_own_key(&own, diag);
 
-        if (r == 0)
-                r = restart_member(diag);
-        if (r < 0)
-                return r;
-        (void)gethostname(hostname, sizeof(hostname) - 1);
-        r = key_request_encode(&(KeyRequest){ own.fingerprint, HOLDER_MACHINE, own.name,
-                                              pki_name_is_valid(hostname) ? hostname : NULL },
-                               &json);
-        return r < 0 ? r : local_send("POST", "renewals", json.data, STORE_US, NULL, diag);
+        return authority_change_own_key(&own, diag) ?: restart_member(diag) ?: init_record_key(setup, &own, diag);
 }
 
 /* ---- the steps */
@@ -216,32 +199,31 @@ static int look(Authority *authority, PkiCertificate *ret_present, Stage *ret_st
         return r == -ENOENT ? 0 : r;
 }
 
-static int begin(Authority *authority, PkiCertificate *present, Stage stage, Diag *diag) {
-        _cleanup_(freep) char *listed = NULL;
-        int r;
+/* A repeat discards nothing: the token that the first run has printed may be in use. */
+static int begin(const Setup *setup, Authority *authority, PkiCertificate *present, Stage stage,
+                 Diag *diag) {
+        int r = 0;
 
-        if (stage == STAGE_NONE && state_read(STATE_AUTHORITY_ONLY_TOKENS, &listed, NULL) == 0)
+        if (stage == STAGE_NONE && state_has(STATE_AUTHORITY_ONLY_TOKENS))
                 return diag_set(diag, -EBUSY,
                                 "the store is still open: let every machine join first");
-        r = stage == STAGE_BEGUN ? 0 : check_alone(diag);
-        if (r == 0)
-                r = local_send("POST", "discard", "{}", STORE_US, NULL, diag);
-        if (r == 0 && stage != STAGE_BEGUN) {
-                r = add_secrets_key(diag);
+        if (stage != STAGE_BEGUN) {
+                r = check_alone(diag) ?: local_send("POST", "discard", "{}", STORE_US, NULL, diag);
+                if (r == 0 && stage == STAGE_NONE)
+                        r = state_remove(STATE_AUTHORITY_REPLACED_KEY, diag)
+                                    ?: state_write(STATE_AUTHORITY_REPLACED_PIN,
+                                                   present->fingerprint, diag);
+                r = r ?: add_secrets_key(diag);
                 if (r == 0 && peer_is_here())
                         r = peer_authority_create(diag);
-                if (r == 0)
-                        r = write_successors(authority, present->fingerprint, diag);
-                if (r == 0)
-                        r = look(authority, present, &stage, diag);
+                r = r ?: write_successors(authority, diag);
+                r = r ?: look(authority, present, &stage, diag);
         }
-        if (r == 0)
-                r = certify_anew(diag);
-        return r < 0 ? r : invite_machines(present->fingerprint, diag);
+        return r ?: change_own_key(setup, diag) ?: invite_machines(setup, present->fingerprint, diag);
 }
 
-static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
-        int r = list_behind(present->issued_s, diag);
+static int finish(const Setup *setup, const PkiCertificate *present, bool is_forced, Diag *diag) {
+        int r = list_behind(present->expires_s - PKI_AUTHORITY_LIFETIME_S, diag);
 
         if (r > 0 && !is_forced)
                 return diag_set(diag, -EBUSY,
@@ -252,7 +234,7 @@ static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
         if (r == 0)
                 r = state_remove(STATE_AUTHORITY_CROSS, diag);
         if (r == 0)
-                r = certify_anew(diag);
+                r = change_own_key(setup, diag);
         /* It closes the connections of former certificates, over which tokens could still be written. */
         if (r == 0)
                 r = service_do("restart", "fleet.service", diag);
@@ -260,6 +242,8 @@ static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
                 r = local_send("POST", "discard", "{}", STORE_US, NULL, diag);
         if (r == 0)
                 r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
+        if (r == 0)
+                r = state_write(STATE_BACKUP_DUE, "", diag);
         if (r == 0)
                 r = state_remove(STATE_AUTHORITY_REPLACED_PIN, diag);
         if (r == 0)
@@ -270,6 +254,9 @@ static int finish(const PkiCertificate *present, bool is_forced, Diag *diag) {
 
 int command_replace(int argc, char **argv, Diag *diag) {
         _cleanup_(authority_done) Authority authority = { 0 };
+        _cleanup_(setup_close) Setup setup = { .options = { .timeout_us = STORE_US,
+                                                            .token_ttl_s = TOKEN_TTL_DEFAULT_S },
+                                               .lock_fd = -1 };
         bool is_finish = false, is_forced = false;
         PkiCertificate present;
         Stage stage;
@@ -288,14 +275,18 @@ int command_replace(int argc, char **argv, Diag *diag) {
                         diag, -ENOENT,
                         "this machine does not hold the authorities: run this where 'fleetd "
                         "init' was run");
-        r = look(&authority, &present, &stage, diag);
+        r = setup_open(&setup, diag) ?: state_check_authority(setup.identity.machine, diag);
+        r = r ?: look(&authority, &present, &stage, diag);
         if (r < 0)
                 return r;
+        if (is_finish && stage == STAGE_NONE && state_has(STATE_AUTHORITY_REPLACED_KEY))
+                return puts("Unchanged: the former authorities are no longer trusted.") < 0 ? -EIO
+                                                                                            : 0;
         if (!is_finish)
-                return begin(&authority, &present, stage, diag);
+                return begin(&setup, &authority, &present, stage, diag);
         if (stage != STAGE_BEGUN)
                 return diag_set(
                         diag, -ENOENT,
                         "there is nothing to finish: run 'fleetd replace-authorities' first");
-        return finish(&present, is_forced, diag);
+        return finish(&setup, &present, is_forced, diag);
 }

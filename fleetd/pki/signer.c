@@ -169,6 +169,7 @@ static int grant(const Authority *authority, const Applicant *applicant, const K
                 .holder = peer,
                 .hosts = &applicant->addresses,
                 .lifetime_s = authority->settings.lifetime_s[applicant->kind],
+                .least_expiry_s = applicant->least_expiry_s,
         };
         _cleanup_(freep) char *certificate = NULL;
         int r = subject.name ? pki_sign(authority->keys[subject.kind], &subject, machine_now_s(),

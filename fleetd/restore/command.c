@@ -24,6 +24,7 @@
 #include "fleetd/restore/peers.h"
 #include "fleetd/restore/restore.h"
 #include "fleetd/setup/config-value.h"
+#include "fleetd/state/facts.h"
 #include "lib/base/durable.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
@@ -38,12 +39,14 @@ typedef struct Restore {
         Contents contents;
         Former former;
         Edit plan;
+        char *secrets_key; /* the text of --secrets-key, or NULL */
 } Restore;
 
 static void restore_done(Restore *restore) {
         contents_done(&restore->contents);
         former_done(&restore->former);
         edit_done(&restore->plan);
+        pki_secret_freep(&restore->secrets_key);
 }
 
 static uint64_t plan_number(const Edit *plan, const char *key) {
@@ -88,16 +91,23 @@ static bool resumes(const Setup *setup, Restore *restore) {
                 cluster_get(&stored, &diag) == 0 && stored.epoch == plan_number(plan, "epoch"));
 }
 
-static int install_secrets_key(const char *from, Diag *diag) {
-        _cleanup_(pki_secret_freep) char *text = NULL;
-        size_t n_bytes = 0;
-        int r = file_read(from, KEYRING_TEXT_BYTES, &text, &n_bytes);
+/* A refusal is to leave nothing behind, so until then the key is read where it is. */
+static int read_secrets_key(const char *from, char **ret_text, Diag *diag) {
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+        int r = file_read(from, KEYRING_TEXT_BYTES, ret_text, NULL);
 
         if (r < 0)
                 return diag_set(diag, -EINVAL, "--secrets-key: cannot read %s: %s", from,
                                 strerror(-r));
-        r = keyring_install(state_path(STATE_SECRETS_KEY).text, text, n_bytes, diag);
-        return r < 0 ? diag_wrap(diag, r == -EBADMSG ? -EINVAL : r, "--secrets-key") : 0;
+        r = keyring_parse(*ret_text, strlen(*ret_text), &keyring, diag);
+        return r < 0 ? diag_wrap(diag, -EINVAL, "--secrets-key") : 0;
+}
+
+static int install_secrets_key(const Restore *restore, Diag *diag) {
+        const char *text = restore->secrets_key;
+
+        return text ? keyring_install(state_path(STATE_SECRETS_KEY).text, text, strlen(text), diag)
+                    : 0;
 }
 
 static void read_own(Restore *restore) {
@@ -137,18 +147,19 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         if (r == -ENOEXEC)
                 return diag_wrap(diag, r,
                                  "for a file of 'fleetd store backup', use 'fleetd store restore'");
+        if ((r == -ENOKEY || r == -EKEYREJECTED) && setup->options.is_forced) {
+                (void)puts("The authorities in the backup cannot be decrypted, so only its records "
+                           "are restored.");
+                return 0;
+        }
         /* The cipher's own remedy needs a running cluster. */
-        if (r == -ENOKEY)
+        if (r == -ENOKEY || r == -EKEYREJECTED)
                 return diag_set(diag, -EPERM,
                                 "this machine lacks the secrets key with which the backup's "
                                 "authorities are encrypted: give --secrets-key, with a copy of %s "
-                                "from a machine of the cluster",
+                                "from a machine of the cluster. --force restores the units without "
+                                "it, under new authorities",
                                 state_path(STATE_SECRETS_KEY).text);
-        if (r == -EKEYREJECTED)
-                return diag_wrap(
-                        diag, -EPERM,
-                        "give --secrets-key, with a copy of %s from a machine of the cluster",
-                        state_path(STATE_SECRETS_KEY).text);
 
         /* One of `fleetctl backup` has no keys. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
@@ -281,8 +292,10 @@ static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
         int r = settings.text ? 0 : -ENOMEM;
 
         if (r == 0 && (!is_same || restore->contents.is_own_key_revoked))
-                r = state_remove(STATE_MACHINE_KEY, diag);
-        if (r < 0 || !files[FILE_MACHINES] || (is_same && authority_is_here()))
+                r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
+        if (r < 0 || !files[FILE_MACHINES] ||
+            (is_same && authority_is_here() &&
+             state_check_authority(setup->identity.machine, NULL) == 0))
                 return r;
 
         /* They are those of the machine that made the backup. */
@@ -329,8 +342,6 @@ static void report_backup(Setup *setup, const Restore *restore) {
 static int begin(Setup *setup, Restore *restore, Diag *diag) {
         int r = check_machine(setup, diag);
 
-        if (r == 0 && setup->options.secrets_key)
-                r = install_secrets_key(setup->options.secrets_key, diag);
         read_own(restore);
         r = r ?: read_backup(setup, restore, diag);
         r = r ?: choose_authority(setup, restore, diag);
@@ -339,7 +350,7 @@ static int begin(Setup *setup, Restore *restore, Diag *diag) {
                 return r;
 
         make_plan(setup, restore);
-        r = build_store(setup, restore, diag);
+        r = install_secrets_key(restore, diag) ?: build_store(setup, restore, diag);
         r = r ?: former_close(&restore->former, setup, diag);
         former_done(&restore->former);
         r = r ?: install_authorities(setup, restore, diag);
@@ -381,7 +392,9 @@ static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
         if (r == 0 && state_has(STATE_STORE_BUILDING) &&
             (r = durable_rename(from.text, to.text, true)) < 0)
                 r = diag_set(diag, -EIO, "cannot rename %s: %s", from.text, strerror(-r));
+        r = r ?: state_write(STATE_BACKUP_DUE, "", diag);
         r = r ?: state_write(STATE_CLUSTER, json, diag);
+        r = r ?: state_remove(STATE_WITNESS, diag);
         r = r ?: etcd_retire(setup, diag);
         r = r ?: service_note_restart(diag);
         edit_config(setup, plan);
@@ -412,8 +425,12 @@ static int run(Setup *setup, Diag *diag) {
         _cleanup_(restore_done) Restore restore = { 0 };
         char address[ADDRESS_BYTES], token[PKI_TOKEN_BYTES] = "";
         Edit *plan = &restore.plan;
-        int r = resumes(setup, &restore) ? 0 : begin(setup, &restore, diag);
+        const char *key = restore.contents.secrets_key = setup->options.secrets_key;
+        int r = key ? read_secrets_key(key, &restore.secrets_key, diag) : 0;
 
+        if (r == 0)
+                r = resumes(setup, &restore) ? install_secrets_key(&restore, diag)
+                                             : begin(setup, &restore, diag);
         if (r == 0 && plan_number(plan, "switched") == 0)
                 r = switch_store(setup, plan, diag);
         if (r < 0)

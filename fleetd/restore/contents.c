@@ -147,7 +147,9 @@ static int take_file(const BackupEntry *entry, void *userdata, Diag *diag) {
 
         if (entry->type != BACKUP_ENCRYPTED)
                 return 0;
-        r = backup_authority_decrypt(entry, &name, &text, diag);
+        r = backup_authority_decrypt(entry, NULL, &name, &text, diag);
+        if ((r == -ENOKEY || r == -EKEYREJECTED) && contents->secrets_key)
+                r = backup_authority_decrypt(entry, contents->secrets_key, &name, &text, diag);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
                 if (streq(name, state_name(authority_file_name(file))) && !contents->files[file])
                         contents->files[file] = TAKE(text);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "fleetd/state/witness.h"
 #include "fleetd/store-tool/file.h"
 #include "fleetd/store-tool/place.h"
 #include "lib/base/state.h"
@@ -62,6 +63,9 @@ static const StoreOption restore_options[] = {
         { .name = "--wait",
           .help = "wait until fleetd releases the file, as on `systemctl restart fleet`",
           .offset = offsetof(StoreFileArguments, waits) },
+        { .name = "--empty",
+          .help = "in place of FILE: begin with an empty store",
+          .offset = offsetof(StoreFileArguments, is_empty) },
         STORE_FILE_OPTION,
 };
 
@@ -81,40 +85,57 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                      "them.\n");
 }
 
-static int put_cluster(const char *path, const ClusterRecord *cluster, Diag *diag) {
+/* The machines would refuse a copy from before `fleetd restore` or a move, so it gets the epoch and the origin
+ * that they know. A missing file is created. */
+static int prepare_copy(const char *path, const ClusterRecord *cluster, int64_t base, Diag *diag) {
         _cleanup_(store_place_close) StorePlace place = { 0 };
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
         int r = config_load(&config, NULL, environ, &notices, diag);
+        const StorePlaceOptions options = { path, config.etcd_key_prefix, &config,
+                                            .creates = true };
 
-        r = r
-                    ?: store_place_open(
-                               &place,
-                               &(StorePlaceOptions){ path, config.etcd_key_prefix, &config }, diag);
+        r = r ?: store_place_open(&place, &options, diag);
         r = r ?: blocking_read_closed(&place.blocking, diag);
-        r = r ?: blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
+        if (r == 0 && cluster->epoch > 0)
+                r = blocking_queue_record(&place.blocking, RECORD_CLUSTER, "", cluster);
+        if (r == 0 && base > 0)
+                r = blocking_queue_record(&place.blocking, RECORD_ORIGIN, "",
+                                          &(OriginRecord){ (uint64_t)base });
         return r ?: blocking_flush(&place.blocking, diag);
 }
 
-/* The machines would refuse a copy from before `fleetd restore`, so it gets their epoch. */
+/* `from` is NULL for an empty store. */
 static int restore_file(const char *path, const char *from, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(freep) char *copy = text_format("%s.preparing", path);
+        const bool is_own = state_is_path(STATE_STORE, path);
+        Witness witness = { 0 };
         SqliteSummary summary;
-        int r;
+        int r = 0;
 
         if (!copy)
                 return -ENOMEM;
-        if (!state_is_path(STATE_STORE, path) || cluster_record_load(&cluster, NULL) < 0 ||
-            cluster.epoch == 0)
-                return builtin_file_restore(NULL, path, from, waits, ret_restored, diag);
-
-        r = builtin_file_backup(NULL, from, copy, true, &summary, diag);
-        r = r ?: put_cluster(copy, &cluster, diag);
-        r = r ?: builtin_file_restore(NULL, path, copy, waits, ret_restored, diag);
+        if (is_own && !from && state_has(STATE_AUTHORITY))
+                return diag_set(diag, -EPERM,
+                                "an empty store would admit the keys that were revoked. If the "
+                                "store is lost, 'fleetd init --force' begins a new cluster");
+        if (is_own) {
+                (void)cluster_record_load(&cluster, NULL);
+                (void)witness_read(&witness);
+        }
         (void)unlink(copy);
-        return r;
+        if (!from || cluster.epoch > 0 || witness.base > 0) {
+                r = from ? builtin_file_backup(NULL, from, copy, true, &summary, diag) : 0;
+                r = r ?: prepare_copy(copy, &cluster, witness.base, diag);
+                from = copy;
+        }
+        r = r
+                    ?: builtin_file_restore(NULL, path, from, witness.file ? witness.revision : 0,
+                                            waits, ret_restored, diag);
+        (void)unlink(copy);
+        return r < 0 || !is_own ? r : store_file_adopt(diag);
 }
 
 static int run_restore(int argc, char **argv) {
@@ -122,11 +143,12 @@ static int run_restore(int argc, char **argv) {
         _cleanup_(freep) char *path = NULL;
         StoreFileArguments arguments;
         const char *from = NULL;
+        const bool is_empty = strlist_has(&(StrList){ argv, (size_t)argc }, "--empty");
         Diag diag = { 0 };
         int r;
 
-        r = store_file_parse(&store_subcommand_restore, argc, argv, &arguments, &from, 1, &path,
-                             &diag);
+        r = store_file_parse(&store_subcommand_restore, argc, argv, &arguments, &from, !is_empty,
+                             &path, &diag);
         if (r == 0)
                 r = restore_file(path, from, arguments.waits, &restored, &diag);
         if (r < 0) {
@@ -137,7 +159,12 @@ static int run_restore(int argc, char **argv) {
                 return EXIT_FAILURE;
         }
 
-        print_restored(path, from, &restored);
+        if (from)
+                print_restored(path, from, &restored);
+        else
+                (void)printf("%s is empty: once fleetd uses it, all units stop.%s%s\n", path,
+                             restored.aside ? " What was there is kept as " : "",
+                             restored.aside ?: "");
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 

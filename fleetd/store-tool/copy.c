@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "fleetd/store-tool/command.h"
+#include "fleetd/store-tool/file.h"
 #include "fleetd/store-tool/place.h"
+#include "lib/base/state.h"
 #include "lib/registry/migrate.h"
 
 enum { EXIT_CHANGED = 3 };
@@ -117,6 +119,8 @@ static int copy_with(const CopyArguments *arguments, Diag *diag) {
 
         describe_copier(copier, sizeof(copier));
         r = registry_migrate(&from.blocking, &to.blocking, &options, &report, diag);
+        if (r >= 0 && state_is_path(STATE_STORE, to.blocking.name))
+                r = store_file_adopt(diag) ?: r;
         if (r >= 0)
                 print_result(arguments, &from, &to, &report);
         return r;

@@ -24,6 +24,10 @@ int store_file_parse(const StoreSubcommand *subcommand, int argc, char **argv,
         return *ret_path ? 0 : diag_set(diag, -ENOMEM, "out of memory");
 }
 
+int store_file_adopt(Diag *diag) {
+        return state_write(STATE_BACKUP_DUE, "", diag) ?: state_remove(STATE_WITNESS, diag);
+}
+
 void store_file_format_size(int64_t n_bytes, char *text, size_t n_text_bytes) {
         if (n_bytes < 1000000)
                 (void)snprintf(text, n_text_bytes, "%lld kB", (long long)(n_bytes + 999) / 1000);

@@ -12,6 +12,7 @@ typedef struct StoreFileArguments {
         const char *path; /* NULL = this machine's file */
         bool forces;
         bool waits;
+        bool is_empty;
 } StoreFileArguments;
 
 /* The option that names the file. */
@@ -26,6 +27,9 @@ typedef struct StoreFileArguments {
 int store_file_parse(const StoreSubcommand *subcommand, int argc, char **argv,
                      StoreFileArguments *ret_arguments, const char **ret_operands,
                      size_t n_operands, char **ret_path, Diag *diag);
+
+/* Note that the admin has replaced the records of this machine's file: fleetd accepts it, and makes a backup. */
+int store_file_adopt(Diag *diag);
 
 /* Format a size for people: "1.2 MB". */
 void store_file_format_size(int64_t n_bytes, char *text, size_t n_text_bytes);

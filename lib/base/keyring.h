@@ -21,6 +21,10 @@ enum {
         KEYRING_TEXT_BYTES = KEYRING_KEYS_MAX * KEYRING_LINE_BYTES + 1, /* with its NUL */
 };
 
+/* What to tell whoever has made a new key. */
+#define KEYRING_COPY_ADVICE \
+        "renew your copy of that file outside the cluster, since new backups need it"
+
 /* One key. */
 typedef struct KeyringKey {
         char id[KEYRING_ID_BYTES];

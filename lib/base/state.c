@@ -35,6 +35,7 @@ static const struct {
         [STATE_CLUSTER] = { "cluster", 0600 },
         [STATE_PEERS] = { "peers", 0600 },
         [STATE_RESTORE_PLAN] = { "restore", 0600 },
+        [STATE_BACKUP_DUE] = { "backup-due", 0600 },
         [STATE_SECRETS_KEY] = { "secrets.key", 0600, true },
         [STATE_BACKUPS] = { "backups", 0700, true },
 
@@ -61,6 +62,7 @@ static const struct {
         [STATE_AUTHORITY_ONLY_TOKENS] = { "authority/only-tokens", 0600 },
         [STATE_AUTHORITY_AWAITED] = { "authority/awaited", 0600 },
         [STATE_AUTHORITY_REPLACED_PIN] = { "authority/replaced-pin", 0600 },
+        [STATE_AUTHORITY_REPLACED_KEY] = { "authority/replaced-key", 0600 },
         [STATE_AUTHORITY_FORMER] = { "authority/former.pem", 0600 },
         [STATE_AUTHORITY_CROSS] = { "authority/cross.pem", 0600 },
 };
@@ -159,7 +161,7 @@ int state_remove(StateFile file, Diag *diag) {
 
 int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
         /* The file itself goes last, so an interrupted call chooses the same name again. */
-        static const char suffixes[][5] = { "-wal", "-shm", "" };
+        static const char suffixes[][9] = { "-wal", "-shm", ".corrupt", "" };
         const StatePath path = state_path(file);
         struct stat st = { 0 };
         const bool exists = stat(path.text, &st) == 0;

@@ -25,6 +25,7 @@ typedef enum StateFile {
         STATE_CLUSTER,      /* the record `cluster` */
         STATE_PEERS,        /* addresses of machines that may have restored the store */
         STATE_RESTORE_PLAN, /* of the last `fleetd restore` */
+        STATE_BACKUP_DUE,   /* exists from a replacement of the records to the next backup */
         STATE_SECRETS_KEY,
         STATE_BACKUPS,
 
@@ -53,6 +54,7 @@ typedef enum StateFile {
         STATE_AUTHORITY_ONLY_TOKENS,  /* if it exists, the only valid ones: ID:HASH */
         STATE_AUTHORITY_AWAITED,      /* members of an open store that have yet to join */
         STATE_AUTHORITY_REPLACED_PIN, /* while the authorities are replaced: the former pin */
+        STATE_AUTHORITY_REPLACED_KEY, /* ID of the secrets key before the last replacement */
         STATE_AUTHORITY_FORMER,       /* meanwhile: the former authority of machines */
         STATE_AUTHORITY_CROSS,        /* meanwhile: the present one, signed by the former */
         _STATE_FILE_MAX,

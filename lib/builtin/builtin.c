@@ -53,6 +53,8 @@ int builtin_new(Builtin **ret_builtin, Loop *loop, const BuiltinOptions *options
                 return -ENOMEM;
 
         builtin->loop = loop;
+        builtin->check = options->check;
+        builtin->userdata = options->userdata;
         builtin->batch.fn = builtin_on_batch;
         builtin->retry.fn = builtin_on_retry;
         builtin->history.fn = builtin_on_history;

@@ -14,6 +14,12 @@
 
 typedef struct Builtin Builtin;
 
+/* Which file a store has, and how far it has come. Zeroed if the file is missing or empty. */
+typedef struct BuiltinPosition {
+        int64_t identity; /* a random number, which copies of the file share */
+        int64_t revision;
+} BuiltinPosition;
+
 /* Which file to use, and how much history to keep. Everything is copied. */
 typedef struct BuiltinOptions {
         const char *path;   /* of the file; created, with its directory, if missing */
@@ -23,6 +29,11 @@ typedef struct BuiltinOptions {
          * `history_revisions` revisions (plus some slack); 0 = the default. */
         uint64_t history_us;
         int64_t history_revisions;
+
+        /* Asked before a file is used or created; may be NULL. Returns 0, or a negative errno with a
+         * message, and then the file stays as it is and is tried again later. */
+        int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
+        void *userdata;
 } BuiltinOptions;
 
 /* Create a store. The file is opened from the loop; until that succeeds, the store keeps trying and
@@ -42,6 +53,9 @@ int builtin_client_new(Store **ret_store, Builtin *builtin);
  * a message, as opening the file does. */
 int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool *ret_has,
                         Diag *diag);
+
+/* Its position; zeroed while the file is not open. */
+BuiltinPosition builtin_position(const Builtin *builtin);
 
 /* Drop the history below `revision`, or below the current revision if that is lower. This is done
  * in steps of a few milliseconds alongside other requests. */

@@ -10,6 +10,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "lib/builtin/private.h"
 
@@ -166,17 +167,33 @@ void builtin_lose(Builtin *builtin, int r, const Diag *diag) {
 
 /* ---- opening and closing */
 
+BuiltinPosition builtin_position(const Builtin *builtin) {
+        if (!builtin->file)
+                return (BuiltinPosition){ 0 };
+        return (BuiltinPosition){ builtin->identity, builtin->engine->revision(builtin->file) };
+}
+
+static int builtin_check(const Builtin *builtin, Diag *diag) {
+        return builtin->check ? builtin->check(builtin_position(builtin), builtin->userdata, diag)
+                              : 0;
+}
+
 void builtin_open(Builtin *builtin) {
         Diag diag = { 0 };
+        struct stat st;
         int r;
 
         assert(!builtin->file);
 
         r = builtin_load(&builtin->engine, builtin->module, &diag);
+        if (r == 0 && (stat(builtin->path, &st) < 0 || st.st_size == 0))
+                r = builtin_check(builtin, &diag);
         if (r == 0)
                 r = builtin->engine->open(&builtin->file, builtin->path, &diag);
         if (r == 0)
                 r = sqlite_identify(builtin, &diag);
+        if (r == 0)
+                r = builtin_check(builtin, &diag);
         if (r == 0)
                 r = sqlite_read_leases(builtin, &diag);
         if (r < 0) {

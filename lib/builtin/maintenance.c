@@ -96,8 +96,8 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 
 /* ---- restoring */
 
-int builtin_file_restore(const char *module, const char *path, const char *from, bool waits,
-                         SqliteRestored *ret_restored, Diag *diag) {
+int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
+                         bool waits, SqliteRestored *ret_restored, Diag *diag) {
         SqliteSummary summary;
         Diag first = { 0 };
         const SqliteEngine *engine;
@@ -113,7 +113,7 @@ int builtin_file_restore(const char *module, const char *path, const char *from,
         if (r == 0)
                 return diag_set(diag, -EUCLEAN, "%s is not sound, nothing was changed: %s", from,
                                 first.message);
-        return engine->restore(path, from, waits, ret_restored, diag);
+        return engine->restore(path, from, seen, waits, ret_restored, diag);
 }
 
 void sqlite_restored_done(SqliteRestored *restored) {

@@ -25,10 +25,10 @@ int builtin_file_backup(const char *module, const char *path, const char *to, bo
 
 /* Restore the copy `from`, which is left unchanged. -EBUSY: a daemon uses the file; with
  * `waits`, wait until it closes it. The replaced file is kept. Revisions never go back: the next
- * ones are above those of both files, and history starts there, so every watcher of the store
- * has to list again. */
-int builtin_file_restore(const char *module, const char *path, const char *from, bool waits,
-                         SqliteRestored *ret_restored, Diag *diag);
+ * ones are above those of both files, and above `seen`, which the store is known to have had (or 0). History
+ * starts there, so every watcher of the store has to list again. */
+int builtin_file_restore(const char *module, const char *path, const char *from, int64_t seen,
+                         bool waits, SqliteRestored *ret_restored, Diag *diag);
 
 /* Free the contents. */
 void sqlite_restored_done(SqliteRestored *restored);

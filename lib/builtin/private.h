@@ -35,6 +35,8 @@ struct Builtin {
         LoopTimer history;          /* compacts by age */
         uint64_t history_us;
         int64_t history_revisions;
+        int (*check)(BuiltinPosition position, void *userdata, Diag *diag);
+        void *userdata;
         int64_t compact_to; /* for the next batch; 0 = nothing to compact */
         int64_t mark;       /* revision when `history` was set, to which it compacts */
         bool has_due;       /* leases have expired */

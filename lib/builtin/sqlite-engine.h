@@ -57,7 +57,7 @@ typedef struct SqliteRestored {
         char *aside;           /* owned: where the replaced file was kept; NULL = there was none */
         int64_t revision;      /* where the store continues */
         int64_t from_revision; /* the copy's own revision */
-        bool is_guess;         /* the replaced file's revision could not be read */
+        bool is_guess;         /* the replaced file's revision could not be read, or is too low */
 } SqliteRestored;
 
 /* Which changes to read. */
@@ -145,6 +145,6 @@ typedef struct SqliteEngine {
         int (*check)(const char *path, SqliteFindingFn fn, void *userdata,
                      SqliteSummary *ret_summary, Diag *diag);
         int (*copy)(const char *path, const char *to, Diag *diag);
-        int (*restore)(const char *path, const char *from, bool waits, SqliteRestored *ret_restored,
-                       Diag *diag);
+        int (*restore)(const char *path, const char *from, int64_t seen, bool waits,
+                       SqliteRestored *ret_restored, Diag *diag);
 } SqliteEngine;

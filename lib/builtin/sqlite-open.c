@@ -128,11 +128,11 @@ static int sqlite_lock(SqliteFile *file, bool waits, Diag *diag) {
 /* ---- a corrupt file */
 
 static int sqlite_refuse_aside(const SqliteFile *file, Diag *diag) {
-        return diag_set(diag, -EUCLEAN,
-                        "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place "
-                        "by itself: put a copy of it from a backup back as %s, or move "
-                        "%s.corrupt away to begin with an empty store",
-                        file->path, file->path, file->path, file->path);
+        return diag_set(
+                diag, -EUCLEAN,
+                "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place by "
+                "itself: run 'fleetd restore', or 'fleetd store restore' with a copy of the file",
+                file->path, file->path);
 }
 
 /* Moves the file and its log aside, under the first free name. */
@@ -158,9 +158,8 @@ int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
                         return sqlite_system_error(errno, "move aside the corrupt", from, diag);
         }
         return diag_wrap(diag, -EUCLEAN,
-                         "%s is corrupt and was moved aside as %s%s; put a copy of it from a "
-                         "backup in its place, or move that away, too, to begin with an empty "
-                         "store. What is wrong",
+                         "%s is corrupt and was moved aside as %s%s; run 'fleetd restore', or "
+                         "'fleetd store restore' with a copy of the file. What is wrong",
                          file->path, file->path, name);
 }
 

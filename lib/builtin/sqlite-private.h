@@ -141,7 +141,7 @@ int sqlite_file_compact(SqliteFile *file, int64_t revision, Diag *diag);
 int sqlite_file_check(const char *path, SqliteFindingFn fn, void *userdata,
                       SqliteSummary *ret_summary, Diag *diag);
 int sqlite_file_copy(const char *path, const char *to, Diag *diag);
-int sqlite_file_restore(const char *path, const char *from, bool waits,
+int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
                         SqliteRestored *ret_restored, Diag *diag);
 
 /* sqlite-open.c: helpers for opening. They build a path with a suffix (the caller frees it; 0

@@ -51,6 +51,7 @@ int sqlite_file_copy(const char *path, const char *to, Diag *diag) {
  * 0 if there is none or it was corrupt and has been moved. */
 static int restore_examine(SqliteFile *held, SqliteRestored *restored, Diag *diag) {
         SqliteFile *old;
+        struct stat st;
         int r;
 
         if (!sqlite_path_exists(held->path, ""))
@@ -65,6 +66,8 @@ static int restore_examine(SqliteFile *held, SqliteRestored *restored, Diag *dia
                 }
                 sqlite_file_close(old);
         }
+        if (r == -EPROTO && stat(held->path, &st) == 0 && st.st_size == 0)
+                return 0;
         if (r != -EUCLEAN)
                 return r < 0 ? r : 1;
 
@@ -97,7 +100,7 @@ static int restore_put_aside(const SqliteFile *held, SqliteRestored *restored, D
 
 /* Raises the copy's revision above that of both files and drops its history: all watches and paged
  * lists have to start over, and no revision is used twice. */
-static int restore_raise(SqliteFile *file, SqliteRestored *restored, Diag *diag) {
+static int restore_raise(SqliteFile *file, int64_t seen, SqliteRestored *restored, Diag *diag) {
         char *sql;
         int r;
 
@@ -106,7 +109,9 @@ static int restore_raise(SqliteFile *file, SqliteRestored *restored, Diag *diag)
                 return r;
 
         restored->from_revision = file->revision;
-        restored->is_guess = restored->revision == 0;
+        restored->is_guess = restored->revision <= 1 || restored->revision < seen;
+        if (restored->revision < seen)
+                restored->revision = seen;
         if (restored->revision < file->revision)
                 restored->revision = file->revision;
         restored->revision += restored->is_guess ? LEAP_REVISIONS : 1;
@@ -122,7 +127,8 @@ static int restore_raise(SqliteFile *file, SqliteRestored *restored, Diag *diag)
 }
 
 /* Creates the restored file. It is on the disk when this returns. */
-static int restore_make(const char *fresh, const char *from, SqliteRestored *restored, Diag *diag) {
+static int restore_make(const char *fresh, const char *from, int64_t seen, SqliteRestored *restored,
+                        Diag *diag) {
         SqliteFile *file;
         int fd, r;
 
@@ -140,7 +146,7 @@ static int restore_make(const char *fresh, const char *from, SqliteRestored *res
                 return r;
         r = sqlite_exec(file, "PRAGMA synchronous = FULL", diag);
         if (r == 0)
-                r = restore_raise(file, restored, diag);
+                r = restore_raise(file, seen, restored, diag);
         sqlite_file_close(file);
         return r;
 }
@@ -163,7 +169,8 @@ static int restore_place(const SqliteFile *held, const char *fresh, Diag *diag) 
         return r < 0 ? sqlite_system_error(-r, "put in place", held->path, diag) : 0;
 }
 
-static int restore_into(SqliteFile *held, const char *from, SqliteRestored *restored, Diag *diag) {
+static int restore_into(SqliteFile *held, const char *from, int64_t seen, SqliteRestored *restored,
+                        Diag *diag) {
         _cleanup_(freep) char *fresh = NULL;
         int r;
 
@@ -178,7 +185,7 @@ static int restore_into(SqliteFile *held, const char *from, SqliteRestored *rest
                 if (r < 0)
                         return r;
         }
-        r = restore_make(fresh, from, restored, diag);
+        r = restore_make(fresh, from, seen, restored, diag);
         if (r == 0)
                 r = restore_place(held, fresh, diag);
         if (r < 0) {
@@ -189,7 +196,7 @@ static int restore_into(SqliteFile *held, const char *from, SqliteRestored *rest
         return r;
 }
 
-int sqlite_file_restore(const char *path, const char *from, bool waits,
+int sqlite_file_restore(const char *path, const char *from, int64_t seen, bool waits,
                         SqliteRestored *ret_restored, Diag *diag) {
         SqliteFile *held = calloc(1, sizeof(*held));
         int r;
@@ -200,7 +207,7 @@ int sqlite_file_restore(const char *path, const char *from, bool waits,
 
         r = sqlite_file_hold(held, path, waits, diag);
         if (r == 0)
-                r = restore_into(held, from, ret_restored, diag);
+                r = restore_into(held, from, seen, ret_restored, diag);
         if (r < 0) {
                 free(ret_restored->aside);
                 *ret_restored = (SqliteRestored){ 0 };

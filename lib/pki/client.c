@@ -353,7 +353,7 @@ int pki_request(const PkiRequest *request, PkiGrant *ret_grant, Diag *diag) {
                                 "the key or a certificate is damaged, or they are not a pair");
 
         (void)sigaction(SIGPIPE, &(struct sigaction){ .sa_handler = SIG_IGN }, &former);
-        while ((r = ask_all(&client, ret_grant, diag)) == -EAGAIN &&
+        while (((r = ask_all(&client, ret_grant, diag)) == -EAGAIN || r == -ETIME) &&
                env_now_us(env_system()) < until_us)
                 (void)poll(NULL, 0, PAUSE_MS + (int)env_random_below(env_system(), PAUSE_MS));
         (void)sigaction(SIGPIPE, &former, NULL);

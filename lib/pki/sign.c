@@ -12,9 +12,6 @@
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-/* An authority is replaced when it is compromised; expiry would only take a cluster by surprise. */
-#define AUTHORITY_LIFETIME_S (UINT64_C(100) * PKI_YEAR_S)
-
 enum { HOST_MAX_BYTES = 253, HOSTS_MAX_BYTES = 16 * 1024, DAY_S = 86400 };
 
 bool pki_name_is_valid(const char *name) {
@@ -40,7 +37,7 @@ static bool set_time(ASN1_TIME *field, uint64_t at_s) {
 }
 
 /* A certificate without issuer, extensions and signature; or NULL. */
-static X509 *draft(const char *name, EVP_PKEY *key, uint64_t now_s, uint64_t lifetime_s) {
+static X509 *draft(const char *name, EVP_PKEY *key, uint64_t from_s, uint64_t until_s) {
         _cleanup_(X509_freep) X509 *certificate = X509_new();
         uint64_t serial;
 
@@ -51,8 +48,8 @@ static X509 *draft(const char *name, EVP_PKEY *key, uint64_t now_s, uint64_t lif
                                        MBSTRING_UTF8, (const unsigned char *)name, -1, -1,
                                        0) != 1 ||
             !set_time(X509_getm_notBefore(certificate),
-                      now_s > PKI_BACKDATE_S ? now_s - PKI_BACKDATE_S : 0) ||
-            !set_time(X509_getm_notAfter(certificate), now_s + lifetime_s) ||
+                      from_s > PKI_BACKDATE_S ? from_s - PKI_BACKDATE_S : 0) ||
+            !set_time(X509_getm_notAfter(certificate), until_s) ||
             X509_set_pubkey(certificate, key) != 1)
                 return NULL;
         return TAKE(certificate);
@@ -93,7 +90,7 @@ static int authority_new(const char *holders, uint64_t now_s, char **ret_authori
                 return -ENOMEM;
         /* Chains are built by names, so a successor needs another one. */
         (void)snprintf(name, sizeof(name), "fleet %s %.12s", holders, fingerprint);
-        certificate = draft(name, key, now_s, AUTHORITY_LIFETIME_S);
+        certificate = draft(name, key, 0, now_s + PKI_AUTHORITY_LIFETIME_S);
         if (!certificate || !make_authority(certificate) || !seal(certificate, certificate, key))
                 return -ENOMEM;
         return pki_print(key, certificate, ret_authority);
@@ -130,7 +127,7 @@ int pki_authority_cross_sign(const char *former, const char *authority, uint64_t
 
         if (!own || pki_certificate_read(authority, &read) < 0)
                 return -EBADMSG;
-        certificate = draft(read.name, X509_get0_pubkey(own), now_s, AUTHORITY_LIFETIME_S);
+        certificate = draft(read.name, X509_get0_pubkey(own), 0, now_s + PKI_AUTHORITY_LIFETIME_S);
         if (!certificate || !make_authority(certificate))
                 return -ENOMEM;
         return issue(former, certificate, ret_certificate);
@@ -158,6 +155,7 @@ int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
         _cleanup_(EVP_PKEY_freep) EVP_PKEY *key = holder ? X509_get_pubkey(holder)
                                                          : pki_parse_key(subject->holder);
         _cleanup_(X509_freep) X509 *certificate = NULL;
+        const uint64_t until_s = now_s + subject->lifetime_s;
         bool is_machine = subject->kind == PKI_MACHINE;
         char fingerprint[PKI_DIGEST_BYTES];
         int r;
@@ -166,7 +164,8 @@ int pki_sign(const char *authority, const PkiSubject *subject, uint64_t now_s,
                 return -EBADMSG;
         if (!pki_name_is_valid(subject->name))
                 return -EINVAL;
-        certificate = draft(subject->name, key, now_s, subject->lifetime_s);
+        certificate = draft(subject->name, key, subject->has_no_start ? 0 : now_s,
+                            until_s > subject->least_expiry_s ? until_s : subject->least_expiry_s);
         if (!certificate ||
             (is_machine && !pki_serial_of_key(fingerprint, X509_get_serialNumber(certificate))) ||
             !extend(certificate, NULL, NID_basic_constraints, "critical,CA:FALSE") ||

@@ -6,6 +6,10 @@
 
 #include "lib/pki/key.h"
 
+/* An authority is replaced when it is compromised; expiry would only take a cluster by surprise. It is valid
+ * since 1970, so that the clock of the machine that makes it does not matter. */
+#define PKI_AUTHORITY_LIFETIME_S (UINT64_C(100) * PKI_YEAR_S)
+
 /* Make an authority for machines or for people. Returns 0 or -ENOMEM. */
 int pki_authority_new(PkiKind kind, uint64_t now_s, char **ret_authority);
 
@@ -27,6 +31,8 @@ typedef struct PkiSubject {
         const char *holder;   /* any certificate with the public key, or the private key */
         const StrList *hosts; /* of a machine: see pki_host_is_valid(); may be NULL */
         uint64_t lifetime_s;
+        uint64_t least_expiry_s; /* it lasts at least until then, whatever the clock says */
+        bool has_no_start;       /* it is valid since 1970, as the authorities are */
 } PkiSubject;
 
 /* Sign a certificate. Returns 0, -ENOMEM, -EBADMSG for a bad authority or holder, or -EINVAL for a bad name

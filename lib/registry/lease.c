@@ -21,6 +21,7 @@
 
 #include "lib/base/backoff.h"
 #include "lib/model/cluster-ttl.h"
+#include "lib/registry/migrate.h"
 #include "lib/store/load.h"
 
 enum {
@@ -155,8 +156,11 @@ static void on_renewed(StoreRequest *request, int status, const StoreReply *repl
                 return;
         }
 
+        /* A move of the store gives each machine a long lease, only for the time until it has followed. */
         if (!was_proven && lease->adopts_any_ttl)
-                lease->wanted_ttl_s = reply->lease_ttl_s;
+                lease->wanted_ttl_s = reply->lease_ttl_s == REGISTRY_MIGRATE_LEASE_S
+                                              ? CLUSTER_TTL_MIN_S
+                                              : reply->lease_ttl_s;
 
         /* An earlier run asked for a different TTL: let that lease expire and get one with
          * the current TTL. */

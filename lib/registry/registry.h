@@ -102,6 +102,21 @@ uint64_t registry_store_epoch(const Registry *registry);
 /* Is the epoch still the one that was given, because no store has been accepted yet? */
 bool registry_awaits_epoch(const Registry *registry);
 
+/* The newest change that the store has reported, by which a store that has lost changes is recognised. */
+typedef struct RegistryWitness {
+        int64_t base;     /* registry_base() at that time */
+        int64_t revision; /* 0 = there is none */
+        bool is_deletion;
+        const char *key; /* borrowed; whole, with the prefix */
+} RegistryWitness;
+
+/* Get it; valid until control returns to the loop. */
+RegistryWitness registry_witness(const Registry *registry);
+
+/* Believe a store only if it has this change that an earlier run has seen, or if the records were moved or
+ * restored into it since. Call it before the loop runs. Returns 0, -ENOMEM or -ENOBUFS. */
+int registry_expect(Registry *registry, const RegistryWitness *witness);
+
 /* The underlying store, for leases and its state. Borrowed. */
 Store *registry_store(const Registry *registry);
 

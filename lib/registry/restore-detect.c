@@ -24,6 +24,9 @@
  * a lower one has been replaced by a restore. It is asked again from time to time, since records may be on
  * their way into it. A higher one is accepted only by a registry that has believed no store yet.
  *
+ * The first witness may be that of an earlier run (registry_expect()). It counts only in a store with the same
+ * `origin`. With a higher one the records have been moved since, and a lower one is asked again like an epoch.
+ *
  * Revisions in answers to reads are those of the whole store. No member of etcd answers from its
  * own state alone, because linearizable reads wait for the others.
  */
@@ -43,6 +46,7 @@ struct RestoreCheck {
         Registry *registry; /* borrowed, or NULL */
         enum {
                 CHECK_EPOCH,  /* read the record `cluster` */
+                CHECK_ORIGIN, /* read the record `origin` */
                 CHECK_THEN,   /* read the key at the witness's revision */
                 CHECK_BEFORE, /* read it at the revision before */
                 CHECK_NOW,    /* only learn the store's current revision */
@@ -51,6 +55,7 @@ struct RestoreCheck {
 
 static void set_trusted(Registry *registry, bool is_known) {
         registry->history.state = is_known ? HISTORY_KNOWN : HISTORY_DIVERGED;
+        registry->history.is_recalled &= !is_known;
         if (is_known)
                 registry_resume_follows(registry);
         else
@@ -79,6 +84,7 @@ static bool check_matches(const RestoreDetector *history, const RestoreCheck *ch
         case CHECK_BEFORE:
                 return reply->n_kvs > 0;
         case CHECK_EPOCH:
+        case CHECK_ORIGIN:
         case CHECK_NOW:
                 break;
         }
@@ -112,8 +118,11 @@ static void check_send(RestoreCheck *check) {
                              .keys_only = true };
         int r = 0;
 
-        if (check->step == CHECK_EPOCH) {
-                r = record_key_encode(registry, &(RecordKey){ .kind = RECORD_CLUSTER }, &key);
+        if (check->step < CHECK_THEN) {
+                const RecordKey record = { check->step == CHECK_EPOCH ? RECORD_CLUSTER
+                                                                      : RECORD_ORIGIN };
+
+                r = record_key_encode(registry, &record, &key);
                 range = (StoreRange){ .key = { key.data, key.n_bytes } };
         } else if (check->step != CHECK_NOW)
                 range.revision = history->revision - (check->step == CHECK_BEFORE);
@@ -127,23 +136,63 @@ static void check_send(RestoreCheck *check) {
         timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
 }
 
-/* A record that cannot be read changes nothing. */
-static int read_epoch(Registry *registry, const StoreReply *reply) {
+/* Reads the epoch or the origin; 0 if there is no record. One that cannot be read changes nothing. */
+static int read_number(Registry *registry, const StoreReply *reply, uint64_t *number) {
         _cleanup_(freep) char *strings = NULL;
         Record record;
         int r;
 
         if (reply->n_kvs == 0) {
-                registry->history.store_epoch = 0;
+                *number = 0;
                 return 0;
         }
         r = record_decode(registry, reply->kvs, false, false, &record, &strings);
         if (r < 0)
                 return r;
-        registry->history.store_epoch = record.is_bad ? registry->history.epoch
-                                                      : record.cluster.epoch;
+        if (!record.is_bad)
+                *number = record.key.kind == RECORD_CLUSTER ? record.cluster.epoch
+                                                            : record.origin.revision;
         record_done(&record);
         return 0;
+}
+
+static void forget_witness(RestoreDetector *history) {
+        history->low = history->seen = history->revision = 0;
+        history->is_recalled = false;
+}
+
+/* Continues with the next step that applies. Takes ownership of the check. */
+static void check_witness(RestoreCheck *check) {
+        Registry *registry = check->registry;
+
+        if (registry->history.revision == 0) {
+                set_trusted(registry, registry->history.low == 0);
+                free(check);
+                return;
+        }
+        check->step = registry->history.is_recalled && check->step < CHECK_ORIGIN ? CHECK_ORIGIN
+                                                                                  : CHECK_THEN;
+        check_send(check);
+}
+
+/* Takes ownership of the check. */
+static void check_origin(RestoreCheck *check, const StoreReply *reply) {
+        Registry *registry = check->registry;
+        RestoreDetector *history = &registry->history;
+        const uint64_t base = (uint64_t)history->recalled_base;
+        uint64_t origin = base;
+        const int r = read_number(registry, reply, &origin);
+
+        if (r == 0 && origin >= base) {
+                if (origin > base)
+                        forget_witness(history);
+                check_witness(check);
+                return;
+        }
+        timer_set_in(registry->loop, &history->retry, EPOCH_RETRY_US);
+        if (r == 0 && history->state != HISTORY_DIVERGED)
+                set_diverged(registry, reply->revision, history->revision);
+        free(check);
 }
 
 /* Takes ownership of the check. */
@@ -151,7 +200,8 @@ static void check_epoch(RestoreCheck *check, const StoreReply *reply) {
         Registry *registry = check->registry;
         RestoreDetector *history = &registry->history;
 
-        if (read_epoch(registry, reply) < 0) {
+        history->store_epoch = history->epoch;
+        if (read_number(registry, reply, &history->store_epoch) < 0) {
                 timer_set_in(registry->loop, &history->retry, CHECK_RETRY_US);
         } else if (history->store_epoch < history->epoch ||
                    (history->store_epoch > history->epoch &&
@@ -160,14 +210,12 @@ static void check_epoch(RestoreCheck *check, const StoreReply *reply) {
                 if (history->state != HISTORY_DIVERGED || history->store_epoch > history->epoch)
                         set_diverged(registry, reply->revision, history->seen);
         } else {
+                if (history->store_epoch > history->epoch)
+                        forget_witness(history);
                 history->epoch = history->store_epoch;
                 history->epoch_state = EPOCH_ACCEPTED;
-                if (history->revision > 0) {
-                        check->step = CHECK_THEN;
-                        check_send(check);
-                        return;
-                }
-                set_trusted(registry, history->low == 0);
+                check_witness(check);
+                return;
         }
         free(check);
 }
@@ -184,7 +232,8 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
                 return; /* the store is closing */
         if (status == 0)
                 registry->history.now = reply->revision;
-        if (status == STORE_E_COMPACTED && check->step != CHECK_NOW && check->step != CHECK_EPOCH) {
+        if (status == STORE_E_COMPACTED &&
+            (check->step == CHECK_THEN || check->step == CHECK_BEFORE)) {
                 /* The revision is compacted, or in the future: ask for the store's current
                  * revision. */
                 check->step = CHECK_NOW;
@@ -194,6 +243,8 @@ static void on_answer(StoreRequest *request, int status, const StoreReply *reply
                              store_retry_us(registry->store, 2 * CHECK_RETRY_US));
         } else if (check->step == CHECK_EPOCH) {
                 check_epoch(TAKE(check), reply);
+        } else if (check->step == CHECK_ORIGIN) {
+                check_origin(TAKE(check), reply);
         } else if (check->step == CHECK_THEN && registry->history.is_deletion &&
                    reply->n_kvs == 0) {
                 check->step = CHECK_BEFORE;
@@ -211,8 +262,10 @@ static void check_begin(Registry *registry) {
                 return;
         }
         check->registry = registry;
-        check->step = registry->history.epoch_state == EPOCH_UNCHECKED ? CHECK_THEN : CHECK_EPOCH;
-        check_send(check);
+        if (registry->history.epoch_state == EPOCH_UNCHECKED)
+                check_witness(check);
+        else
+                check_send(check);
 }
 
 static void on_retry(LoopTimer *timer) {
@@ -266,6 +319,27 @@ void restore_detect_note_change(Registry *registry, StoreBytes key, int64_t revi
         /* If there is no memory for the key, there is no witness until the next change. */
         history->revision = buf_append(&history->key, key.data, key.n_bytes) == 0 ? revision : 0;
         history->is_deletion = is_deletion;
+}
+
+RegistryWitness registry_witness(const Registry *registry) {
+        const RestoreDetector *history = &registry->history;
+
+        return (RegistryWitness){ registry_base(registry), history->revision, history->is_deletion,
+                                  history->key.data };
+}
+
+int registry_expect(Registry *registry, const RegistryWitness *witness) {
+        RestoreDetector *history = &registry->history;
+        const int r = buf_append_string(&history->key, witness->key);
+
+        if (r < 0)
+                return r;
+        history->revision = history->seen = witness->revision;
+        history->is_deletion = witness->is_deletion;
+        history->is_recalled = true;
+        history->recalled_base = witness->base;
+        restore_detect_on_connection(registry, true);
+        return 0;
 }
 
 void registry_check_epoch(Registry *registry, uint64_t known) {

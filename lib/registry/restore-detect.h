@@ -23,7 +23,9 @@ typedef struct RestoreDetector {
                 HISTORY_UNCLEAR,  /* connection lost: the store has to be checked again */
                 HISTORY_DIVERGED, /* the store has a different history */
         } state;
-        bool is_deletion; /* the witness is a deletion */
+        bool is_deletion;      /* the witness is a deletion */
+        bool is_recalled;      /* it is from an earlier run, perhaps of another store... */
+        int64_t recalled_base; /* ...which had this `origin` */
         int64_t revision; /* of the witness, the newest change known; 0 = there is no witness */
         Buf key;          /* of the witness */
         int64_t seen;     /* newest revision reported by the store */

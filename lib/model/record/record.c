@@ -481,6 +481,8 @@ static const Field report_fields[] = {
         { "late", MEMBER(ReportRecord, n_late), FIELD_ALWAYS },
         { "memory", MEMBER_ARRAY(ReportRecord, memory.items, memory.n_items) },
         { "openStore", MEMBER(ReportRecord, open_store) },
+        { "stateFault", MEMBER(ReportRecord, state_fault) },
+        { "stateRemedy", MEMBER(ReportRecord, state_remedy) },
         { "store", MEMBER(ReportRecord, store) },
         { "storeVersion", MEMBER(ReportRecord, store_version) },
         { "units", MEMBER(ReportRecord, n_units), FIELD_ALWAYS },

@@ -242,6 +242,8 @@ typedef struct ReportRecord {
         const char *store;         /* store endpoint that it is connected to */
         const char *store_version; /* version of that store member */
         const char *why;           /* why it is not a cluster member; NULL if it is */
+        const char *state_fault;   /* what is wrong with its state on disk... */
+        const char *state_remedy;  /* ...and what to do there */
         bool is_host_lost;         /* its systemd does not answer */
         uint64_t n_units;          /* scheduled to the machine or present on it */
         uint64_t n_late;    /* how many of them have had an outdated stored state for seconds */

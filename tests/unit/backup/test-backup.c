@@ -200,8 +200,8 @@ static int decrypt(const BackupEntry *entry, void *userdata, Diag *diag) {
 
         renamed.name = "authority/people2.key";
         renamed.n_name_bytes = strlen(renamed.name);
-        ck_assert_int_lt(backup_authority_decrypt(&renamed, &name, &text, diag), 0);
-        r = backup_authority_decrypt(entry, &name, &text, diag);
+        ck_assert_int_lt(backup_authority_decrypt(&renamed, NULL, &name, &text, diag), 0);
+        r = backup_authority_decrypt(entry, NULL, &name, &text, diag);
         return r ?: buf_printf(userdata, "%s=%s", name, text);
 }
 

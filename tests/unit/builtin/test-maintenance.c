@@ -254,7 +254,8 @@ START_TEST(test_version_1) {
 
         /* A copy of a version 1 file can also replace a newer one. */
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag), 0);
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                0);
         sqlite_restored_done(&restored);
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "l", "once more", 0), 0);
@@ -412,7 +413,7 @@ START_TEST(test_unsound_copies) {
         execute(file.path, "DELETE FROM lease");
         execute(backup, "DELETE FROM live");
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
                 -EUCLEAN);
         ck_assert_ptr_nonnull(strstr(diag.message, "nothing was changed: the key k is missing"));
         ck_assert_int_eq(unlink(backup), 0);
@@ -453,7 +454,8 @@ START_TEST(test_restore) {
         opened_end(&opened);
 
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag), 0);
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                0);
         ck_assert_int_eq(restored.from_revision, 7);
         ck_assert_int_eq(restored.revision, 18);
         ck_assert(!restored.is_guess);
@@ -501,7 +503,8 @@ START_TEST(test_restore_without_old) {
         (void)close(fd);
 
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag), 0);
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                0);
         ck_assert(restored.is_guess);
         ck_assert_int_eq(restored.revision, 7 + 1000000000);
         ck_assert_ptr_null(restored.aside);
@@ -525,9 +528,9 @@ static pid_t restore_when_told(int told) {
         if (pid > 0)
                 return pid;
 
-        r = read(told, &byte, 1) == 1
-                    ? builtin_file_restore(SQLITE_MODULE, file.path, backup, true, &restored, &diag)
-                    : -EPIPE;
+        r = read(told, &byte, 1) == 1 ? builtin_file_restore(SQLITE_MODULE, file.path, backup, 0,
+                                                             true, &restored, &diag)
+                                      : -EPIPE;
         _exit(r == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
@@ -545,7 +548,7 @@ START_TEST(test_restore_in_use) {
         opened_begin(&opened);
         ck_assert_int_eq(put(&opened, "later", "v", 0), 0);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
                 -EBUSY);
         ck_assert_ptr_nonnull(strstr(diag.message, "is in use by another process, with PID"));
 
@@ -575,12 +578,13 @@ START_TEST(test_restore_beside_another_program) {
         ck_assert_int_eq(sqlite3_exec(db, "BEGIN; SELECT * FROM live", NULL, NULL, NULL),
                          SQLITE_OK);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag),
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
                 -EAGAIN);
         ck_assert_ptr_nonnull(strstr(diag.message, "another process has locked"));
         (void)sqlite3_close(db);
         ck_assert_int_eq(
-                builtin_file_restore(SQLITE_MODULE, file.path, backup, false, &restored, &diag), 0);
+                builtin_file_restore(SQLITE_MODULE, file.path, backup, 0, false, &restored, &diag),
+                0);
         sqlite_restored_done(&restored);
 }
 END_TEST

@@ -72,12 +72,12 @@ START_TEST(test_all_is_told) {
 
         set_up(&f);
         notify_ready(&f.notify);
-        notify_status(&f.notify, "Member of the cluster");
+        notify_status(&f.notify, "Member of the cluster", 0);
         notify_extend(&f.notify, 5);
         notify_stopping(&f.notify, false);
         assert_told(&f, "WATCHDOG=1");
         assert_told(&f, "READY=1");
-        assert_told(&f, "STATUS=Member of the cluster");
+        assert_told(&f, "STATUS=Member of the cluster\nERRNO=0");
         assert_told(&f, "EXTEND_TIMEOUT_USEC=5");
         assert_told(&f, "STOPPING=1\nSTATUS=Ending; units keep running");
         assert_told_no_more(&f);
@@ -95,9 +95,9 @@ START_TEST(test_manager_hangs) {
         while (send(f.other, "WATCHDOG=1", 10, 0) == 10)
                 n_others++;
 
-        notify_status(&f.notify, "Connected");
+        notify_status(&f.notify, "Connected", 0);
         notify_ready(&f.notify);
-        notify_status(&f.notify, "Member of the cluster");
+        notify_status(&f.notify, "Member of the cluster", 0);
         virtual_env_run_for(&f.env, f.loop, 60 * US_PER_S);
 
         for (unsigned i = 0; i < n_others; i++)
@@ -106,11 +106,11 @@ START_TEST(test_manager_hangs) {
         virtual_env_settle(&f.env, f.loop);
         assert_told(&f, "READY=1");
         assert_told(&f, "WATCHDOG=1");
-        assert_told(&f, "STATUS=Member of the cluster");
+        assert_told(&f, "STATUS=Member of the cluster\nERRNO=0");
         assert_told_no_more(&f);
 
-        notify_status(&f.notify, "Member of the cluster, leading it");
-        assert_told(&f, "STATUS=Member of the cluster, leading it");
+        notify_status(&f.notify, "Member of the cluster, leading it", 0);
+        assert_told(&f, "STATUS=Member of the cluster, leading it\nERRNO=0");
         tear_down(&f);
 }
 END_TEST

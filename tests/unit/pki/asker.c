@@ -45,7 +45,8 @@ static int join(char **words, PkiGrant *grant, Diag *diag) {
 
 static int login(char **words, PkiGrant *grant, Diag *diag) {
         _cleanup_(freep) char *key = NULL, *certificate = NULL, *machines_ca = NULL;
-        const char *directory = state_directory();
+        char room[PATH_MAX];
+        const char *directory = state_directory(NULL, room);
         PkiToken token;
         int r = pki_file_key(directory, "user.key", &key, diag);
 

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The daemon's part in judging the state on disk (judge.h).
+ *
+ * It judges the store itself, by the witness, which a child writes after changes. The keys need OpenSSL, so
+ * `fleet-pki check` judges those: at the start, and when a file has changed. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/member/lease-file.h"
+#include "fleetd/daemon-private.h"
+#include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/loop/periodic.h"
+
+enum {
+        POLL_US = 3 * US_PER_S,   /* at most this often, and only when the loop is awake */
+        AGAIN_US = 10 * US_PER_S, /* while something is wrong */
+};
+
+typedef struct DiskState {
+        Daemon *daemon;
+        StateFacts facts;    /* of the store */
+        StateJudgement keys; /* the last answer of `check` */
+        StateVerdict logged;
+        bool may_join; /* it has been a member under this ID, or is known to be no clone */
+        Periodic check;
+        uint64_t stamp, polled_us; /* of the files that it judges */
+        LoopTimer save;            /* set while the witness has changed */
+        Child *saver;              /* owned; or NULL */
+        uint64_t cluster;          /* as in Witness */
+        int64_t saved_revision;
+        char why[STATE_WHY_BYTES];
+} DiskState;
+
+/* ---- the witness */
+
+/* The authority stays the same when the store moves. A cluster that was set up by hand has only its URLs. */
+static uint64_t digest_cluster(const Daemon *daemon) {
+        const char *prefix = daemon->config->etcd_key_prefix;
+        const StrList *names = daemon_servers(daemon, daemon->config);
+        _cleanup_(strlist_done) StrList pin = { 0 };
+        uint64_t digest = text_digest(0, prefix, strlen(prefix));
+
+        if (daemon_has_joined(daemon->config) && state_read_lines(STATE_PIN, &pin, NULL) == 0)
+                names = &pin;
+        for (size_t i = 0; i < names->n_items; i++)
+                digest = text_digest(digest, names->items[i], strlen(names->items[i]));
+        return digest;
+}
+
+static int64_t current_revision(const Daemon *daemon) {
+        return daemon->sqlite ? builtin_position(daemon->sqlite).revision
+                              : registry_witness(daemon->registry).revision;
+}
+
+static void read_witness(DiskState *state) {
+        state->facts.is_witness_damaged = witness_read(&state->facts.witness) == -EBADMSG;
+}
+
+static void saver_run(int fd, void *userdata) {
+        const DiskState *state = userdata;
+
+        (void)fd;
+        (void)witness_write(&state->facts.witness, NULL);
+}
+
+/* After a failure the former witness stays, which proves less but nothing wrong. */
+static void saver_on_end(size_t n_bytes, void *userdata) {
+        DiskState *state = userdata;
+
+        (void)n_bytes;
+        state->saver = child_free(state->saver);
+}
+
+/* Returns whether there is a new one. */
+static bool take_witness(DiskState *state) {
+        const Daemon *daemon = state->daemon;
+        const RegistryWitness seen = registry_witness(daemon->registry);
+        Witness *witness = &state->facts.witness;
+
+        if (state->saved_revision == current_revision(daemon) || current_revision(daemon) == 0)
+                return false;
+        state->saved_revision = current_revision(daemon);
+        *witness = (Witness){ .cluster = state->cluster,
+                              .epoch = registry_epoch(daemon->registry),
+                              .file = daemon->sqlite ? builtin_position(daemon->sqlite).identity
+                                                     : 0,
+                              .base = seen.base,
+                              .revision = state->saved_revision,
+                              .is_deletion = seen.is_deletion };
+        (void)snprintf(witness->machine, sizeof(witness->machine), "%s", daemon->identity->machine);
+        return snprintf(witness->key, sizeof(witness->key), "%s", daemon->sqlite ? "-" : seen.key) <
+               (int)sizeof(witness->key);
+}
+
+static void on_save(LoopTimer *timer) {
+        DiskState *state = container_of(timer, DiskState, save);
+
+        if (!state->saver && daemon_is_available(state->daemon) && take_witness(state))
+                (void)child_new(&state->saver, state->daemon->loop,
+                                &(ChildWork){ saver_run, saver_on_end, state });
+}
+
+int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
+        DiskState *state = ((Daemon *)userdata)->state;
+        const char *remedy;
+
+        /* `fleetd store restore` removes it while this daemon waits. */
+        read_witness(state);
+        state->facts.has_builtin = true;
+        state->facts.has_backups = state_has(STATE_BACKUPS);
+        state->facts.file = position.identity;
+        state->facts.revision = position.revision;
+        remedy = state_explain(state_judge(&state->facts), state->why);
+        if (remedy)
+                return diag_set(diag, -ENODATA, "%s; %s", state->why, remedy);
+        state->facts.has_builtin = false;
+        return 0;
+}
+
+/* ---- the keys */
+
+static uint64_t stamp_files(void) {
+        uint64_t stamp = 0;
+        struct stat st;
+
+        for (StateFile file = STATE_SECRETS_KEY; file < _STATE_FILE_MAX; file++)
+                if (file != STATE_BACKUPS && stat(state_path(file).text, &st) == 0)
+                        stamp = text_digest(stamp, &st.st_ctim, sizeof(st.st_ctim));
+        return stamp;
+}
+
+static int check_words(Periodic *periodic, StrList *words) {
+        DiskState *state = container_of(periodic, DiskState, check);
+        const int r = strlist_add(words, FLEET_PKI) ?: strlist_add(words, "check");
+
+        state->stamp = stamp_files();
+        return r
+                       ?: strlist_add(words, daemon_address(state->daemon)
+                                                     ?: state->daemon->config->public_ip);
+}
+
+/* Without an answer the machine joins: `fleetd join` waits for that while it has the lock. */
+static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
+        DiskState *state = container_of(periodic, DiskState, check);
+        const bool has_answer = result->code == 0 && *result->output;
+        char *rest = (char *)result->output;
+        const StateVerdict verdict = has_answer ? (StateVerdict)strtoul(rest, &rest, 10)
+                                                : VERDICT_SOUND;
+
+        state->keys.verdict = verdict;
+        state->keys.file = (StateFile)(strtoul(rest, &rest, 10) % _STATE_FILE_MAX);
+        state->keys.has_authority = strtoul(rest, NULL, 10);
+        if (!has_answer || verdict != VERDICT_SOUND)
+                periodic_run_in(periodic, result->code == 0 && !has_answer ? US_PER_S : AGAIN_US);
+        /* New keys make a backup due. */
+        if (has_answer && state_has(STATE_BACKUPS))
+                daemon_check_backups(state->daemon);
+        if (state->may_join || verdict == VERDICT_OTHER_MACHINE)
+                return;
+        state->may_join = true;
+        daemon_try_joining(state->daemon);
+}
+
+/* ---- for the other files */
+
+int daemon_make_state(Daemon *daemon) {
+        static const PeriodicKind kind = { check_words, check_on_end, .limit_s = 120 };
+        DiskState *state = daemon->state = malloc(sizeof(*state));
+
+        if (!state)
+                return -ENOMEM;
+        *state = (DiskState){ daemon,
+                              .facts = { daemon->identity->machine,
+                                         .epoch = daemon->cluster.epoch },
+                              .keys.verdict = VERDICT_SOUND,
+                              .logged = VERDICT_SOUND,
+                              .check = { daemon->loop, &kind },
+                              .save.fn = on_save };
+        read_witness(state);
+        return 0;
+}
+
+/* Restarting fleetd is how an admin accepts an etcd of their own after its restore, or the survivor of
+ * several members that lacks the last changes. A boot never does. */
+static bool accepts_on_restart(const Daemon *daemon) {
+        return !daemon_is_own_certificate(daemon->config->etcd_certfile) ||
+               daemon->cluster.n_members > 1;
+}
+
+static bool keeps_witness(const Daemon *daemon) {
+        return daemon->sqlite || daemon->config->keep_schedule || daemon_has_joined(daemon->config);
+}
+
+int daemon_start_state(Daemon *daemon) {
+        const EarlierRun run = lease_file_read(daemon->runtime->lease_path,
+                                               daemon->identity->machine,
+                                               registry_prefix(daemon->registry));
+        DiskState *state = daemon->state;
+        const Witness *witness = &state->facts.witness;
+        const bool is_restart = (run.lease != 0 && !run.is_foreign) || run.was_set_back;
+
+        state->cluster = digest_cluster(daemon);
+        state->may_join = !daemon_has_joined(daemon->config) || is_restart ||
+                          state_has_witness(&state->facts);
+        daemon_check_state(daemon, true);
+        if (!keeps_witness(daemon) && witness->revision > 0)
+                (void)state_remove(STATE_WITNESS, NULL);
+        if (!keeps_witness(daemon) || daemon->sqlite || witness->file != 0 ||
+            witness->cluster != state->cluster || !state_has_witness(&state->facts) ||
+            (is_restart && accepts_on_restart(daemon)))
+                return 0;
+        return registry_expect(daemon->registry,
+                               &(RegistryWitness){ witness->base, witness->revision,
+                                                   witness->is_deletion, witness->key });
+}
+
+/* SQLite keeps working with a file that was removed while it was open. */
+static void poll_files(DiskState *state, bool is_urgent) {
+        Daemon *daemon = state->daemon;
+        struct stat st;
+
+        if (daemon->sqlite && store_is_connected(daemon->store)) {
+                state->facts.has_builtin = stat(state_path(STATE_STORE).text, &st) < 0
+                                                   ? errno == ENOENT
+                                                   : st.st_size == 0;
+                state->facts.file = 0;
+        }
+        if (daemon_has_joined(daemon->config) && (is_urgent || stamp_files() != state->stamp))
+                periodic_run_in(&state->check, 0);
+}
+
+void daemon_check_state(Daemon *daemon, bool is_urgent) {
+        DiskState *state = daemon->state;
+        const uint64_t now_us = loop_now_us(daemon->loop);
+        const StateJudgement judgement = daemon_judge(daemon);
+
+        if (daemon->is_closing)
+                return;
+        /* The built-in store writes to this disk anyway. A leader of thousands sees every change. */
+        if (keeps_witness(daemon) && daemon_is_available(daemon) && !timer_is_set(&state->save) &&
+            state->saved_revision != current_revision(daemon))
+                timer_set_in(daemon->loop, &state->save,
+                             daemon->sqlite ? US_PER_S : daemon_ttl_us(daemon) / 5);
+        if (is_urgent || now_us - state->polled_us >= POLL_US) {
+                state->polled_us = now_us;
+                poll_files(state, is_urgent);
+        }
+        /* The membership has logged that one. */
+        if (judgement.verdict != state->logged && judgement.verdict != VERDICT_SOUND &&
+            judgement.verdict != VERDICT_ETCD_LOST) {
+                const char *remedy = state_explain(judgement, state->why);
+
+                log_line(LOG_ERR, "This machine needs attention: %s; %s", state->why, remedy);
+        }
+        daemon->is_trouble_new |= judgement.verdict != state->logged;
+        state->logged = judgement.verdict;
+}
+
+StateJudgement daemon_judge(const Daemon *daemon) {
+        StateFacts *facts = &daemon->state->facts;
+        const bool is_set_back = daemon->membership && membership_is_set_back(daemon->membership) &&
+                                 store_is_connected(daemon->store);
+        StateJudgement store;
+
+        facts->is_revoked = daemon->is_removed && daemon->renewal;
+        facts->is_store_behind = is_set_back;
+        facts->is_store_replaced = is_set_back && registry_store_epoch(daemon->registry) <
+                                                          registry_epoch(daemon->registry);
+        facts->accepts_on_restart = is_set_back && !daemon->sqlite && accepts_on_restart(daemon);
+        store = state_judge(facts);
+        return store.verdict < daemon->state->keys.verdict ? store : daemon->state->keys;
+}
+
+ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles) {
+        const StateJudgement judgement = daemon_judge(daemon);
+        const char *remedy = state_explain(judgement, daemon->state->why);
+
+        if (!remedy || (only_obstacles && (judgement.verdict == VERDICT_SHARED_KEY ||
+                                           judgement.verdict == VERDICT_SECRETS_KEY_DAMAGED)))
+                return (ApiObstacle){ 0 };
+        return (ApiObstacle){ daemon->state->why, remedy };
+}
+
+bool daemon_may_join(const Daemon *daemon) {
+        return daemon->state->may_join;
+}
+
+void daemon_stop_state(Daemon *daemon) {
+        DiskState *state = daemon->state;
+
+        periodic_stop(&state->check);
+        timer_clear(&state->save);
+        if (state->saver)
+                state->saved_revision = 0;
+        state->saver = child_free(state->saver);
+        if (daemon->sqlite && daemon_is_available(daemon) && take_witness(state))
+                (void)witness_write(&state->facts.witness, NULL);
+}
