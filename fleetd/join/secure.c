@@ -47,7 +47,7 @@ bool secure_admits(const char *id, const char *hash) {
         _cleanup_(freep) char *line = text_format("%s:%s", id, hash);
         _cleanup_(strlist_done) StrList lines = { 0 };
 
-        return !secure_is_pending() ||
+        return !state_has(STATE_AUTHORITY_ONLY_TOKENS) ||
                (line && state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, NULL) == 0 &&
                 strlist_has(&lines, line));
 }
@@ -56,7 +56,7 @@ int secure_admit(const char *id, const char *hash, Diag *diag) {
         _cleanup_(strlist_done) StrList lines = { 0 };
         int r;
 
-        if (!secure_is_pending())
+        if (!state_has(STATE_AUTHORITY_ONLY_TOKENS))
                 return 0;
         r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
         if (r == 0 && lines.n_items >= ADMITTED_MAX)

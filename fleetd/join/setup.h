@@ -185,7 +185,7 @@ int secure_continue(Setup *setup, Diag *diag);
 /* Would the authority accept this token, as far as that file says? */
 bool secure_admits(const char *id, const char *hash);
 
-/* Make it so. */
+/* Add the token to that file, if it exists. */
 int secure_admit(const char *id, const char *hash, Diag *diag);
 
 /* Give up the lock, and wait until the plain port is closed. */
