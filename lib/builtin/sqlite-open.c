@@ -89,6 +89,7 @@ bool sqlite_path_exists(const char *path, const char *suffix) {
 int sqlite_system_error(int error, const char *what, const char *path, Diag *diag) {
         int r = error == ENOSPC || error == EDQUOT                    ? -ENOSPC
                 : error == EROFS || error == EACCES || error == EPERM ? -EROFS
+                : error == ENOMEM                                     ? -ENOMEM
                                                                       : -EIO;
 
         return diag_set(diag, r, "cannot %s %s: %s", what, path, strerror(error));
