@@ -26,7 +26,8 @@ typedef struct DiskState {
         StateFacts facts;    /* of the store */
         StateJudgement keys; /* the last answer of `check` */
         StateVerdict logged;
-        bool may_join; /* it has been a member under this ID, or is known to be no clone */
+        bool has_joined; /* daemon_has_joined(), whose stack an idle daemon is not to touch */
+        bool may_join;   /* it has been a member under this ID, or is known to be no clone */
         Periodic check;
         uint64_t stamp, polled_us; /* of the files that it judges */
         LoopTimer save;            /* set while the witness has changed */
@@ -193,7 +194,7 @@ static bool accepts_on_restart(const Daemon *daemon) {
 }
 
 static bool keeps_witness(const Daemon *daemon) {
-        return daemon->sqlite || daemon->config->keep_schedule || daemon_has_joined(daemon->config);
+        return daemon->sqlite || daemon->config->keep_schedule || daemon->state->has_joined;
 }
 
 int daemon_start_state(Daemon *daemon) {
@@ -205,8 +206,8 @@ int daemon_start_state(Daemon *daemon) {
         const bool is_restart = (run.lease != 0 && !run.is_foreign) || run.was_set_back;
 
         state->cluster = digest_cluster(daemon);
-        state->may_join = !daemon_has_joined(daemon->config) || is_restart ||
-                          state_has_witness(&state->facts);
+        state->has_joined = daemon_has_joined(daemon->config);
+        state->may_join = !state->has_joined || is_restart || state_has_witness(&state->facts);
         daemon_check_state(daemon, true);
         if (!keeps_witness(daemon) && witness->revision > 0)
                 (void)state_remove(STATE_WITNESS, NULL);
@@ -219,18 +220,14 @@ int daemon_start_state(Daemon *daemon) {
                                                    witness->is_deletion, witness->key });
 }
 
-/* SQLite keeps working with a file that was removed while it was open. */
 static void poll_files(DiskState *state, bool is_urgent) {
         Daemon *daemon = state->daemon;
-        struct stat st;
 
         if (daemon->sqlite && store_is_connected(daemon->store)) {
-                state->facts.has_builtin = stat(state_path(STATE_STORE).text, &st) < 0
-                                                   ? errno == ENOENT
-                                                   : st.st_size == 0;
+                state->facts.has_builtin = builtin_is_gone(daemon->sqlite);
                 state->facts.file = 0;
         }
-        if (daemon_has_joined(daemon->config) && (is_urgent || stamp_files() != state->stamp))
+        if (state->has_joined && (is_urgent || stamp_files() != state->stamp))
                 periodic_run_in(&state->check, 0);
 }
 

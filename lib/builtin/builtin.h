@@ -57,6 +57,9 @@ int builtin_has_lasting(const BuiltinOptions *options, const char *ignored, bool
 /* Its position; zeroed while the file is not open. */
 BuiltinPosition builtin_position(const Builtin *builtin);
 
+/* Was its file removed or emptied? SQLite keeps working with one that it has open. */
+bool builtin_is_gone(const Builtin *builtin);
+
 /* Drop the history below `revision`, or below the current revision if that is lower. This is done
  * in steps of a few milliseconds alongside other requests. */
 void builtin_compact(Builtin *builtin, int64_t revision);

@@ -173,6 +173,12 @@ BuiltinPosition builtin_position(const Builtin *builtin) {
         return (BuiltinPosition){ builtin->identity, builtin->engine->revision(builtin->file) };
 }
 
+bool builtin_is_gone(const Builtin *builtin) {
+        struct stat st;
+
+        return stat(builtin->path, &st) < 0 ? errno == ENOENT : st.st_size == 0;
+}
+
 static int builtin_check(const Builtin *builtin, Diag *diag) {
         return builtin->check ? builtin->check(builtin_position(builtin), builtin->userdata, diag)
                               : 0;
@@ -180,13 +186,12 @@ static int builtin_check(const Builtin *builtin, Diag *diag) {
 
 void builtin_open(Builtin *builtin) {
         Diag diag = { 0 };
-        struct stat st;
         int r;
 
         assert(!builtin->file);
 
         r = builtin_load(&builtin->engine, builtin->module, &diag);
-        if (r == 0 && (stat(builtin->path, &st) < 0 || st.st_size == 0))
+        if (r == 0 && builtin_is_gone(builtin))
                 r = builtin_check(builtin, &diag);
         if (r == 0)
                 r = builtin->engine->open(&builtin->file, builtin->path, &diag);
