@@ -49,3 +49,12 @@ int gettimeofday(struct timeval *restrict ret, void *restrict zone) {
         *ret = (struct timeval){ .tv_sec = now.tv_sec, .tv_usec = now.tv_nsec / 1000 };
         return 0;
 }
+
+time_t time(time_t *ret) {
+        struct timespec now = { 0 };
+
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        if (ret)
+                *ret = now.tv_sec;
+        return now.tv_sec;
+}

@@ -1,0 +1,288 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The commands of docs/recovery.md, as they are written there, each after the accident that it is for."""
+
+import re
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from damage import STATE, Damaged
+from harness import TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
+
+TTL_S = 5
+DAY_S = 24 * 60 * 60
+REFUSED = 3
+
+
+def blocks():
+    """Return (heading, number) -> the commands of that block, as (machine, command)."""
+    found = {}
+    for section in re.split(r"^## ", (TOP / "docs/recovery.md").read_text(), flags=re.M)[1:]:
+        for number, block in enumerate(re.findall(r"^```text\n(.*?)^```", section, re.M | re.S)):
+            found[section.split("\n")[0], number] = re.findall(r"^(m\d)# (.*)", block, re.M)
+    return found
+
+
+def fleetd(machine, *arguments):
+    return machine.exec("fleetd", *arguments, timeout_s=240)
+
+
+class RecoveryTest(unittest.TestCase):
+    def use(self, cluster):
+        self.cluster = cluster
+        self.addCleanup(cluster.down)
+        self.addCleanup(keep_journals_if_failed, self, cluster)
+        self.addCleanup(lambda: self.assertEqual(cluster.new_sanitizer_reports(), []))
+        return cluster.machines
+
+    def start_units(self, *machines):
+        self.units = {f"on-{m.name}.service": service(fleet_lines=[f"MachineID={m.id}"]) for m in machines}
+        self.cluster.start(self.units, machines[0]).ok()
+
+    def processes(self, *machines):
+        return [machine.active_services(self.units) for machine in machines]
+
+    def follow_manual(self, heading, number=0, addresses=None):
+        """Run a block, with the lab's addresses, and the token that was printed last."""
+        machines, token = {m.name: m for m in self.cluster.machines}, ""
+        addresses = {f"10.0.0.{name[1]}": m.address for name, m in machines.items()} | (addresses or {})
+        for name, command in blocks()[heading, number]:
+            command = re.sub(r"10\.0\.0\.\d+", lambda match: addresses[match[0]], command).replace("fleet1-...", token)
+            if command == "fleetctl doctor":
+                self.await_content(machines[name])
+                continue
+            printed = machines[name].exec("bash", "-ec", command, timeout_s=240).ok()
+            token = (re.findall(r"fleet1-\S+", printed) or [token])[-1]
+
+    def await_content(self, machine):
+        wait_for(lambda: machine.fleetctl("doctor").ok(), 40)
+
+    def await_finding(self, machine, pattern):
+        def says_so():
+            doctor = machine.fleetctl("doctor")
+            self.assertEqual(doctor.rc, 1, str(doctor))
+            self.assertRegex(" ".join(doctor.out.split()), pattern)
+            return True
+
+        wait_for(says_so, 40)
+
+    def files(self, machine, pattern):
+        return sorted(path.name for path in (machine.root / STATE[1:]).glob(pattern))
+
+    def back_up(self, maker, *keepers):
+        name = Path(re.search(r"Wrote (\S+):", fleetd(maker, "backup").ok())[1]).name
+        for machine in keepers:
+            wait_for(lambda m=machine: name in self.files(m, "backups/*"), 40, "a copy of the backup")
+
+    def await_schedules(self, *machines):
+        for machine in machines:
+            wait_for(lambda m=machine: f"on-{m.name}".encode() in (m.root / STATE[1:] / "schedule").read_bytes() and self.files(m, "witness"), 20)
+
+
+class Manual(unittest.TestCase):
+    def test_every_block_of_the_manual_is_run(self):
+        calls = re.findall(r'self\.follow_manual\("([^"]+)"(?:, (\d))?', Path(__file__).read_text())
+        self.assertEqual({(heading, int(number or 0)) for heading, number in calls}, set(blocks()))
+
+
+class LostStore(RecoveryTest):
+    def test_a_store_that_comes_back_empty_is_restored(self):
+        m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
+        self.start_units(m1, m2, m3)
+        self.back_up(m1, m2, m3)
+        self.await_schedules(m1, m2, m3)
+        backups = self.files(m1, "backups/*")
+        m2.power_off()
+        m1.exec("sh", "-c", f"systemctl kill -s STOP fleet && cd {STATE} && : >store.db && rm -f store.db-*").ok()
+        m1.power_off()
+        m1.power_on()
+        m2.power_on()
+        wait_for(lambda: all(self.processes(m1, m2, m3)), 30, "the units start from the disks")
+        processes = self.processes(m1, m2, m3)
+        self.await_finding(m1, "has lost its records.*'fleetd restore'")
+        self.assertEqual(fleetd(m1, "init").rc, REFUSED)
+        self.assertEqual(self.files(m1, "backups/*"), backups)
+
+        self.follow_manual("The store is lost")
+        self.await_content(m1)
+        wait_for(lambda: set(self.files(m1, "backups/*.backup")) > set(backups), 30, "a backup follows the restore, and displaces none")
+
+        fleetd(m1, "store", "backup", "/root/store.backup").ok()
+        self.follow_manual("A copy of the store's file")
+        m3.exec("systemctl", "restart", "fleet").ok()
+        self.await_content(m1)
+        self.assertEqual(self.processes(m1, m2, m3), processes)
+
+        m1.fleetctl("destroy", "on-m1.service").ok()
+        self.back_up(m1, m2, m3)
+        m1.power_off()
+        self.follow_manual("The store is lost", 1)
+        self.assertEqual(self.processes(m2, m3), processes[1:])
+
+
+class Afresh(RecoveryTest):
+    def test_a_clone_and_a_new_beginning(self):
+        m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
+        m2.exec("sh", "-c", "echo 0123456789abcdef0123456789abcdef >/etc/machine-id").ok()
+        m2.power_off()
+        m2.power_on()
+        self.await_finding(m2, "it is a clone.*'fleetd join --force'")
+        self.assertNotIn("01234567", m1.fleetctl("list-machines").ok())
+        self.follow_manual("Joining again")
+        self.assertIn("01234567", m1.fleetctl("list-machines").ok())
+        self.assertEqual(len(self.files(m2, "pki/machine.key.*")), 1)
+
+        self.start_units(m1)
+        self.back_up(m1, m2)
+        m1.exec("sh", "-c", f"rm {STATE}/store.db {STATE}/store.db-*").ok()
+        self.await_finding(m1, "has lost its records")
+        m1.exec("systemctl", "restart", "fleet").ok()
+        self.assertIn("init --force", fleetd(m1, "store", "restore", "--empty").err)
+        self.follow_manual("Beginning afresh")
+        wait_for(lambda: not any(self.processes(m1)), 20)
+        self.assertEqual(self.cluster.units(m2), {})
+        self.assertEqual([len(self.files(m1, pattern)) for pattern in ("authority.*", "backups.*")], [1, 1])
+
+        former = m1.address
+        m1.address = "10.77.1.21"
+        m1.exec("sh", "-ec", f"ip address delete {former}/16 dev eth0; ip address add {m1.address}/16 dev eth0; ip route add default via 10.77.0.254").ok()
+        self.follow_manual("A new address", 0, {"10.0.0.21": m1.address})
+        self.await_content(m2)
+
+
+class WithoutTheKey(RecoveryTest):
+    def test_units_are_restored_without_the_secrets_key(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        self.assertIn("renew your copy", fleetd(m1, "init").ok())
+        self.cluster.start({"web.service": service()}, m1).ok()
+        path = re.search(r"Wrote (\S+):", fleetd(m1, "backup").ok())[1]
+        (m2.root / "root/backup").write_bytes((m1.root / path[1:]).read_bytes())
+        m1.power_off()
+        (m2.root / "root/wrong.key").write_text(f"{'0' * 16} {'1' * 64}\n")
+        self.assertIn("--force restores the units", fleetd(m2, "restore", "--secrets-key", "/root/wrong.key", "/root/backup").err)
+        self.assertEqual(self.files(m2, "*"), [])
+        self.assertIn("fleetd join --force", fleetd(m2, "restore", "--force", "/root/backup").ok())
+        self.assertIn("web.service", self.cluster.units(m2))
+
+
+class Members(RecoveryTest):
+    def test_members_are_lost_and_removed(self):
+        m1, m2, m3, m4 = self.use(JoinedCluster(ClusterTest.install_root, 4, ttl_s=TTL_S))
+        self.start_units(m1, m4)
+        self.await_schedules(m4)
+        processes = self.processes(m1)
+        _, token = store_arguments(fleetd(m1, "init", "--replicated").ok())
+        for machine in m2, m3:
+            fleetd(machine, "join", "--store", m1.address, token).ok()
+
+        m4.power_off()
+        m1.fleetctl("destroy", "on-m4.service").ok()
+        m1.fleetctl("remove", "m4", timeout_s=120).ok()
+        m4.power_on()
+        self.await_finding(m4, "it was removed from the cluster")
+        wait_for(lambda: not self.files(m4, "schedule"))
+        self.assertEqual(self.processes(m4), [{}])
+        m4.power_off()
+
+        # It is installed anew under its name, and its first attempt to join leaves a key.
+        m3.exec("sh", "-c", f"systemctl disable --now fleet-etcd fleet-members fleet-authority.socket; systemctl disable fleet; systemctl kill -s STOP fleet;"
+                f"rm -rf {STATE}/* /var/lib/fleet-etcd/* /etc/fleet/fleet.conf; echo 0123456789abcdef0123456789abcdef >/etc/machine-id")
+        m3.power_off()
+        m3.power_on()
+        self.assertIn("still counts a member", fleetd(m3, "join", "--store", m1.address, token).err)
+        self.follow_manual("A member is lost")
+        self.await_content(m1)
+
+        m2.power_off()
+        m3.power_off()
+        self.follow_manual("A lost quorum")
+        self.back_up(m1)
+        m1.exec("sh", "-c", "systemctl stop fleet-etcd && rm -r /var/lib/fleet-etcd/member && systemctl restart fleet").ok()
+        self.await_finding(m1, "has lost its data.*'fleetd restore --replicated'")
+        self.follow_manual("A lost quorum", 1)
+        self.await_content(m1)
+        self.assertEqual(self.processes(m1), processes)
+
+
+class Moved(RecoveryTest):
+    def test_a_move_ends_its_long_lease_and_a_moved_socket_blocks_nothing(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        drop_in = "mkdir -p /etc/systemd/system/fleet.socket.d && cat >/etc/systemd/system/fleet.socket.d/moved.conf && systemctl daemon-reload"
+        m1.exec("sh", "-c", drop_in, stdin="[Socket]\nListenStream=\nListenStream=/run/elsewhere.sock\n").ok()
+        fleetd(m2, "join", *join_arguments(fleetd(m1, "init").ok())).ok()
+        self.cluster.start({"one.service": service(fleet_lines=[f"MachineID={m1.id}", "Exclusive=true"])}, m2).ok()
+
+        fleetd(m1, "init", "--replicated").ok()
+        files = f"--cacert={PKI}/machines-ca.pem", f"--cert={PKI}/machine.pem", f"--key={PKI}/machine.key"
+        etcdctl = "etcdctl", f"--endpoints=https://{m1.address}:4379", *files
+
+        def ttls():
+            leases = re.findall(r'"Lease" : (\d+)', m1.exec(*etcdctl, "get", "/fleet/machine/", "--prefix", "-w", "fields").ok())
+            return [re.search(r"TTL\((\d+)s\)", m1.exec(*etcdctl, "lease", "timetolive", f"{int(lease):x}").ok())[1] for lease in leases]
+
+        wait_for(lambda: ttls() == ["15", "15"], 40, "both have their usual lease")
+
+
+class Clocks(RecoveryTest):
+    def set_clock(self, machine, days):
+        (machine.root / "etc/clock-shift").write_text(str(days * DAY_S))
+
+    def test_the_cluster_outlives_wrong_clocks(self):
+        m1, m2 = machines = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        variables = "LD_PRELOAD=/usr/lib/clock-shift.so", "CLOCK_SHIFT_FILE=/etc/clock-shift", "ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0"
+        with tempfile.TemporaryDirectory() as folder:
+            subprocess.run(["gcc", "-O2", "-shared", "-fPIC", "-o", f"{folder}/so", TOP / "tests/lab/clock-shift.c"], check=True)
+            for machine in machines:
+                (machine.root / "usr/lib/clock-shift.so").write_bytes(Path(folder, "so").read_bytes())
+                for unit in "fleet", "fleet-authority":
+                    path = f"/etc/systemd/system/{unit}.service.d"
+                    machine.exec("sh", "-c", f"mkdir -p {path} && cat >{path}/zz-clock.conf", stdin=f"[Service]\nEnvironment={' '.join(variables)}\n").ok()
+                machine.exec("systemctl", "daemon-reload").ok()
+                self.set_clock(machine, 400)
+
+        # Everything is signed by clocks that are ahead.
+        write_config(m1, f"agent_ttl={TTL_S}s")
+        printed = m1.exec("env", *variables, "fleetd", "init", "--address", m1.address, timeout_s=240).ok()
+        self.set_clock(m2, 0)
+        refused = m2.exec("env", *variables, "fleetd", "join", "--timeout=2s", *join_arguments(printed), timeout_s=240)
+        self.assertRegex(refused.err, "Waiting: the clock here is .* behind")
+        self.set_clock(m2, 400)
+        m2.exec("env", *variables, "fleetd", "join", *join_arguments(printed), timeout_s=240).ok()
+        for machine in machines:
+            self.set_clock(machine, 0)
+        self.reconnect(m2)
+        self.start_units(m1, m2)
+        self.await_schedules(m1, m2)
+
+        for machine in machines:
+            self.set_clock(machine, -400)
+            machine.power_off()
+        for machine in machines:
+            machine.power_on()
+        wait_for(lambda: all(self.processes(m1, m2)), 40, "both run their units")
+        for machine in machines:
+            self.set_clock(machine, 0)
+        self.reconnect(m2)
+
+    def reconnect(self, machine):
+        machine.exec("systemctl", "restart", "fleet").ok()
+        wait_for(lambda: len(self.cluster.machine_ids(machine)) == 2, 60)
+        self.await_content(machine)
+
+
+class Damage(RecoveryTest):
+    def test_damaged_files_are_repaired(self):
+        """A row for each remedy. tests/soak/damage has all."""
+        damaged = Damaged(ClusterTest.install_root, is_replicated=False)
+        m1, m2, *_ = self.use(damaged.cluster)
+        damaged.set_up()
+        for machine, name, damage, commands in [
+            (m2, "pki/machines-ca.pem", "empty", ["fleetd join --force"]),
+            (m2, "secrets.key", "missing", ["fleetd secrets-key import"]),
+            (m1, "authority/machines.key", "foreign", ["fleetd init"]),
+            (m1, "store.db", "earlier", ["fleetd restore"]),
+            (m1, "keys", "truncated", []),
+        ]:
+            self.assertEqual(damaged.play(machine, name, damage), commands, name)
