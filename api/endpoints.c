@@ -3,8 +3,6 @@
 /* GET endpoints (docs/api.md). The answer has no pages, because Prometheus asks only once; the records
  * are read in pages of one revision. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/list.h"
 #include "lib/model/entity/endpoint.h"

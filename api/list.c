@@ -2,11 +2,9 @@
 
 #include "api/list.h"
 
-#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 
-#include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
 char *list_parameter(const HttpExchange *exchange, const char *name) {

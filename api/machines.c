@@ -8,7 +8,6 @@
  * has the same effect as once, so if an answer never arrives, the write is simply repeated.
  */
 
-#include <assert.h>
 #include <errno.h>
 
 #include "api/gate.h"

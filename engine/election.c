@@ -26,7 +26,6 @@
 #include <syslog.h>
 
 #include "lib/base/backoff.h"
-#include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 #include "lib/store/load.h"
 

@@ -8,7 +8,6 @@
 #include "lib/base/array.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
-#include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
 #include "lib/unit/wait-for.h"

@@ -3,7 +3,6 @@
 /* The membership: what the store says about this machine (its record) and about itself (`closed`,
  * `origin`), and whether it is still the same store. */
 
-#include <stdio.h>
 #include <syslog.h>
 
 #include "agent/member/membership-private.h"

@@ -31,7 +31,6 @@
  */
 
 #include <errno.h>
-#include <stdio.h>
 #include <syslog.h>
 #include <unistd.h>
 

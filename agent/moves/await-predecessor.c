@@ -8,7 +8,6 @@
  * unit waits.
  */
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <syslog.h>

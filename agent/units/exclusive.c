@@ -32,7 +32,6 @@
  * time is extended only after each of these units has stopped.
  */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <syslog.h>

@@ -15,7 +15,6 @@
 
 #include "agent/units/job-file.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -11,12 +11,10 @@
  */
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
-#include "api/list.h"
 #include "api/maintenance/members.h"
 
 typedef struct DoctorCall {

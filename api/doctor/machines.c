@@ -2,7 +2,6 @@
 
 /* Checks the machines that a doctor run has found, and what their daemons have answered. */
 
-#include <stdio.h>
 #include <string.h>
 
 #include "api/doctor/checks.h"

@@ -20,7 +20,6 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
-#include "api/list.h"
 #include "lib/registry/changes.h"
 #include "lib/store/space.h"
 

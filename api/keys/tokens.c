@@ -6,7 +6,6 @@
  * it is refused. Only the creation of a token removes such records, so an idle cluster writes nothing.
  */
 
-#include <errno.h>
 #include <stdio.h>
 
 #include "api/keys/routes.h"

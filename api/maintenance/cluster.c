@@ -3,8 +3,6 @@
 /* GET cluster shows the record `cluster`, and PUT cluster/REVISION replaces it if that was its last
  * change (docs/api.md). */
 
-#include <errno.h>
-
 #include "api/maintenance/operation-call.h"
 
 static void on_read(ApiCall *call, const RegistryPage *page) {

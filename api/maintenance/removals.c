@@ -5,8 +5,6 @@
  *
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 
-#include <errno.h>
-
 #include "api/gate.h"
 #include "api/maintenance/operation-call.h"
 #include "lib/model/entity/removal.h"

@@ -3,8 +3,6 @@
 /* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md). It only
  * marks it in the record `cluster`; fleet-members.service on the others does the rest. */
 
-#include <errno.h>
-
 #include "api/gate.h"
 #include "api/maintenance/members.h"
 

@@ -14,7 +14,6 @@
  * unit, with unitPrefix= those with that prefix.
  */
 
-#include <assert.h>
 #include <errno.h>
 
 #include "api/list.h"

@@ -5,8 +5,6 @@
  *
  * GET returns it. Such files may hold passwords, so it takes an admin whose identity is known. */
 
-#include <errno.h>
-
 #include "api/api-private.h"
 #include "api/gate.h"
 #include "lib/unit/attached.h"

@@ -25,7 +25,6 @@
 #include "api/units/circles.h"
 #include "api/units/name-conflicts.h"
 #include "api/units/write-versions.h"
-#include "lib/unit/unit-name.h"
 
 enum {
         /* The most that a put needs besides its value: the key, and its part of the request's

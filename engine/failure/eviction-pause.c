@@ -13,7 +13,6 @@
 #include "engine/failure/eviction-pause.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <syslog.h>

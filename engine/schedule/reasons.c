@@ -15,8 +15,6 @@
 #include "engine/schedule/reasons.h"
 
 #include <assert.h>
-#include <errno.h>
-#include <stdio.h>
 
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"

@@ -5,7 +5,6 @@
 #include "fleetctl/client/attached.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "fleetctl/client/api.h"

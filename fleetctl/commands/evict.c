@@ -9,7 +9,6 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/print/label.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 

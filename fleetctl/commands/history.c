@@ -3,7 +3,6 @@
 /* history: lists the latest contents of a unit, and what each changed. */
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "fleetctl/apply/difference.h"

@@ -4,7 +4,6 @@
  * machine. */
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "fleetctl/commands/listing-facts.h"
 #include "fleetctl/rollout/snapshot.h"

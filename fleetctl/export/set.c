@@ -12,7 +12,6 @@
 #include "fleetctl/export/disk.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/states.h"
-#include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
 /* A folder that is being written. */

@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "lib/base/macro.h"
 #include "lib/base/text.h"

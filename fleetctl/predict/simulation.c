@@ -5,8 +5,6 @@
 
 #include "fleetctl/predict/simulation.h"
 
-#include <errno.h>
-
 #include "engine/schedule/placement.h"
 #include "engine/view/cluster-wanted.h"
 

@@ -8,10 +8,8 @@
 #include "fleetctl/units/found.h"
 #include "lib/base/hash-map.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/needs.h"
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
 
 int service_name(const char *unit, char **ret_name) {

@@ -2,7 +2,6 @@
 
 /* The loop that is drawn in rollout.h, and what follows it: the verdicts, pruning, and the summary. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 

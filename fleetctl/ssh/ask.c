@@ -8,7 +8,6 @@
 
 #include "fleetctl/ssh/ask.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

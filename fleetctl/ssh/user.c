@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "fleetctl/ssh/child.h"

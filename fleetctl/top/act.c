@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/operations.h"

@@ -2,7 +2,6 @@
 
 #include "fleetctl/units/former.h"
 
-#include <stdio.h>
 #include <unistd.h>
 
 #include "fleetctl/units/expand.h"

@@ -7,7 +7,6 @@
 
 #include "fleetctl/units/offer.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>

@@ -15,7 +15,6 @@
 #include "fleetctl/why/evidence.h"
 #include "lib/base/array.h"
 #include "lib/base/env.h"
-#include "lib/base/text.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"

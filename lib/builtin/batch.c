@@ -16,7 +16,6 @@
 #include <errno.h>
 
 #include "lib/builtin/private.h"
-#include "lib/builtin/rules.h"
 
 enum {
         BATCH_CALLS_MAX = 256,             /* per transaction */

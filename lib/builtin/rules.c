@@ -2,8 +2,6 @@
 
 #include "lib/builtin/rules.h"
 
-#include <errno.h>
-
 #include "lib/base/sorted.h"
 
 /* ---- keys and ranges */

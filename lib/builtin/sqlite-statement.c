@@ -2,7 +2,6 @@
 
 /* The statements of the SQLite engine, and the meaning of its errors. */
 
-#include <assert.h>
 #include <errno.h>
 #include <string.h>
 

@@ -13,7 +13,6 @@
  * encoded message for as long as it may be resent and is freed when the request ends.
  */
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 

@@ -18,7 +18,6 @@
  * ask the same leader, so the client stays; the keep-alives fail, and calls pause.
  */
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 

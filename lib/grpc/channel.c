@@ -30,7 +30,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/base/text.h"
 #include "lib/grpc/http2.h"
 #include "lib/grpc/private.h"
 

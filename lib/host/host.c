@@ -20,7 +20,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include "lib/base/pool.h"
 #include "lib/base/text.h"

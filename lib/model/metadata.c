@@ -13,7 +13,6 @@
 
 #include "lib/model/metadata.h"
 
-#include <assert.h>
 #include <errno.h>
 
 #include "lib/base/array.h"

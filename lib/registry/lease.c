@@ -17,7 +17,6 @@
 #include "lib/registry/lease.h"
 
 #include <assert.h>
-#include <errno.h>
 
 #include "lib/base/backoff.h"
 #include "lib/model/cluster-ttl.h"

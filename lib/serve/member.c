@@ -3,8 +3,6 @@
 /* Answers requests about the member itself: status, member list and alarms; and refuses the methods
  * that a store in a single file cannot offer. */
 
-#include <errno.h>
-
 #include "lib/serve/private.h"
 
 /* Clients compare the first part with the etcd version they need. */

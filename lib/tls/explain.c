@@ -6,7 +6,6 @@
 #include <openssl/err.h>
 #include <openssl/sslerr.h>
 #include <openssl/x509v3.h>
-#include <stdio.h>
 
 #include "lib/base/macro.h"
 

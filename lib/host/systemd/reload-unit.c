@@ -17,7 +17,6 @@
 
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 
 #include "lib/base/text.h"
 #include "lib/host/files/attached-files.h"

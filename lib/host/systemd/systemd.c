@@ -27,7 +27,6 @@
 
 #include "lib/host/systemd/systemd.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -4,9 +4,7 @@
 
 #include <strings.h>
 
-#include "lib/base/array.h"
 #include "lib/base/state.h"
-#include "lib/base/text.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
 
