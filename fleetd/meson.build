@@ -2,7 +2,7 @@
 fleetd_parts = static_library('fleetd-parts', 'address.c', 'boot/disk.c', 'journal.c', 'log-flow.c', 'log-target.c', 'nonblock.c', 'output.c', 'cpu-slice.c',
   'renewal.c', 'secrets-key.c', 'store-choice.c', 'setup/config.c', 'setup/config-keys.c', 'setup/config-value.c', 'setup/duration.c', 'setup/facts.c', 'setup/identity.c',
   'setup/runtime.c',  'state/judge.c', 'state/witness.c', 'store-tool/backup.c', 'store-tool/check.c', 'store-tool/command.c', 'store-tool/copy.c',
-  'store-tool/file.c', 'store-tool/place.c', 'quadlet/podman.c',
+  'store-tool/place.c', 'quadlet/podman.c',
   include_directories: root)
 
 # Makes the leak check work under systemd; see the file.

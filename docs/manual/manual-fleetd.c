@@ -49,7 +49,7 @@ void manual_store_commands(FILE *out) {
                 roff_text(out, subcommand->summary);
                 (void)fputc('\n', out);
                 for (size_t k = 0; k < subcommand->n_options; k++) {
-                        const StoreOption *option = &subcommand->options[k];
+                        const Option *option = &subcommand->options[k];
 
                         (void)snprintf(words, sizeof(words), "%s%s%s", option->name,
                                        option->value ? " " : "",

@@ -94,13 +94,10 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         char url[ETCD_URL_BYTES];
         uint64_t own = 0;
         int r = config_load(&config, NULL, environ, &notices, diag);
+        const StorePlaceOptions options = { url, config.etcd_key_prefix, .is_probe = true };
 
         r = r ?: etcd_own_url(&config, url, diag);
-        r = r
-                    ?: store_place_open(&place,
-                                        &(StorePlaceOptions){ url, config.etcd_key_prefix,
-                                                              .is_probe = true },
-                                        diag);
+        r = r ?: store_place_open(&place, &options, diag);
         r = r ?: former_read(&place.blocking, &own, diag);
         if (r < 0 || own >= epoch)
                 return r;

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "fleetd/state/witness.h"
-#include "fleetd/store-tool/file.h"
+#include "fleetd/store-tool/command.h"
 #include "fleetd/store-tool/place.h"
 #include "lib/base/state.h"
 #include "lib/base/text.h"
@@ -16,35 +16,28 @@
 
 /* ---- a copy */
 
-static const StoreOption backup_options[] = {
+static const Option backup_options[] = {
         { .name = "--force",
           .help = "replace FILE if it exists",
-          .offset = offsetof(StoreFileArguments, forces) },
+          .offset = offsetof(StoreArguments, forces) },
         STORE_FILE_OPTION,
 };
 
-static int run_backup(int argc, char **argv) {
-        _cleanup_(freep) char *path = NULL;
-        StoreFileArguments arguments;
-        const char *to = NULL;
+static int run_backup(const StoreArguments *arguments, Diag *diag) {
+        const char *path = arguments->path, *to = arguments->operand;
         SqliteSummary summary;
         char size[32];
-        Diag diag = { 0 };
-        int r;
+        int r = builtin_file_backup(NULL, path, to, arguments->forces, &summary, diag);
 
-        r = store_file_parse(&store_subcommand_backup, argc, argv, &arguments, &to, 1, &path,
-                             &diag);
-        if (r == 0)
-                r = builtin_file_backup(NULL, path, to, arguments.forces, &summary, &diag);
-        if (r == -EEXIST)
-                diag_set(&diag, r, "%s already exists; --force replaces it", to);
         if (r < 0)
-                return store_command_fail(&store_subcommand_backup, &diag);
+                return r == -EEXIST
+                               ? diag_set(diag, r, "%s already exists; --force replaces it", to)
+                               : r;
 
         store_file_format_size(summary.n_bytes, size, sizeof(size));
         (void)printf("Copied %s, as of revision %" PRId64 ", to %s: %" PRId64 " keys, %s, sound\n",
                      path, summary.revision, to, summary.n_keys, size);
-        return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+        return EXIT_SUCCESS;
 }
 
 const StoreSubcommand store_subcommand_backup = {
@@ -59,13 +52,13 @@ const StoreSubcommand store_subcommand_backup = {
 
 /* ---- restore */
 
-static const StoreOption restore_options[] = {
+static const Option restore_options[] = {
         { .name = "--wait",
           .help = "wait until fleetd releases the file, as on `systemctl restart fleet`",
-          .offset = offsetof(StoreFileArguments, waits) },
+          .offset = offsetof(StoreArguments, waits) },
         { .name = "--empty",
           .help = "in place of FILE: begin with an empty store",
-          .offset = offsetof(StoreFileArguments, is_empty) },
+          .offset = offsetof(StoreArguments, is_empty) },
         STORE_FILE_OPTION,
 };
 
@@ -138,21 +131,13 @@ static int restore_file(const char *path, const char *from, bool waits,
         return r < 0 || !is_own ? r : store_file_adopt(diag);
 }
 
-static int run_restore(int argc, char **argv) {
+static int run_restore(const StoreArguments *arguments, Diag *diag) {
         _cleanup_(sqlite_restored_done) SqliteRestored restored = { 0 };
-        _cleanup_(freep) char *path = NULL;
-        StoreFileArguments arguments;
-        const char *from = NULL;
-        const bool is_empty = strlist_has(&(StrList){ argv, (size_t)argc }, "--empty");
-        Diag diag = { 0 };
-        int r;
+        const char *path = arguments->path, *from = arguments->operand;
+        int r = restore_file(path, from, arguments->waits, &restored, diag);
 
-        r = store_file_parse(&store_subcommand_restore, argc, argv, &arguments, &from, !is_empty,
-                             &path, &diag);
-        if (r == 0)
-                r = restore_file(path, from, arguments.waits, &restored, &diag);
         if (r < 0) {
-                (void)store_command_fail(&store_subcommand_restore, &diag);
+                (void)store_command_fail(&store_subcommand_restore, diag);
                 if (r == -EBUSY)
                         (void)fprintf(stderr, "With --wait, it waits until fleetd releases the "
                                               "file, as it does on `systemctl restart fleet`.\n");
@@ -165,7 +150,7 @@ static int run_restore(int argc, char **argv) {
                 (void)printf("%s is empty: once fleetd uses it, all units stop.%s%s\n", path,
                              restored.aside ? " What was there is kept as " : "",
                              restored.aside ?: "");
-        return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+        return EXIT_SUCCESS;
 }
 
 const StoreSubcommand store_subcommand_restore = {

@@ -5,12 +5,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "fleetd/store-tool/file.h"
+#include "fleetd/store-tool/command.h"
 #include "lib/builtin/maintenance.h"
 
 enum { EXIT_UNSOUND = 3 };
 
-static const StoreOption options[] = { STORE_FILE_OPTION };
+static const Option options[] = { STORE_FILE_OPTION };
 
 static void print_result(const char *path, const SqliteSummary *summary) {
         char size[32];
@@ -33,30 +33,18 @@ static void on_finding(const char *what, void *userdata) {
         (void)printf("  %s\n", what);
 }
 
-static int run(int argc, char **argv) {
-        _cleanup_(freep) char *path = NULL;
-        StoreFileArguments arguments;
+static int run(const StoreArguments *arguments, Diag *diag) {
+        const char *path = arguments->path, *headline = path;
         SqliteSummary summary;
-        const char *headline;
-        Diag diag = { 0 };
-        int r;
+        int r = builtin_file_check(NULL, path, on_finding, &headline, &summary, diag);
 
-        r = store_file_parse(&store_subcommand_check, argc, argv, &arguments, NULL, 0, &path,
-                             &diag);
         if (r < 0)
-                return store_command_fail(&store_subcommand_check, &diag);
-
-        headline = path;
-        r = builtin_file_check(NULL, path, on_finding, &headline, &summary, &diag);
-        if (r < 0)
-                return store_command_fail(&store_subcommand_check, &diag);
+                return r;
         if (r == 1)
                 print_result(path, &summary);
         else
                 (void)printf("What to do: keep a copy of it with its -wal, and go back to a backup "
                              "with\n`fleetd store restore FILE`. No unit is stopped by waiting.\n");
-        if (fflush(stdout) != 0)
-                return EXIT_FAILURE;
         return r == 1 ? EXIT_SUCCESS : EXIT_UNSOUND;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
+#include "lib/base/state.h"
 
 static const StoreSubcommand *const subcommands[] = {
         &store_subcommand_check, &store_subcommand_backup, &store_subcommand_restore,
@@ -23,7 +24,7 @@ static void print_subcommand(FILE *file, const StoreSubcommand *subcommand) {
                       subcommand->operands ? " " : "",
                       subcommand->operands ? subcommand->operands : "", subcommand->summary);
         for (size_t i = 0; i < subcommand->n_options; i++) {
-                const StoreOption *option = &subcommand->options[i];
+                const Option *option = &subcommand->options[i];
                 char words[64];
 
                 (void)snprintf(words, sizeof(words), "%s%s%s", option->name,
@@ -44,6 +45,57 @@ static void print_help(FILE *file) {
                 file);
 }
 
+static const Option *find_option(const StoreSubcommand *subcommand, const char *word) {
+        for (size_t i = 0; i < subcommand->n_options; i++)
+                if (option_matches(&subcommand->options[i], word))
+                        return &subcommand->options[i];
+        return NULL;
+}
+
+static int parse(const StoreSubcommand *subcommand, int argc, char **argv,
+                 StoreArguments *arguments, Diag *diag) {
+        for (int i = 1; i < argc; i++) {
+                const Option *option = find_option(subcommand, argv[i]);
+                int r = 0;
+
+                if (option)
+                        r = option_take(option, argv[i], argv[i + 1], arguments, diag);
+                else if (argv[i][0] == '-')
+                        r = diag_set(diag, -EINVAL, "there is no option %s", argv[i]);
+                else if (arguments->operand || !subcommand->operands)
+                        r = diag_set(diag, -EINVAL, "unexpected argument %s", argv[i]);
+                else
+                        arguments->operand = argv[i];
+                if (r < 0)
+                        return r;
+                i += r;
+        }
+        if (arguments->is_empty && arguments->operand)
+                return diag_set(diag, -EINVAL, "unexpected argument %s", arguments->operand);
+        if (subcommand->operands && !arguments->is_empty && !arguments->operand)
+                return diag_set(diag, -EINVAL, "%s is missing", subcommand->operands);
+        return 0;
+}
+
+int store_command_fail(const StoreSubcommand *subcommand, const Diag *diag) {
+        (void)fprintf(stderr, "fleetd store %s: %s\n", subcommand->name, diag->message);
+        return EXIT_FAILURE;
+}
+
+static int run(const StoreSubcommand *subcommand, int argc, char **argv) {
+        const StatePath own = state_path(STATE_STORE);
+        StoreArguments arguments = { .path = own.text };
+        Diag diag = { 0 };
+        int r = parse(subcommand, argc, argv, &arguments, &diag)
+                        ?: subcommand->run(&arguments, &diag);
+
+        if (r >= 0)
+                return fflush(stdout) == 0 ? r : EXIT_FAILURE;
+        if (!diag.message[0])
+                (void)diag_set(&diag, r, "%s", strerror(-r));
+        return store_command_fail(subcommand, &diag);
+}
+
 int store_command_main(int argc, char **argv) {
         const char *name = argc > 1 ? argv[1] : "";
 
@@ -58,7 +110,7 @@ int store_command_main(int argc, char **argv) {
                         print_subcommand(stdout, subcommands[i]);
                         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
                 }
-                return subcommands[i]->run(argc - 1, argv + 1);
+                return run(subcommands[i], argc - 1, argv + 1);
         }
 
         if (*name)
@@ -70,37 +122,14 @@ int store_command_main(int argc, char **argv) {
         return EXIT_FAILURE;
 }
 
-static const StoreOption *find_option(const StoreSubcommand *subcommand, const char *word) {
-        for (size_t i = 0; i < subcommand->n_options; i++)
-                if (option_matches(&subcommand->options[i], word))
-                        return &subcommand->options[i];
-        return NULL;
+int store_file_adopt(Diag *diag) {
+        return state_write(STATE_BACKUP_DUE, "", diag) ?: state_remove(STATE_WITNESS, diag);
 }
 
-int store_command_parse(const StoreSubcommand *subcommand, int argc, char **argv, void *arguments,
-                        const char **ret_operands, size_t n_operands, Diag *diag) {
-        size_t n = 0;
-
-        for (int i = 1; i < argc; i++) {
-                const StoreOption *option = find_option(subcommand, argv[i]);
-                int r = 0;
-
-                if (option)
-                        r = option_take(option, argv[i], argv[i + 1], arguments, diag);
-                else if (argv[i][0] == '-')
-                        r = diag_set(diag, -EINVAL, "there is no option %s", argv[i]);
-                else if (n == n_operands)
-                        r = diag_set(diag, -EINVAL, "unexpected argument %s", argv[i]);
-                else
-                        ret_operands[n++] = argv[i];
-                if (r < 0)
-                        return r;
-                i += r;
-        }
-        return n == n_operands ? 0 : diag_set(diag, -EINVAL, "%s is missing", subcommand->operands);
-}
-
-int store_command_fail(const StoreSubcommand *subcommand, const Diag *diag) {
-        (void)fprintf(stderr, "fleetd store %s: %s\n", subcommand->name, diag->message);
-        return EXIT_FAILURE;
+void store_file_format_size(int64_t n_bytes, char *text, size_t n_text_bytes) {
+        if (n_bytes < 1000000)
+                (void)snprintf(text, n_text_bytes, "%lld kB", (long long)(n_bytes + 999) / 1000);
+        else
+                (void)snprintf(text, n_text_bytes, "%lld.%lld MB", (long long)n_bytes / 1000000,
+                               (long long)n_bytes / 100000 % 10);
 }

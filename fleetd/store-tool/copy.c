@@ -10,54 +10,41 @@
 #include <unistd.h>
 
 #include "fleetd/store-tool/command.h"
-#include "fleetd/store-tool/file.h"
 #include "fleetd/store-tool/place.h"
 #include "lib/base/state.h"
 #include "lib/registry/migrate.h"
 
 enum { EXIT_CHANGED = 3 };
 
-typedef struct CopyArguments {
-        const char *from;
-        const char *to;
-        const char *config;
-        const char *to_config; /* NULL = the same as `config` */
-        bool moves;
-        bool replaces;
-} CopyArguments;
-
-static const StoreOption copy_options[] = {
+static const Option copy_options[] = {
         { .name = "--from",
           .value = "STORE",
           .help = "where the records are",
-          .offset = offsetof(CopyArguments, from) },
+          .offset = offsetof(StoreArguments, from) },
         { .name = "--to",
           .value = "STORE",
           .help = "where to copy them; must be empty",
-          .offset = offsetof(CopyArguments, to) },
+          .offset = offsetof(StoreArguments, to) },
         { .name = "--move",
           .help = "move the cluster: close --from, and also copy what machines report",
-          .offset = offsetof(CopyArguments, moves) },
+          .offset = offsetof(StoreArguments, moves) },
         { .name = "--replace",
           .help = "empty --to first, to repeat an interrupted copy",
-          .offset = offsetof(CopyArguments, replaces) },
+          .offset = offsetof(StoreArguments, replaces) },
         { .name = "--config",
           .value = "FILE",
           .help = "read how etcd is reached from FILE in place of " CONFIG_DEFAULT_PATH,
-          .offset = offsetof(CopyArguments, config) },
+          .offset = offsetof(StoreArguments, config) },
         { .name = "--to-config",
           .value = "FILE",
           .help = "the same for --to alone",
-          .offset = offsetof(CopyArguments, to_config) },
+          .offset = offsetof(StoreArguments, to_config) },
 };
 
 static int read_config(Config *ret_config, const char *path, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 };
-        int r = config_load(ret_config, path, environ, &notices, diag);
 
-        if (r < 0 && !diag->message[0])
-                diag_set(diag, r, "%s", strerror(-r));
-        return r;
+        return config_load(ret_config, path, environ, &notices, diag);
 }
 
 static void describe_copier(char *text, size_t n_bytes) {
@@ -71,7 +58,7 @@ static void describe_copier(char *text, size_t n_bytes) {
         (void)snprintf(text, n_bytes, "process %ld of %s at %s", (long)getpid(), host, now);
 }
 
-static void print_result(const CopyArguments *arguments, const StorePlace *from,
+static void print_result(const StoreArguments *arguments, const StorePlace *from,
                          const StorePlace *to, const RegistryMigrateReport *report) {
         (void)printf("Copied %zu records", report->n_records);
         if (arguments->moves)
@@ -97,15 +84,19 @@ static void print_result(const CopyArguments *arguments, const StorePlace *from,
                      REGISTRY_MIGRATE_LEASE_S);
 }
 
-static int copy_with(const CopyArguments *arguments, Diag *diag) {
+static int run_copy(const StoreArguments *arguments, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 }, to_config = { 0 };
         _cleanup_(store_place_close) StorePlace from = { 0 }, to = { 0 };
         char copier[512];
         const RegistryMigrateOptions options = { copier, arguments->moves, arguments->replaces };
         RegistryMigrateReport report;
         StorePlaceOptions how;
-        int r = read_config(&config, arguments->config, diag);
+        int r;
 
+        if (!arguments->from || !arguments->to)
+                return diag_set(diag, -EINVAL, "%s is missing",
+                                arguments->from ? "--to" : "--from");
+        r = read_config(&config, arguments->config, diag);
         r = r ?: read_config(&to_config, arguments->to_config ?: arguments->config, diag);
         how = (StorePlaceOptions){ arguments->from, config.etcd_key_prefix, &config };
         r = r ?: store_place_open(&from, &how, diag);
@@ -123,23 +114,10 @@ static int copy_with(const CopyArguments *arguments, Diag *diag) {
                 r = store_file_adopt(diag) ?: r;
         if (r >= 0)
                 print_result(arguments, &from, &to, &report);
-        return r;
-}
-
-static int run_copy(int argc, char **argv) {
-        CopyArguments arguments = { 0 };
-        Diag diag = { 0 };
-        int r;
-
-        r = store_command_parse(&store_subcommand_copy, argc, argv, &arguments, NULL, 0, &diag);
-        if (r == 0 && (!arguments.from || !arguments.to))
-                r = diag_set(&diag, -EINVAL, "%s is missing", arguments.from ? "--to" : "--from");
-        if (r == 0)
-                r = copy_with(&arguments, &diag);
-        if (r == 0)
-                return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-        (void)store_command_fail(&store_subcommand_copy, &diag);
-        return r == REGISTRY_MIGRATE_E_CHANGED ? EXIT_CHANGED : EXIT_FAILURE;
+        if (r != REGISTRY_MIGRATE_E_CHANGED)
+                return r;
+        (void)store_command_fail(&store_subcommand_copy, diag);
+        return EXIT_CHANGED;
 }
 
 const StoreSubcommand store_subcommand_copy = {
@@ -151,40 +129,21 @@ const StoreSubcommand store_subcommand_copy = {
         .run = run_copy,
 };
 
-typedef struct OpenArguments {
-        const char *config;
-} OpenArguments;
-
-static const StoreOption open_options[] = {
+static const Option open_options[] = {
         { .name = "--config",
           .value = "FILE",
           .help = "read how etcd is reached from FILE in place of " CONFIG_DEFAULT_PATH,
-          .offset = offsetof(OpenArguments, config) },
+          .offset = offsetof(StoreArguments, config) },
 };
 
-static int open_with(const OpenArguments *arguments, const char *where, Diag *diag) {
+static int run_open(const StoreArguments *arguments, Diag *diag) {
         _cleanup_(config_done) Config config = { 0 };
         _cleanup_(store_place_close) StorePlace place = { 0 };
         int r = read_config(&config, arguments->config, diag);
+        const StorePlaceOptions options = { arguments->operand, config.etcd_key_prefix, &config };
 
-        r = r
-                    ?: store_place_open(
-                               &place,
-                               &(StorePlaceOptions){ where, config.etcd_key_prefix, &config },
-                               diag);
+        r = r ?: store_place_open(&place, &options, diag);
         return r ?: registry_open_store(&place.blocking, diag);
-}
-
-static int run_open(int argc, char **argv) {
-        OpenArguments arguments = { 0 };
-        const char *where = NULL;
-        Diag diag = { 0 };
-        int r;
-
-        r = store_command_parse(&store_subcommand_open, argc, argv, &arguments, &where, 1, &diag);
-        if (r == 0)
-                r = open_with(&arguments, where, &diag);
-        return r == 0 ? EXIT_SUCCESS : store_command_fail(&store_subcommand_open, &diag);
 }
 
 const StoreSubcommand store_subcommand_open = {
