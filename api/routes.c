@@ -10,7 +10,6 @@
 
 #include "api/routes.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -176,26 +175,13 @@ char *api_path_clean(const char *path) {
         return clean;
 }
 
-/* Append the path, with the characters percent-encoded that may not appear in one (RFC 3986 section
- * 3.3). */
-static int append_encoded(Buf *out, const char *path) {
-        int r = 0;
-
-        for (; *path && r == 0; path++) {
-                if (isalnum((unsigned char)*path) || strchr("/-._~!$&'()*+,;=:@", *path))
-                        r = buf_append(out, path, 1);
-                else
-                        r = buf_printf(out, "%%%02X", (unsigned char)*path);
-        }
-        return r;
-}
-
 static void redirect(Api *api, HttpExchange *exchange, const char *path) {
         Buf location = buf_make(64 * 1024);
         const char *query = http_exchange_query(exchange);
         int r;
 
-        r = append_encoded(&location, path);
+        /* These may appear in a path (RFC 3986 section 3.3). */
+        r = buf_append_encoded(&location, path, "/-._~!$&'()*+,;=:@");
         if (r == 0 && query)
                 r = buf_printf(&location, "?%s", query);
         if (r == 0)

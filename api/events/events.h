@@ -8,3 +8,8 @@
 
 /* Parse the text after '?', which may be NULL. Returns 0, or -EINVAL with a message. */
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag);
+
+/* Read a parameter that is a number from 1 up; without it, `*number` stays. Returns 0, or -EINVAL with a
+ * message that it must be `what`, or (NULL) such a number. */
+int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
+                     Diag *diag);

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "api/events/events.h"
 #include "api/events/history.h"
 #include "lib/base/text.h"
 #include "lib/http/server.h"
@@ -22,18 +23,6 @@ void history_request_done(HistoryRequest *request) {
         strlist_done(&request->units);
         strlist_done(&request->machines);
         strlist_done(&request->authors);
-}
-
-static int parse_number(const char *query, const char *name, uint64_t *number, Diag *diag) {
-        _cleanup_(freep) char *text = http_query_parameter(query, name, 0);
-        int64_t value;
-
-        if (!text)
-                return 0;
-        if (events_number_parse(text, &value) < 0)
-                return diag_set(diag, -EINVAL, "%s must be a number from 1 up", name);
-        *number = (uint64_t)value;
-        return 0;
 }
 
 static int parse_list(const char *query, const char *name, StrList *list, Diag *diag) {
@@ -90,10 +79,10 @@ static int parse_token(const char *query, HistoryRequest *request, Diag *diag) {
 int history_request_parse(const char *text, HistoryRequest *request, Diag *diag) {
         HistoryQuery *query = &request->query;
         uint64_t limit = HISTORY_PAGE_EVENTS_MAX;
-        int r = parse_number(text, "sinceMs", &query->since_ms, diag);
+        int r = events_parameter(text, "sinceMs", NULL, &query->since_ms, diag);
 
-        r = r ?: parse_number(text, "untilMs", &query->until_ms, diag);
-        r = r ?: parse_number(text, "limit", &limit, diag);
+        r = r ?: events_parameter(text, "untilMs", NULL, &query->until_ms, diag);
+        r = r ?: events_parameter(text, "limit", NULL, &limit, diag);
         r = r ?: parse_list(text, "unit", &request->units, diag);
         r = r ?: parse_list(text, "machine", &request->machines, diag);
         r = r ?: parse_list(text, "author", &request->authors, diag);

@@ -7,12 +7,13 @@
 #include "api/events/events.h"
 #include "lib/http/server.h"
 
-static int parse_number(const char *query, const char *name, int64_t *number, Diag *diag) {
+int events_parameter(const char *query, const char *name, const char *what, uint64_t *number,
+                     Diag *diag) {
         _cleanup_(freep) char *text = http_query_parameter(query, name, 0);
 
-        if (!text || events_number_parse(text, number) == 0)
+        if (!text || events_number_parse(text, (int64_t *)number) == 0)
                 return 0;
-        return diag_set(diag, -EINVAL, "%s must be a number from 1 up", name);
+        return diag_set(diag, -EINVAL, "%s must be %s", name, what ?: "a number from 1 up");
 }
 
 static int parse_switch(const char *query, const char *name, bool *ret_is_on, Diag *diag) {
@@ -27,8 +28,8 @@ static int parse_switch(const char *query, const char *name, bool *ret_is_on, Di
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag) {
         EventsQuery query = { 0 };
 
-        if (parse_number(text, "after", &query.after, diag) < 0 ||
-            parse_number(text, "back", &query.back, diag) < 0 ||
+        if (events_parameter(text, "after", NULL, (uint64_t *)&query.after, diag) < 0 ||
+            events_parameter(text, "back", NULL, (uint64_t *)&query.back, diag) < 0 ||
             parse_switch(text, "list", &query.lists, diag) < 0 ||
             parse_switch(text, "follow", &query.follows, diag) < 0)
                 return -EINVAL;

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "api/events/events.h"
 #include "lib/http/server.h"
 #include "lib/model/entity/event.h"
 #include "lib/unit/unit-name.h"
@@ -38,20 +39,9 @@ static int parse_units(LogsQuery *query, const char *text, Diag *diag) {
         return 0;
 }
 
-static int parse_time(const char *text, const char *name, uint64_t *at_ms, Diag *diag) {
-        _cleanup_(freep) char *value = http_query_parameter(text, name, 0);
-        int64_t number;
-
-        if (!value)
-                return 0;
-        if (events_number_parse(value, &number) < 0)
-                return diag_set(diag, -EINVAL, "%s must be milliseconds since the epoch", name);
-        *at_ms = (uint64_t)number;
-        return 0;
-}
-
 /* Nothing else may tell journalctl where to begin or end. */
 static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
+        static const char unit[] = "milliseconds since the epoch";
         _cleanup_(freep) char *previous = http_query_parameter(text, "previous", 0);
         LogsRequest *logs = &query->logs;
 
@@ -62,8 +52,8 @@ static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "previous=true takes one unit, and not since, after or follow");
         logs->to_ms = UINT64_MAX;
-        return parse_time(text, "from", &logs->from_ms, diag)
-                       ?: parse_time(text, "to", &logs->to_ms, diag);
+        return events_parameter(text, "from", unit, &logs->from_ms, diag)
+                       ?: events_parameter(text, "to", unit, &logs->to_ms, diag);
 }
 
 /* The values are left for journalctl to validate. */

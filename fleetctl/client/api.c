@@ -43,31 +43,17 @@ char *author_name(void) {
         return strdup(text);
 }
 
-/* Appends `text`, percent-encoding everything except RFC 3986's unreserved characters. */
-static int append_encoded(Buf *path, const char *text) {
-        int r = 0;
-
-        for (; *text && r == 0; text++)
-                if (isalnum((unsigned char)*text) || strchr("-._~", *text))
-                        r = buf_append(path, text, 1);
-                else
-                        r = buf_printf(path, "%%%02X", (unsigned char)*text);
-        return r;
-}
-
 int api_append_parameter(Buf *path, const char *name, const char *value) {
         int r = buf_append_string(path, name);
 
-        return r < 0 ? r : append_encoded(path, value);
+        return r < 0 ? r : buf_append_encoded(path, value, "-._~"); /* unreserved in RFC 3986 */
 }
 
 static int unit_path(const char *route, const char *name, char **ret_path) {
         _cleanup_(buf_done) Buf path = buf_make(PATH_MAX_BYTES);
         int r;
 
-        r = buf_printf(&path, "/fleet/v1/%s/", route);
-        if (r == 0)
-                r = append_encoded(&path, name);
+        r = buf_printf(&path, "/fleet/v1/%s", route) ?: api_append_parameter(&path, "/", name);
         if (r < 0)
                 return r == -ENOBUFS ? -ENAMETOOLONG : r;
 

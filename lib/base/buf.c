@@ -7,6 +7,7 @@
 #include "lib/base/buf.h"
 
 #include <assert.h>
+#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -67,6 +68,17 @@ int buf_append(Buf *buf, const void *bytes, size_t n_bytes) {
 
 int buf_append_string(Buf *buf, const char *string) {
         return buf_append(buf, string, strlen(string));
+}
+
+int buf_append_encoded(Buf *buf, const char *string, const char *kept) {
+        int r = 0;
+
+        for (; *string && r == 0; string++)
+                if (isalnum((unsigned char)*string) || strchr(kept, *string))
+                        r = buf_append(buf, string, 1);
+                else
+                        r = buf_printf(buf, "%%%02X", (unsigned char)*string);
+        return r;
 }
 
 int buf_append_fd(Buf *buf, int fd) {

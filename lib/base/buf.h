@@ -35,6 +35,10 @@ int buf_append(Buf *buf, const void *bytes, size_t n_bytes);
 /* Append a string without its NUL. Errors as buf_append(). */
 int buf_append_string(Buf *buf, const char *string);
 
+/* Append a string, percent-encoding everything but ASCII letters, digits and the characters in `kept`.
+ * Errors as buf_append(), after which a part may have been appended. */
+int buf_append_encoded(Buf *buf, const char *string, const char *kept);
+
 /* Append everything up to the end of the file. Returns 0, or an error of buf_append() or read(2),
  * after which part of the file may have been appended. */
 int buf_append_fd(Buf *buf, int fd);
