@@ -3,60 +3,27 @@
 
 import base64
 import json
-import re
 import signal
 import time
 
 import harness
 from apps import SERVICES
-from oracle import Broken
+from effects import await_schedules, boot_alone, note_restored, power_on, sh, strike, wait_ttls
 from story import QUOTA_BYTES
-from world import MACHINES, STORE_MACHINE, TTL_S, Condition, Permit, Store
-
-
-def _sh(story, name, script):
-    return story.machines[name].exec("sh", "-ec", script, timeout_s=120).ok()
-
-
-def _wait_ttls(story, n):
-    """For what must not happen, or has no sign, within this time."""
-    story.world.quiet_until = max(story.world.quiet_until, time.time() + n * TTL_S)
-
-
-def _strike(story, name, condition, permit, undo):
-    """Tell the world before the accident begins, since its effects can be in the log at once."""
-    world = story.world
-    world.conditions[name] = condition
-    if permit:
-        world.permit(name, permit)
-        world.lapsed.update(MACHINES if story.serves(name) else [name])
-    if permit and story.serves(name):
-        _wait_ttls(story, 1.5)
-
-    def repair():
-        undo()
-        story.history.judge()
-        world.conditions[name] = Condition.WELL
-
-    story.repairs.append(repair)
+from world import MACHINES, Condition, Permit, Store
 
 
 # ---- machines
 
 
-def _power_on(story, name):
-    story.world.booted[name] = time.time()
-    story.machines[name].power_on()
-
-
 def power_cut(story, name):
-    _strike(story, name, Condition.LOST, Permit.STOP, lambda: _power_on(story, name))
+    strike(story, name, Condition.LOST, Permit.STOP, lambda: power_on(story, name))
     story.machines[name].power_off()
 
 
 def poweroff(story, name):
     machine = story.machines[name]
-    _strike(story, name, Condition.LEFT, Permit.STOP, lambda: _power_on(story, name))
+    strike(story, name, Condition.LEFT, Permit.STOP, lambda: power_on(story, name))
     machine.exec("systemctl", "--no-block", "poweroff")
     harness.wait_for(lambda: not machine.is_on(), 30, f"{name} is off")
     machine.power_off()
@@ -70,8 +37,8 @@ def soft_reboot(story, name):
         return machine.exec("systemctl", "show", "--value", "-pSoftRebootsCount").ok()
 
     before, running = count(), {copy.invocation for copy in story.witness.copies()}
-    _strike(story, name, Condition.WELL, Permit.STOP, lambda: None)
-    _sh(story, name, "ln -sf lab.target /etc/systemd/system/default.target; systemctl --no-block soft-reboot")
+    strike(story, name, Condition.WELL, Permit.STOP, lambda: None)
+    sh(story, name, "ln -sf lab.target /etc/systemd/system/default.target; systemctl --no-block soft-reboot")
     harness.wait_for(lambda: not any(copy.machine == name and copy.invocation in running for copy in story.witness.copies()), 30, "its programs have ended")
     story.world.booted[name] = time.time()
     harness.wait_for(lambda: count() != before, 30, f"{name} is back")
@@ -81,70 +48,72 @@ def cut(story, name):
     """Unplug the cable. If this machine has the store, the others are the ones that are cut off."""
     machine = story.machines[name]
     for other in [other for other in story.world.members if other != name] if story.serves(name) else [name]:
-        _strike(story, other, Condition.SILENT, Permit.MOVE, machine.heal)
+        strike(story, other, Condition.SILENT, Permit.MOVE, machine.heal)
     machine.cut()
 
 
 def freeze(story, name):
     """As when a virtual machine is paused."""
-    _strike(story, name, Condition.FROZEN, Permit.MOVE, story.machines[name].resume)
+    strike(story, name, Condition.FROZEN, Permit.MOVE, story.machines[name].resume)
     story.machines[name].pause()
 
 
 def hang_systemd(story, name):
     freezer = story.machines[name].root / "sys/fs/cgroup/init.scope/cgroup.freeze"
     story.witness.active([unit for app in story.world.apps.values() for unit in app.units if app.kind not in SERVICES], ())
-    _strike(story, name, Condition.HUNG, Permit.NEVER, lambda: freezer.write_text("0"))
+    strike(story, name, Condition.HUNG, Permit.NEVER, lambda: freezer.write_text("0"))
     freezer.write_text("1")
-    _wait_ttls(story, 2)
+    wait_ttls(story, 2)
 
 
 def fill_run(story, name):
     """Leave no space in /run, where the unit files are."""
     filler = story.machines[name].root / "run/filler"
-    _strike(story, name, Condition.FULL, Permit.NEVER, filler.unlink)
+    strike(story, name, Condition.FULL, Permit.NEVER, filler.unlink)
     story.machines[name].exec("dd", "if=/dev/zero", "of=/run/filler", "bs=4k")
-    _wait_ttls(story, 1)
+    wait_ttls(story, 1)
 
 
 def reload_systemd(story, name):
     # Without fleet, too, this makes OnActiveSec= count again.
     story.world.repeatable.update(app for app in story.world.apps.values() if app.kind == "delay")
-    _sh(story, name, "systemctl daemon-reload; systemctl daemon-reexec")
+    sh(story, name, "systemctl daemon-reload; systemctl daemon-reexec")
 
 
 def remove_unit_files(story, name):
-    _sh(story, name, "rm -rf /run/fleet/units/*")
-    _wait_ttls(story, 0.5)
+    sh(story, name, "rm -rf /run/fleet/units/*")
+    wait_ttls(story, 0.5)
 
 
 # ---- fleetd
 
 
 def restart_fleetd(story, name):
-    _sh(story, name, "systemctl reset-failed fleet; systemctl restart fleet")
+    sh(story, name, "systemctl reset-failed fleet; systemctl restart fleet")
 
 
 def kill_fleetd(story, name):
     pid = story.machines[name].daemon_pid()
-    _sh(story, name, f"kill -KILL {pid}")
+    sh(story, name, f"kill -KILL {pid}")
     harness.wait_for(lambda: story.machines[name].daemon_pid() not in (0, pid), what="systemd has restarted fleetd")
 
 
 def hang_fleetd(story, name):
     pid = story.machines[name].daemon_pid()
-    _strike(story, name, Condition.SILENT, Permit.MOVE, lambda: story.machines[name].exec("kill", "-CONT", pid))
-    _sh(story, name, f"kill -STOP {pid}")
+    story.world.without_fleetd.add(name)
+    strike(story, name, Condition.SILENT, Permit.MOVE, lambda: story.machines[name].exec("kill", "-CONT", pid))
+    sh(story, name, f"kill -STOP {pid}")
 
 
 def _leave(story, name, command, undo):
     def rejoin():
         story.world.repeatable.update(app for app in story.world.apps.values() if app.kind == "global-job")
-        _sh(story, name, undo)
+        sh(story, name, undo)
 
+    story.world.without_fleetd.add(name)
     # With another machine in trouble, there may be no place for the successors.
-    _strike(story, name, Condition.LEFT, Permit.MOVE if story.world.is_well else Permit.STOP, rejoin)
-    _sh(story, name, command)
+    strike(story, name, Condition.LEFT, Permit.MOVE if story.world.is_well else Permit.STOP, rejoin)
+    sh(story, name, command)
 
 
 def stop_fleet(story, name):
@@ -153,9 +122,9 @@ def stop_fleet(story, name):
 
 def disable_fleet(story, name):
     """Take the machine out. Then somebody runs fleetctl there."""
-    _sh(story, name, "systemctl enable fleet")
+    sh(story, name, "systemctl enable fleet")
     _leave(story, name, "systemctl disable --now fleet; timeout 10 fleetctl list-units || true", "systemctl enable --now fleet")
-    _wait_ttls(story, 0.5)
+    wait_ttls(story, 0.5)
 
 
 # ---- units
@@ -185,7 +154,7 @@ def remove_program(story, app, name):
 
 def restart_timer(story, app):
     """As systemd does for PartOf=."""
-    _sh(story, story.machine_of(app), f"systemctl restart {app.units[0]}")
+    sh(story, story.machine_of(app), f"systemctl restart {app.units[0]}")
 
 
 # ---- the store
@@ -199,7 +168,7 @@ def _set_store(story, state, undo):
         story.world.store = Store.WELL
 
     story.repairs.append(repair)
-    _wait_ttls(story, 1.5)
+    wait_ttls(story, 1.5)
 
 
 def stop_etcd(story):
@@ -219,31 +188,13 @@ def boot_without_store(story):
     world = story.world
     if not story.keeps_schedule:
         raise ValueError("boot-without-store needs keep-schedule in the line `lab`")
-    copies = [copy for copy in story.witness.copies() if (app := world.app_of(copy.unit)).kind in SERVICES and not app.is_exclusive]
-    alone = {name: {copy.unit for copy in copies if copy.machine == name} for name in MACHINES if not story.serves(name)}
-    for name, units in alone.items():
-        harness.wait_for(lambda: all(_is_on_disk(story, name, unit) for unit in units), 30, f"the schedule on the disk of {name} has {units}")
-
-    if world.is_served:
-        power_cut(story, STORE_MACHINE)
-    else:
+    majority = world.store_machines[:len(world.store_machines) // 2 + 1]
+    alone = await_schedules(story, [name for name in MACHINES if name not in majority])
+    for name in majority:
+        power_cut(story, name)
+    if not majority:
         stop_etcd(story)
-    for name in alone:
-        _strike(story, name, Condition.WELL, Permit.STOP, lambda: None)
-        story.machines[name].power_off()
-    story.history.judge()
-    world.alone.update(alone)
-    story.repairs.append(world.alone.clear)
-    for name in alone:
-        _power_on(story, name)
-    _wait_ttls(story, 2)
-
-
-def _is_on_disk(story, name, unit):
-    """Does the machine's copy of its schedule have the unit as launched?"""
-    path = story.machines[name].root / "var/lib/fleet/schedule"
-    entry = rf'schedule/{re.escape(unit.removesuffix(".service"))}\.(service|container)\0[^}}]*"launched"'
-    return path.is_file() and re.search(entry.encode(), path.read_bytes()) is not None
+    boot_alone(story, alone)
 
 
 def fill_etcd(story):
@@ -293,8 +244,8 @@ def delete_contents(story):
 
 def back_up(story):
     story.backup = {app: str(app.version) for app in story.world.apps.values()}
-    if story.world.is_served:
-        _sh(story, STORE_MACHINE, "rm -f /lab/backup; fleetd store backup /lab/backup")
+    if story.world.store_machines:
+        sh(story, story.world.store_machines[0], "rm -f /lab/backup; fleetd store backup /lab/backup")
     else:
         story.cluster.lab.call("etcd-snapshot", story.witness.folder / "backup").ok()
 
@@ -303,23 +254,11 @@ def restore(story):
     """As the manual says. Later the operator applies the folders again."""
     world = story.world
     world.lapsed.update(MACHINES)
-    if world.is_served:
-        _sh(story, STORE_MACHINE, "fleetd store restore --wait /lab/backup & systemctl restart fleet; wait $!")
+    if world.store_machines:
+        sh(story, world.store_machines[0], "fleetd store restore --wait /lab/backup & systemctl restart fleet; wait $!")
     else:
         story.cluster.lab.call("etcd-restore", story.witness.folder / "backup").ok()
         for name in MACHINES:
-            _sh(story, name, "systemctl --no-block restart fleet")
-    for app, version in story.backup.items():
-        if version != str(app.version):
-            app.stored = version
-            app.versions.add(version)
-            story.requests.append(lambda app=app: _settle(story, app))
-    _wait_ttls(story, 1.5)
-
-
-def _settle(story, app):
-    story.world.permit(app.name, Permit.TURN)
-    app.version, app.stored = int(app.stored), None
-    app.versions = {str(app.version)}
-    if (result := story.fleetctl("apply", f"--set={app.name}", story.write_folder(app, app.version))).rc != 0:
-        raise Broken("apply settles a unit that differs", app.units[0], f"but {result}")
+            sh(story, name, "systemctl --no-block restart fleet")
+    note_restored(story)
+    wait_ttls(story, 1.5)

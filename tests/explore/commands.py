@@ -234,7 +234,9 @@ def rebalance(story):
 
 
 def reboot(story, name):
-    """With fleetctl, which drains the machine first."""
+    """With fleetctl, which drains the machine first. It refuses the only member of a replicated store."""
+    if story.world.is_replicated and story.serves(name):
+        return
     story.world.permit(name, Permit.STOP)
     story.world.booted[name] = time.time()
     story.world.lapsed.update(MACHINES if story.serves(name) else [name])

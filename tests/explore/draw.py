@@ -15,11 +15,15 @@ KEEP_FROM = 1000  # from here on, two of three seeds keep the schedule on disk; 
 
 
 class Draw:
+    stores = ("etcd", "served")
+    places = PLACES
+    others = MACHINES[1:]  # the machines without the store, if one has it
+
     def __init__(self, seed, has_podman):
         self.has_podman = has_podman
         self.keeps_schedule = seed >= KEEP_FROM and seed % 3 > 0
         self.rng = random.Random(seed)
-        self.store = self.rng.choice(("etcd", "served"))
+        self.store = self.rng.choice(self.stores)
         self.apps = []
         kinds = ["replicas", self.rng.choice(("job", "timer")), *self.rng.choices(KINDS, [3 if kind in (*SERVICES, *RUNS) else 1 for kind in KINDS], k=4)]
         for number, kind in enumerate(kinds, 1):
@@ -48,7 +52,7 @@ class Draw:
         ties = [f"MachineOf={app.names[0]}" for app in partners]
         if kind == "service":
             ties += [f"Replaces={app.names[0]}" for app in partners if not any(place.split("=")[0] in app.options for place in PLACES)]
-        return self.maybe(0.5, *ties) or self.maybe(0.3, *(place for place in PLACES if kind != "job" or place != "Data=local"))
+        return self.maybe(0.5, *ties) or self.maybe(0.3, *(place for place in self.places if kind != "job" or place != "Data=local"))
 
     def _behaviour(self, kind):
         if kind in WITHOUT_PROGRAM:
@@ -110,7 +114,7 @@ class Draw:
     def command_during_accident(self):
         app, command = self.command()
         # The built-in store's machine stays, since commands need the store.
-        machine = self.rng.choice(MACHINES[1:]) if self.store == "served" else self.machine(app)
+        machine = self.rng.choice(self.others) if self.store != "etcd" else self.machine(app)
         return [f"{self.rng.choice((*ABSENCES, 'drain'))} {machine}", "check", command, "check", *END, "resume", "check"]
 
     def accident_during_command(self):
@@ -133,7 +137,7 @@ class Draw:
     def sick_machine(self):
         """It must get none of the units that then need a machine."""
         sickness = self.rng.choice(("hang-systemd", "fill-run"))
-        sick, other = self.rng.sample(MACHINES[1:] if self.store == "served" else MACHINES, 2)
+        sick, other = self.rng.sample(self.others if self.store != "etcd" else MACHINES, 2)
         return [f"{sickness} {sick}", "check", f"{self.rng.choice(('power-cut', 'drain', 'stop-fleet'))} {other}", "check", *END]
 
     def missing_program(self):
@@ -167,7 +171,7 @@ class Draw:
             ([f"run {app}", "check", f"finish {app}", "check"], []),
             ([self.command()[1], "check"], ["resume", "check"]),
         ])
-        again = self.maybe(0.4, [f"{self.rng.choice(MOMENTS[:2])} {self.rng.choice(MACHINES[1:])}", "check"])
+        again = self.maybe(0.4, [f"{self.rng.choice(MOMENTS[:2])} {self.rng.choice(self.others)}", "check"])
         return [*before, "boot-without-store", "check", *sum(again, []), *END, *after]
 
     def paragraph(self):
@@ -178,8 +182,10 @@ class Draw:
             weights[self.boot_without_store] = 8
         return self.rng.choices(list(weights), list(weights.values()))[0]() or self.paragraph()
 
+    def lab_words(self):
+        return ["keep-schedule"] * self.keeps_schedule
 
-def draw(seed, n_paragraphs, has_podman):
-    drawn = Draw(seed, has_podman)
-    apps = [" ".join(["app", app.name, app.kind, *(f"{key}={value}" for key, value in app.options.items())]) for app in drawn.apps]
-    return [[f"lab {drawn.store}" + " podman" * has_podman + " keep-schedule" * drawn.keeps_schedule, *apps], *(drawn.paragraph() for _ in range(n_paragraphs))]
+    def script(self, n_paragraphs):
+        lab = " ".join(["lab", self.store, *["podman"] * self.has_podman, *self.lab_words()])
+        apps = [" ".join(["app", app.name, app.kind, *(f"{key}={value}" for key, value in app.options.items())]) for app in self.apps]
+        return [[lab, *apps], *(self.paragraph() for _ in range(n_paragraphs))]

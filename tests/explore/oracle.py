@@ -75,6 +75,8 @@ class History:
     def _judge_beginning(self, app, event):
         if not self.world.suits(app, event.machine):
             raise Broken("a unit runs only where its options allow", event.unit, f"began on {event.machine}")
+        if self.world.conditions[event.machine] == Condition.OUT:
+            raise Broken("a machine that does not belong to the cluster starts nothing", event.unit, f"began on {event.machine}")
         if event.machine in self.world.alone and (app.is_exclusive or app.kind in ("job", "global-job", "timer")):
             raise Broken("no job, persistent timer or Exclusive unit starts without the store", event.unit, f"began on {event.machine}")
         if app.kind in ("job", "timer") and not is_owed(self.world, app, self.judged) and app not in self.world.repeatable:
@@ -145,7 +147,7 @@ class Scene:
                 raise Broken("a machine that has left runs nothing", row.unit, f"is on {row.machine}")
         for copy in self.copies:
             condition = world.conditions[copy.machine]
-            is_cut_off = condition == Condition.SILENT or (condition == Condition.WELL and not world.has_store)
+            is_cut_off = condition in (Condition.SILENT, Condition.REMOVED) or (condition == Condition.WELL and not world.has_store)
             if is_cut_off and world.app_of(copy.unit).is_exclusive:
                 raise Broken("an Exclusive unit stops without its lease", copy.unit, f"runs on {copy.machine}")
 
@@ -291,7 +293,7 @@ class Scene:
     def _judge_lists(self):
         world = self.world
         by_address = {machine.address: name for name, machine in self.witness.machines.items()}
-        names = {machine["id"]: by_address[machine["primaryIP"]] for machine in self._list("list-machines")}
+        names = {machine["id"]: by_address.get(machine["primaryIP"], machine["primaryIP"]) for machine in self._list("list-machines")}
         if sorted(names.values()) != world.members:
             raise Broken("list-machines shows the members", None, f"which are {world.members}, and not {sorted(names.values())}")
         hung = world.machines(Condition.HUNG)

@@ -2,9 +2,10 @@
 """The text of a story, and playing it.
 
     lab etcd|served [podman] [keep-schedule]   the store, the release of the machines, and whether they keep their schedules on disk
+    lab joined|replicated [podman] [WORD..]    or a cluster of `fleetd init` and `join`; see joined_story.py
     app NAME KIND [OPTION=VALUE..]             see apps.py
 
-    STEP [APP] [MACHINE] [&]                   a function of commands.py or accidents.py, with - for _; or check, repair or resume of story.py
+    STEP [APP] [MACHINE] [HOW..] [&]           a function of commands.py, accidents.py or recovery.py, with - for _; or check, repair or resume of story.py
 
 Each paragraph after the first begins and ends with a healthy cluster, so any can be left out. A command with & is interrupted by the next step.
 """
@@ -12,15 +13,15 @@ Each paragraph after the first begins and ends with a healthy cluster, so any ca
 import inspect
 import re
 import threading
-import time
 
 import accidents
 import commands
 import harness
+import recovery
 from story import Story
 
-STEPS = {name.replace("_", "-"): function for module in (commands, accidents) for name, function in inspect.getmembers(module, inspect.isfunction)
-         if function.__module__ == module.__name__ and not name.startswith("_")}
+STEPS = {name.replace("_", "-"): function for module in (commands, accidents, recovery)
+         for name, function in inspect.getmembers(module, inspect.isfunction) if function.__module__ == module.__name__ and not name.startswith("_")}
 STEPS.update(check=Story.check, repair=Story.repair, resume=Story.resume)
 
 
@@ -54,7 +55,8 @@ def with_fewer_apps(paragraphs, subject):
 
 def _arguments(story, function, words):
     parameters = list(inspect.signature(function).parameters)[1:]
-    return [story.world.apps[word] if parameter == "app" else story.find_machine(word) for parameter, word in zip(parameters, words, strict=True)]
+    readers = {"app": story.world.apps.__getitem__, "name": story.find_machine}
+    return [readers.get(parameter, str)(word) for parameter, word in zip(parameters, words, strict=True)]
 
 
 def _interrupt(story, function, arguments):
@@ -91,5 +93,5 @@ def play(story, paragraphs, played):
         played.append([])
         for line in lines:
             played[-1].append(line)
-            story.steps.append(f"{time.time():.6f} {line}")
+            story.note(line)
             _play_step(story, line)

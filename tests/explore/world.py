@@ -5,9 +5,9 @@ import enum
 import re
 
 TTL_S = 4
+DEFAULT_TTL_S = 15  # what agent_ttl=auto gives three machines
 METADATA = {"m1": "zone=a,disk=ssd", "m2": "zone=a,disk=hdd", "m3": "zone=b,disk=ssd"}
 MACHINES = tuple(METADATA)
-STORE_MACHINE = "m1"  # if the store is the built-in one
 
 
 class Condition(enum.Enum):
@@ -20,11 +20,14 @@ class Condition(enum.Enum):
     FROZEN = enum.auto()  # silent, and none of its processes runs
     LOST = enum.auto()  # without power
     LEFT = enum.auto()  # shut down, or fleet is stopped
+    REMOVED = enum.auto()  # its key is revoked, and it may keep what it ran until it is shut down
+    OUT = enum.auto()  # has booted without a right to be a member
 
 
 class Store(enum.Enum):
     WELL = enum.auto()
     AWAY = enum.auto()
+    LOST = enum.auto()  # its machine runs, but its file lacks records
     FULL = enum.auto()
 
 
@@ -38,11 +41,14 @@ class Permit(enum.IntEnum):
 
 
 class World:
-    def __init__(self, is_served):
-        self.is_served = is_served
+    def __init__(self, store_machines, ttl_s):
+        self.store_machines = store_machines  # the one with the built-in store, or the members of a replicated one; none with the lab's etcd
+        self.is_replicated = False
+        self.ttl_s = ttl_s
         self.apps = {}
         self.conditions = dict.fromkeys(MACHINES, Condition.WELL)
         self.store = Store.WELL
+        self.without_fleetd = set()  # absent machines whose other services work
         self.drained = set()
         self.lacking = set()  # (app, machine): its program fails there
         self.damaged = set()  # keys of the store
@@ -68,8 +74,13 @@ class World:
         return self.machines(Condition.WELL, Condition.FULL, Condition.HUNG)
 
     @property
+    def working_store_machines(self):
+        return [name for name in self.store_machines if name in self.members or (self.is_replicated and name in self.without_fleetd)]
+
+    @property
     def has_store(self):
-        return self.store != Store.AWAY and (not self.is_served or STORE_MACHINE in self.members)
+        has_quorum = not self.store_machines or 2 * len(self.working_store_machines) > len(self.store_machines)
+        return self.store not in (Store.AWAY, Store.LOST) and has_quorum
 
     @property
     def is_well(self):
