@@ -12,9 +12,13 @@
 #include "fleetd/address.h"
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
+#include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
+#include "lib/model/entity/secret.h"
+
+enum { STORE_WAIT_US = 5 * US_PER_S };
 
 /* The texts of the small files; NULL for one that is missing. */
 typedef struct Texts {
@@ -201,6 +205,22 @@ static bool is_repairable(const StateSurvey *survey) {
                was_changed_after(STATE_PEOPLE_CA, STATE_MACHINE_CERTIFICATE);
 }
 
+/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the last renewal, so
+ * that thousands of machines that boot do not all list the secrets. */
+static bool is_secrets_key_foreign(void) {
+        _cleanup_(secret_list_done) SecretList list = { 0 };
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+
+        if (!was_changed_after(STATE_SECRETS_KEY, STATE_MACHINE_CERTIFICATE) ||
+            local_get("secrets", &secret_list_schema, &list, STORE_WAIT_US, NULL) < 0 ||
+            keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) < 0)
+                return false;
+        for (size_t i = 0; i < list.keys.n_items; i++)
+                if (keyring_find(&keyring, list.keys.items[i]))
+                        return false;
+        return list.keys.n_items > 0;
+}
+
 int state_check_authority(const char *machine, Diag *diag) {
         char why[STATE_WHY_BYTES];
         StateJudgement judgement;
@@ -227,8 +247,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(identity_done) Identity identity = { 0 };
         _cleanup_(config_done) Config config = { 0 };
-        const int lock_fd = open(SETUP_LOCK_PATH,
-                                 O_RDONLY | O_CLOEXEC); /* until the process ends */
+        const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
         StateJudgement judgement;
         StateSurvey survey;
         int r;
@@ -247,7 +266,11 @@ int command_check(int argc, char **argv, Diag *diag) {
                 (void)state_renew(identity.machine, argv[1], diag);
                 state_survey(&survey, identity.machine, &config, NULL);
         }
+        if (lock_fd >= 0)
+                (void)close(lock_fd);
         survey.facts.has_none = false; /* fleet.conf names them */
+        if (state_judge(&survey.facts).verdict == VERDICT_SOUND)
+                expect(&survey, STATE_SECRETS_KEY, !is_secrets_key_foreign());
         judgement = state_judge(&survey.facts);
         (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
         return 0;

@@ -142,8 +142,8 @@ static const char *remedy_of(StateJudgement judgement) {
                 return "if other members run, 'fleetctl remove' this one, and run 'fleetd join "
                        "--store --force' here; otherwise run 'fleetd restore --replicated'";
         case VERDICT_OTHER_ADDRESS:
-                return "give it that address back, or run 'fleetd init' here to take over the new "
-                       "one";
+                return "give it that address back, or run 'fleetd init --address ADDRESS' here "
+                       "with the new one";
         case VERDICT_SECRETS_KEY_DAMAGED:
                 return "run 'fleetd secrets-key import' here, with that file of another machine as "
                        "its input";

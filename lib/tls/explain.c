@@ -210,7 +210,9 @@ static void explain_own_refused(const TlsSubject *subject, const char *why, Diag
                                whose, subject->cert_path,
                                print_date(X509_get0_notAfter(subject->certificate), date));
         else if (X509_cmp_current_time(X509_get0_notBefore(subject->certificate)) > 0)
-                (void)diag_set(diag, 0, "it refuses %s certificate %s, which is valid only from %s",
+                (void)diag_set(diag, 0,
+                               "it refuses %s certificate %s, which is valid only from %s; is the "
+                               "clock right?",
                                whose, subject->cert_path,
                                print_date(X509_get0_notBefore(subject->certificate), date));
         else
