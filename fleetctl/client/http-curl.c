@@ -4,38 +4,33 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/libcurl.h"
 #include "lib/base/env.h"
 
-int multi_open(Multi *multi, Diag *diag) {
-        int r = libcurl_load(diag);
-
-        if (r < 0)
-                return r;
-        if (libcurl.global_init(multi->endpoint->is_tls ? CURL_GLOBAL_SSL : CURL_GLOBAL_NOTHING) !=
+int multi_open(Multi *multi) {
+        if (curl_global_init(multi->endpoint->is_tls ? CURL_GLOBAL_SSL : CURL_GLOBAL_NOTHING) !=
             CURLE_OK)
                 return -ENOMEM;
-        multi->handle = libcurl.multi_init();
+        multi->handle = curl_multi_init();
         if (!multi->handle)
                 return -ENOMEM;
-        (void)libcurl.multi_setopt(multi->handle, CURLMOPT_MAXCONNECTS, (long)HTTP_PARALLEL_MAX);
+        (void)curl_multi_setopt(multi->handle, CURLMOPT_MAXCONNECTS, (long)HTTP_PARALLEL_MAX);
         if (multi->relay_path)
-                (void)libcurl.multi_setopt(multi->handle, CURLMOPT_MAX_TOTAL_CONNECTIONS,
-                                           (long)HTTP_RELAYED_MAX);
+                (void)curl_multi_setopt(multi->handle, CURLMOPT_MAX_TOTAL_CONNECTIONS,
+                                        (long)HTTP_RELAYED_MAX);
         /* "Expect: 100-continue" would delay large bodies by a second. */
         return multi_add_header(multi, "Expect:");
 }
 
 void multi_done(Multi *multi) {
         if (multi->handle) {
-                (void)libcurl.multi_cleanup(TAKE(multi->handle));
-                libcurl.slist_free_all(TAKE(multi->headers));
+                (void)curl_multi_cleanup(TAKE(multi->handle));
+                curl_slist_free_all(TAKE(multi->headers));
         }
         crls_done(&multi->crls);
 }
 
 int multi_add_header(Multi *multi, const char *header) {
-        struct curl_slist *list = libcurl.slist_append(multi->headers, header);
+        struct curl_slist *list = curl_slist_append(multi->headers, header);
 
         if (!list)
                 return -ENOMEM;
@@ -46,7 +41,7 @@ int multi_add_header(Multi *multi, const char *header) {
 int multi_turn(Multi *multi) {
         int n_running;
 
-        return libcurl.multi_perform(multi->handle, &n_running) == CURLM_OK ? 0 : -ENOMEM;
+        return curl_multi_perform(multi->handle, &n_running) == CURLM_OK ? 0 : -ENOMEM;
 }
 
 EasyTransfer *multi_take_ended(Multi *multi) {
@@ -56,13 +51,13 @@ EasyTransfer *multi_take_ended(Multi *multi) {
         int n_left;
 
         do
-                message = libcurl.multi_info_read(multi->handle, &n_left);
+                message = curl_multi_info_read(multi->handle, &n_left);
         while (message && message->msg != CURLMSG_DONE);
         if (!message)
                 return NULL;
 
-        (void)libcurl.easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&transfer);
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_RETRY_AFTER, &retry_after_s);
+        (void)curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&transfer);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_RETRY_AFTER, &retry_after_s);
         transfer->code = message->data.result;
         transfer->has_retry_after = retry_after_s > 0;
         easy_transfer_abort(transfer);
@@ -70,7 +65,7 @@ EasyTransfer *multi_take_ended(Multi *multi) {
 }
 
 void multi_wait(Multi *multi, int timeout_ms) {
-        (void)libcurl.multi_poll(multi->handle, NULL, 0, timeout_ms, NULL);
+        (void)curl_multi_poll(multi->handle, NULL, 0, timeout_ms, NULL);
 }
 
 static int on_progress(void *userdata, curl_off_t down_total, curl_off_t down, curl_off_t up_total,
@@ -90,29 +85,29 @@ static void set_basics(EasyTransfer *transfer, const char *url) {
         const Endpoint *endpoint = multi->endpoint;
         CURL *easy = transfer->handle;
 
-        (void)libcurl.easy_setopt(easy, CURLOPT_URL, url);
-        (void)libcurl.easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_URL, url);
+        (void)curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
         /* Ignore proxies from the environment: whoever sees this traffic can run anything on
          * every machine. */
-        (void)libcurl.easy_setopt(easy, CURLOPT_PROXY, "");
-        (void)libcurl.easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-        (void)libcurl.easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-        (void)libcurl.easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
-        (void)libcurl.easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-        (void)libcurl.easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-        (void)libcurl.easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
-                                  (long)(multi->connect_timeout_us / US_PER_MS));
-        (void)libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->error);
-        (void)libcurl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, transfer->on_bytes);
-        (void)libcurl.easy_setopt(easy, CURLOPT_WRITEDATA, transfer->userdata);
-        (void)libcurl.easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
-        (void)libcurl.easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, on_progress);
-        (void)libcurl.easy_setopt(easy, CURLOPT_XFERINFODATA, transfer);
-        (void)libcurl.easy_setopt(easy, CURLOPT_PRIVATE, transfer);
+        (void)curl_easy_setopt(easy, CURLOPT_PROXY, "");
+        (void)curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+        (void)curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+        (void)curl_easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
+        (void)curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
+                               (long)(multi->connect_timeout_us / US_PER_MS));
+        (void)curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->error);
+        (void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, transfer->on_bytes);
+        (void)curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer->userdata);
+        (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+        (void)curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, on_progress);
+        (void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, transfer);
+        (void)curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
         if (multi->relay_path)
-                (void)libcurl.easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, multi->relay_path);
+                (void)curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, multi->relay_path);
         else if (endpoint->socket_path)
-                (void)libcurl.easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, endpoint->socket_path);
+                (void)curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, endpoint->socket_path);
         transfer->tls = (TlsCheck){ easy, &multi->crls };
         if (endpoint->is_tls)
                 http_tls_apply(&transfer->tls, multi->options);
@@ -123,32 +118,32 @@ int easy_transfer_begin(EasyTransfer *transfer, const HttpRequest *request, cons
         CURL *easy;
 
         if (transfer->handle)
-                libcurl.easy_reset(transfer->handle);
+                curl_easy_reset(transfer->handle);
         else
-                transfer->handle = libcurl.easy_init();
+                transfer->handle = curl_easy_init();
         easy = transfer->handle;
         if (!easy)
                 return -ENOMEM;
 
         transfer->error[0] = '\0';
         set_basics(transfer, url);
-        (void)libcurl.easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method);
+        (void)curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method);
         if (has_headers)
-                (void)libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->multi->headers);
+                (void)curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->multi->headers);
         if (request->body) {
-                (void)libcurl.easy_setopt(easy, CURLOPT_POSTFIELDS, request->body);
-                (void)libcurl.easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                                          (curl_off_t)request->n_body_bytes);
+                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, request->body);
+                (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                                       (curl_off_t)request->n_body_bytes);
         }
         if (!may_repeat)
-                (void)libcurl.easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
-        return libcurl.multi_add_handle(transfer->multi->handle, easy) == CURLM_OK ? 0 : -ENOMEM;
+                (void)curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, 1L);
+        return curl_multi_add_handle(transfer->multi->handle, easy) == CURLM_OK ? 0 : -ENOMEM;
 }
 
 long easy_transfer_status(const EasyTransfer *transfer) {
         long status = 0;
 
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
         return status;
 }
 
@@ -156,16 +151,16 @@ HttpFailure easy_transfer_failure(const EasyTransfer *transfer, CURLcode code) {
         curl_off_t connect_us = 0;
         long error = 0, verify_result = 0, n_sent = 0, port = 0;
 
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &error);
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_CONNECT_TIME_T, &connect_us);
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_REQUEST_SIZE, &n_sent);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_OS_ERRNO, &error);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_SSL_VERIFYRESULT, &verify_result);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_CONNECT_TIME_T, &connect_us);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_REQUEST_SIZE, &n_sent);
         /* Until the TLS handshake is done, only the local port shows that the connection is
          * established. */
-        (void)libcurl.easy_getinfo(transfer->handle, CURLINFO_LOCAL_PORT, &port);
+        (void)curl_easy_getinfo(transfer->handle, CURLINFO_LOCAL_PORT, &port);
 
         return (HttpFailure){
-                .words = transfer->error[0] ? transfer->error : libcurl.easy_strerror(code),
+                .words = transfer->error[0] ? transfer->error : curl_easy_strerror(code),
                 .error = (int)error,
                 .verify_result = verify_result,
                 .is_connected = connect_us > 0 || n_sent > 0 || port > 0,
@@ -174,10 +169,10 @@ HttpFailure easy_transfer_failure(const EasyTransfer *transfer, CURLcode code) {
 }
 
 void easy_transfer_abort(EasyTransfer *transfer) {
-        (void)libcurl.multi_remove_handle(transfer->multi->handle, transfer->handle);
+        (void)curl_multi_remove_handle(transfer->multi->handle, transfer->handle);
 }
 
 void easy_transfer_done(EasyTransfer *transfer) {
         if (transfer->handle)
-                libcurl.easy_cleanup(TAKE(transfer->handle));
+                curl_easy_cleanup(TAKE(transfer->handle));
 }

@@ -37,8 +37,8 @@ typedef struct EasyTransfer {
         char error[CURL_ERROR_SIZE]; /* libcurl's message */
 } EasyTransfer;
 
-/* Load libcurl. Returns 0, -ENOMEM, or as libcurl_load(). */
-int multi_open(Multi *multi, Diag *diag);
+/* Prepare it for transfers. Returns 0 or -ENOMEM. */
+int multi_open(Multi *multi);
 
 /* Free it, open or not, after its transfers. */
 void multi_done(Multi *multi);

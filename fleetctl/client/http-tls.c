@@ -13,7 +13,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "fleetctl/client/libcurl.h"
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
 #include "lib/base/file.h"
@@ -147,11 +146,11 @@ static int on_connected(void *userdata, char *peer, char *own, int peer_port, in
         (void)own;
         (void)peer_port;
         (void)own_port;
-        (void)libcurl.easy_getinfo(check->easy, CURLINFO_NUM_CONNECTS, &n_connects);
+        (void)curl_easy_getinfo(check->easy, CURLINFO_NUM_CONNECTS, &n_connects);
         if (n_connects == 0)
                 return CURL_PREREQFUNC_OK;
 
-        (void)libcurl.easy_getinfo(check->easy, CURLINFO_CERTINFO, &chain);
+        (void)curl_easy_getinfo(check->easy, CURLINFO_CERTINFO, &chain);
         r = chain && chain->num_of_certs > 0 ? 0 : -ENODATA;
         for (int i = 0; r == 0 && i < chain->num_of_certs; i++)
                 r = check_certificate(check->crls, chain->certinfo[i]);
@@ -165,23 +164,23 @@ static int on_connected(void *userdata, char *peer, char *own, int peer_port, in
 void http_tls_apply(TlsCheck *check, const Options *options) {
         CURL *easy = check->easy;
 
-        (void)libcurl.easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L);
-        (void)libcurl.easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2L);
-        (void)libcurl.easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+        (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2L);
+        (void)curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 
         if (is_given(options->ca_file)) {
-                (void)libcurl.easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
-                (void)libcurl.easy_setopt(easy, CURLOPT_CAPATH, NULL);
+                (void)curl_easy_setopt(easy, CURLOPT_CAINFO, options->ca_file);
+                (void)curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
         }
         if (check->crls->n_lists > 0) {
-                (void)libcurl.easy_setopt(easy, CURLOPT_CERTINFO, 1L);
-                (void)libcurl.easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
-                (void)libcurl.easy_setopt(easy, CURLOPT_PREREQDATA, check);
+                (void)curl_easy_setopt(easy, CURLOPT_CERTINFO, 1L);
+                (void)curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
+                (void)curl_easy_setopt(easy, CURLOPT_PREREQDATA, check);
                 /* A resumed session may not show its certificates. */
-                (void)libcurl.easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
+                (void)curl_easy_setopt(easy, CURLOPT_SSL_SESSIONID_CACHE, 0L);
         }
         if (is_given(options->cert_file)) {
-                (void)libcurl.easy_setopt(easy, CURLOPT_SSLCERT, options->cert_file);
-                (void)libcurl.easy_setopt(easy, CURLOPT_SSLKEY, options->key_file);
+                (void)curl_easy_setopt(easy, CURLOPT_SSLCERT, options->cert_file);
+                (void)curl_easy_setopt(easy, CURLOPT_SSLKEY, options->key_file);
         }
 }

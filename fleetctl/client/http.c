@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Runs requests side by side, and decides when to retry, fail over and give up. libcurl carries them
- * (http-curl.h), unless the only endpoint is a unix socket (http-unix.h).
+ * (http-curl.h).
  *
  * A slot is a transfer with the request that it carries. Connections stay open between requests.
  * Requests go into free slots in order, so 1,000 of them take 32 connections
@@ -30,7 +30,6 @@
 #include "fleetctl/client/http-explain.h"
 #include "fleetctl/client/http-sender.h"
 #include "fleetctl/client/http-tls.h"
-#include "fleetctl/client/http-unix.h"
 #include "fleetctl/client/login-refresh.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
@@ -52,9 +51,8 @@ typedef struct Batch {
 
 /* A transfer and the request it currently carries. */
 typedef struct Slot {
-        Http *http;           /* borrowed */
-        EasyTransfer easy;    /* with libcurl... */
-        UnixTransfer local;   /* ...or without */
+        Http *http; /* borrowed */
+        EasyTransfer easy;
         HttpRequest *request; /* borrowed; NULL while the slot is free */
         HttpStream *stream;   /* borrowed; NULL unless the reply is a stream */
         Batch *batch;         /* borrowed */
@@ -76,25 +74,17 @@ struct Http {
         HttpTunnel *relay;      /* borrowed; NULL = connect directly */
         const Options *options; /* borrowed */
         uint64_t timeout_us;    /* longest silence allowed */
-        Multi multi;            /* not open for a unix socket */
-        Buf header_lines;       /* for requests with a body, on a unix socket */
+        Multi multi;
         Slot slots[HTTP_PARALLEL_MAX];
 };
-
-static bool http_uses_curl(const Http *http) {
-        return http->multi.handle;
-}
 
 Http *http_free(Http *http) {
         if (!http)
                 return NULL;
 
-        for (size_t i = 0; i < ELEMENTSOF(http->slots); i++) {
-                unix_transfer_close(&http->slots[i].local);
+        for (size_t i = 0; i < ELEMENTSOF(http->slots); i++)
                 easy_transfer_done(&http->slots[i].easy);
-        }
         multi_done(&http->multi);
-        buf_done(&http->header_lines);
         endpoint_done(&http->endpoint);
         endpoint_queue_done(&http->spares);
         free(http);
@@ -102,9 +92,7 @@ Http *http_free(Http *http) {
 }
 
 int http_add_header(Http *http, const char *header) {
-        if (http_uses_curl(http))
-                return multi_add_header(&http->multi, header);
-        return buf_printf(&http->header_lines, "%s\r\n", header) < 0 ? -ENOMEM : 0;
+        return multi_add_header(&http->multi, header);
 }
 
 /* A tunnel always accepts the connection, so only the first endpoint counts. */
@@ -143,15 +131,11 @@ int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *d
         http->timeout_us = options->request_timeout_ms * US_PER_MS / 10 * 9;
         http->options = options;
         http->relay = relay;
-        http->header_lines = buf_make(URL_MAX_BYTES);
         http->multi.options = options;
         http->multi.endpoint = &http->endpoint;
         http->multi.relay_path = relay ? relay->socket_path : NULL;
         http->multi.connect_timeout_us = http->timeout_us;
-        if (relay || !http->endpoint.socket_path || http->spares.n_items > 0)
-                r = multi_open(&http->multi, diag);
-        if (r == 0)
-                r = http_add_header(http, "Content-Type: application/json");
+        r = multi_open(&http->multi) ?: http_add_header(http, "Content-Type: application/json");
         if (r < 0)
                 return r;
 
@@ -174,11 +158,6 @@ static bool slot_needs_fresh_connection(const Slot *slot) {
         return slot->request->body && !slot->stream && !request_is_repeatable(slot->request);
 }
 
-static long slot_status(const Slot *slot) {
-        return http_uses_curl(slot->http) ? easy_transfer_status(&slot->easy)
-                                          : slot->local.reply.status;
-}
-
 /* Body bytes count as a sign of life, unless they belong to a 503, or are sent again after one. */
 static void slot_on_progress(size_t n_moved, void *userdata) {
         Slot *slot = userdata;
@@ -187,8 +166,9 @@ static void slot_on_progress(size_t n_moved, void *userdata) {
                 return;
 
         slot->n_moved = n_moved;
-        if (slot_status(slot) > 0 ? slot_status(slot) != HTTP_STATUS_UNAVAILABLE
-                                  : !slot->request->was_turned_away)
+        if (easy_transfer_status(&slot->easy) > 0
+                    ? easy_transfer_status(&slot->easy) != HTTP_STATUS_UNAVAILABLE
+                    : !slot->request->was_turned_away)
                 slot->batch->life_us = env_now_us(env_system());
 }
 
@@ -196,42 +176,13 @@ static size_t slot_on_bytes(char *bytes, size_t size, size_t n, void *userdata) 
         Slot *slot = userdata;
         size_t n_bytes = size * n;
 
-        if (slot->stream && slot_status(slot) == HTTP_STATUS_OK) {
+        if (slot->stream && easy_transfer_status(&slot->easy) == HTTP_STATUS_OK) {
                 slot->stream_result = slot->stream->on_bytes(slot->stream, bytes, n_bytes);
                 return slot->stream_result == 0 ? n_bytes : 0;
         }
 
         slot->reply_error = buf_append(&slot->request->reply, bytes, n_bytes);
         return slot->reply_error == 0 ? n_bytes : 0;
-}
-
-static int slot_send_by_curl(Slot *slot, const char *url) {
-        slot->easy.multi = &slot->http->multi;
-        slot->easy.on_bytes = slot_on_bytes;
-        slot->easy.on_progress = slot_on_progress;
-        slot->easy.userdata = slot;
-        return easy_transfer_begin(&slot->easy, slot->request, url,
-                                   request_has_headers(slot->request),
-                                   !slot_needs_fresh_connection(slot));
-}
-
-static int slot_send_locally(Slot *slot) {
-        const char *headers = request_has_headers(slot->request) ? slot->http->header_lines.data
-                                                                 : "";
-
-        slot->local.endpoint = &slot->http->endpoint;
-        slot->local.on_bytes = slot_on_bytes;
-        slot->local.userdata = slot;
-        return unix_transfer_begin(&slot->local, slot->request, headers,
-                                   !slot_needs_fresh_connection(slot));
-}
-
-/* Ends a transfer that is in progress. */
-static void slot_abort(Slot *slot) {
-        if (http_uses_curl(slot->http))
-                easy_transfer_abort(&slot->easy);
-        else
-                unix_transfer_close(&slot->local);
 }
 
 /* Sends the slot's request, for the first time or as a retry. */
@@ -251,7 +202,13 @@ static int slot_send(Slot *slot) {
         slot->stream_result = slot->reply_error = 0;
 
         log_line(LOG_DEBUG, "HTTP %s %s", slot->request->method, url.data);
-        return http_uses_curl(http) ? slot_send_by_curl(slot, url.data) : slot_send_locally(slot);
+        slot->easy.multi = &http->multi;
+        slot->easy.on_bytes = slot_on_bytes;
+        slot->easy.on_progress = slot_on_progress;
+        slot->easy.userdata = slot;
+        return easy_transfer_begin(&slot->easy, slot->request, url.data,
+                                   request_has_headers(slot->request),
+                                   !slot_needs_fresh_connection(slot));
 }
 
 static int slot_start(Slot *slot, HttpRequest *request, HttpStream *stream, Batch *batch) {
@@ -288,22 +245,14 @@ static void slot_settle(Slot *slot, int result) {
                 slot->batch->result = result;
 }
 
-static HttpFailure slot_local_failure(const Slot *slot, CURLcode code) {
-        return (HttpFailure){ .words = slot->local.words,
-                              .error = slot->local.error,
-                              .is_connected = code != CURLE_COULDNT_CONNECT,
-                              .is_sent = slot->local.n_sent > 0 };
-}
-
 static HttpFailure slot_failure(const Slot *slot, CURLcode code) {
-        HttpFailure failure = http_uses_curl(slot->http) ? easy_transfer_failure(&slot->easy, code)
-                                                         : slot_local_failure(slot, code);
+        HttpFailure failure = easy_transfer_failure(&slot->easy, code);
 
         failure.endpoint = &slot->http->endpoint;
         failure.code = (int)code;
         failure.waited_ms = slot->http->timeout_us / US_PER_MS;
         failure.is_change = !slot->stream && !streq(slot->request->method, "GET");
-        failure.is_streaming = slot->stream && slot_status(slot) == HTTP_STATUS_OK;
+        failure.is_streaming = slot->stream && easy_transfer_status(&slot->easy) == HTTP_STATUS_OK;
         return failure;
 }
 
@@ -462,7 +411,7 @@ static void slot_finish(Slot *slot, CURLcode code, bool has_retry_after) {
         HttpRequest *request = slot->request;
         Login *login = http_login(slot->http);
 
-        request->status = slot_status(slot);
+        request->status = easy_transfer_status(&slot->easy);
         request->was_turned_away = request->status == HTTP_STATUS_UNAVAILABLE && has_retry_after;
         /* A reply is a sign of life even if it has no body, like that to a DELETE. */
         if (request->status > 0 && request->status != HTTP_STATUS_UNAVAILABLE)
@@ -492,7 +441,7 @@ static void slot_finish(Slot *slot, CURLcode code, bool has_retry_after) {
 static void slot_give_up(Slot *slot, uint64_t limit_us) {
         HttpFailure failure = slot_failure(slot, CURLE_OPERATION_TIMEDOUT);
 
-        slot_abort(slot);
+        easy_transfer_abort(&slot->easy);
         if (slot_fail_over(slot, &failure) || slot_settle_as_refused(slot))
                 return;
 
@@ -505,7 +454,8 @@ static uint64_t slot_limit_us(const Slot *slot) {
         uint64_t timeout_us = slot->http->timeout_us;
         uint64_t long_us = (slot->stream ? HTTP_SILENCE_S : HTTP_CHANGE_S) * (uint64_t)US_PER_S;
         bool is_long = slot->stream
-                               ? slot_status(slot) == HTTP_STATUS_OK || slot->request->is_slow
+                               ? easy_transfer_status(&slot->easy) == HTTP_STATUS_OK ||
+                                         slot->request->is_slow
                                : !request_is_repeatable(slot->request) || slot->request->is_slow;
 
         return is_long && long_us > timeout_us ? long_us : timeout_us;
@@ -539,7 +489,7 @@ static void http_abandon(Http *http, const Batch *batch) {
                 if (slot->batch != batch || !slot->request)
                         continue;
                 if (slot->retry_us == 0)
-                        slot_abort(slot);
+                        easy_transfer_abort(&slot->easy);
                 buf_done(&slot->refusal);
                 slot->request = NULL;
         }
@@ -554,63 +504,22 @@ static Slot *http_free_slot(Http *http) {
         return NULL;
 }
 
-static int http_turn_curl(Http *http, Diag *diag) {
-        EasyTransfer *ended;
-        int r = multi_turn(&http->multi);
-
-        if (r == 0 && http->relay)
-                r = http->relay->serve(http->relay, &http->endpoint, diag);
-        if (r < 0)
-                return r;
-        while ((ended = multi_take_ended(&http->multi)))
-                slot_finish(ended->userdata, ended->code, ended->has_retry_after);
-        return 0;
-}
-
-static void http_turn_local(Http *http) {
-        for (Slot *slot = http->slots; slot < http->slots + ELEMENTSOF(http->slots); slot++) {
-                bool has_ended;
-
-                if (!slot->request || slot->retry_us > 0)
-                        continue;
-                has_ended = unix_transfer_turn(&slot->local);
-                slot_on_progress(unix_transfer_moved(&slot->local), slot);
-                if (has_ended)
-                        slot_finish(slot, slot->local.code, slot->local.reply.has_retry_after);
-        }
-}
-
 /* Runs the transfers once, then handles those that ended and the slots that are due. */
 static int http_turn(Http *http, Diag *diag) {
-        int r = 0;
+        EasyTransfer *ended;
+        int r;
 
         login_refresh(http->options);
-        if (http_uses_curl(http))
-                r = http_turn_curl(http, diag);
-        else
-                http_turn_local(http);
+        r = multi_turn(&http->multi);
+        if (r == 0 && http->relay)
+                r = http->relay->serve(http->relay, &http->endpoint, diag);
+        while (r == 0 && (ended = multi_take_ended(&http->multi)))
+                slot_finish(ended->userdata, ended->code, ended->has_retry_after);
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(http->slots); i++)
                 if (http->slots[i].request)
                         r = slot_check_timers(&http->slots[i]);
         return r;
-}
-
-/* Waits until a transfer can continue, for a tick at most. */
-static void http_poll(Http *http) {
-        struct pollfd fds[ELEMENTSOF(http->slots)];
-        int timeout_ms = HTTP_TICK_MS;
-
-        if (http_uses_curl(http)) {
-                multi_wait(&http->multi, timeout_ms);
-                return;
-        }
-        for (size_t i = 0; i < ELEMENTSOF(fds); i++) {
-                fds[i] = unix_transfer_poll(&http->slots[i].local);
-                if (http->slots[i].local.state == UNIX_CONNECTING)
-                        timeout_ms = 0; /* a retry that has had no turn yet */
-        }
-        (void)poll(fds, ELEMENTSOF(fds), timeout_ms);
 }
 
 static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, Batch *batch) {
@@ -634,7 +543,7 @@ static int http_run_batch(Http *http, HttpRequest *requests, size_t n_requests, 
                 if (r < 0)
                         return r;
                 if (batch->result == 0 && batch->n_open > 0)
-                        http_poll(http);
+                        multi_wait(&http->multi, HTTP_TICK_MS);
         }
         return batch->result;
 }
@@ -668,7 +577,7 @@ int http_stream(Http *http, HttpRequest *request, HttpStream *stream, Diag *diag
                 if (r == 0 && batch.n_open > 0)
                         r = stream->on_tick(stream);
                 if (r == 0 && batch.n_open > 0)
-                        http_poll(http);
+                        multi_wait(&http->multi, HTTP_TICK_MS);
         }
 
         http_abandon(http, &batch);

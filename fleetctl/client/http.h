@@ -84,8 +84,7 @@ struct HttpStream {
 
 /* Prepare to talk to the endpoint in `options`; this does not connect yet. `options` and its
  * strings must outlive the Http, and so must `relay`, which carries the connections; NULL = connect
- * directly. Returns 0, -ENOMEM, or with a message -EINVAL for a bad endpoint and -ELIBACC if it needs
- * libcurl, which is missing. */
+ * directly. Returns 0, -ENOMEM, or with a message -EINVAL for a bad endpoint. */
 int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag);
 
 /* Send this line, "Name: value", with every DELETE and every request with a body. Returns 0 or

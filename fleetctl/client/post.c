@@ -2,9 +2,8 @@
 
 #include "fleetctl/client/post.h"
 
+#include <curl/curl.h>
 #include <errno.h>
-
-#include "fleetctl/client/libcurl.h"
 
 static size_t discard(const char *bytes, size_t size, size_t n, void *userdata) {
         (void)bytes;
@@ -13,7 +12,7 @@ static size_t discard(const char *bytes, size_t size, size_t n, void *userdata) 
 }
 
 static bool add_header(struct curl_slist **list, const char *header) {
-        struct curl_slist *longer = libcurl.slist_append(*list, header);
+        struct curl_slist *longer = curl_slist_append(*list, header);
 
         *list = longer ?: *list;
         return longer;
@@ -24,26 +23,25 @@ static int perform(CURL *easy, const Post *post, const struct curl_slist *header
         long status = 0;
         CURLcode code;
 
-        (void)libcurl.easy_setopt(easy, CURLOPT_URL, post->url);
-        (void)libcurl.easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-        (void)libcurl.easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
-        (void)libcurl.easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
-        (void)libcurl.easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                                  (curl_off_t)post->body->n_bytes);
-        (void)libcurl.easy_setopt(easy, CURLOPT_POSTFIELDS, post->body->data);
-        (void)libcurl.easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)post->timeout_ms);
-        (void)libcurl.easy_setopt(easy, CURLOPT_SSLCERT, post->cert_file);
-        (void)libcurl.easy_setopt(easy, CURLOPT_SSLKEY, post->key_file);
+        (void)curl_easy_setopt(easy, CURLOPT_URL, post->url);
+        (void)curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
+        (void)curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+        (void)curl_easy_setopt(easy, CURLOPT_USERAGENT, "fleetctl/" FLEET_VERSION);
+        (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)post->body->n_bytes);
+        (void)curl_easy_setopt(easy, CURLOPT_POSTFIELDS, post->body->data);
+        (void)curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)post->timeout_ms);
+        (void)curl_easy_setopt(easy, CURLOPT_SSLCERT, post->cert_file);
+        (void)curl_easy_setopt(easy, CURLOPT_SSLKEY, post->key_file);
         if (post->ca_file)
-                (void)libcurl.easy_setopt(easy, CURLOPT_CAINFO, post->ca_file);
-        (void)libcurl.easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard);
-        (void)libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, error);
+                (void)curl_easy_setopt(easy, CURLOPT_CAINFO, post->ca_file);
+        (void)curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard);
+        (void)curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, error);
 
-        code = libcurl.easy_perform(easy);
-        (void)libcurl.easy_setopt(easy, CURLOPT_ERRORBUFFER, NULL);
+        code = curl_easy_perform(easy);
+        (void)curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, NULL);
         if (code != CURLE_OK)
-                return diag_set(diag, -EIO, "%s", *error ? error : libcurl.easy_strerror(code));
-        (void)libcurl.easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+                return diag_set(diag, -EIO, "%s", *error ? error : curl_easy_strerror(code));
+        (void)curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
         return status / 100 == 2 ? 0 : diag_set(diag, -EIO, "it answers with status %ld", status);
 }
 
@@ -51,16 +49,14 @@ int post_json(const Post *post, Diag *diag) {
         struct curl_slist *headers = NULL;
         CURL *easy;
         bool is_made;
-        int r = libcurl_load(diag);
+        int r;
 
-        if (r < 0)
-                return r;
-        easy = libcurl.easy_init();
+        easy = curl_easy_init();
         is_made = easy && add_header(&headers, "Content-Type: application/json");
         for (size_t i = 0; is_made && i < post->headers->n_items; i++)
                 is_made = add_header(&headers, post->headers->items[i]);
         r = is_made ? perform(easy, post, headers, diag) : -ENOMEM;
-        libcurl.easy_cleanup(easy);
-        libcurl.slist_free_all(headers);
+        curl_easy_cleanup(easy);
+        curl_slist_free_all(headers);
         return r;
 }

@@ -24,7 +24,6 @@ fuzz_targets = {
   'grpc-frame': [etcd, loop, base],
   'grpc-server': [grpc, loop, base],
   'holder': [tls_holder, unit, base],
-  'http-reply': [fleetctl_parts, base],
   'json-plain': [model, base],
   'keys': api_libraries,
   'members': [members_parts, pki_parts],

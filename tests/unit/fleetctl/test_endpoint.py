@@ -179,7 +179,7 @@ class Unreachable(EndpointTest):
                 thread.join()
 
     def test_replies_on_a_unix_socket(self):
-        """fleetctl reads these without libcurl. The server closes each connection, whether or not it has said so."""
+        """The server closes each connection, whether or not it has said so."""
         path = os.path.join(self.directory, "raw.sock")
         command = [test_commands.FLEETCTL, "list-units", "--no-legend", "--fields=unit", "--endpoint=unix://" + path]
         first, last = b'{"nextPageToken":"a"}', b'{"states":[{"name":"a.service"}]}'
@@ -200,12 +200,6 @@ class Unreachable(EndpointTest):
                 for answer in answers:
                     self.answer_once(listener, answer)
                 self.assertEqual(process.communicate(timeout=60), ("", TALK % ("unix://" + path) + err) if err else ("a.service\n", ""))
-
-    def test_libcurl_is_loaded_on_demand(self):
-        for endpoint, is_loaded in ((self.stub.endpoint, False), ("http://127.0.0.1:99999", True)):
-            done = subprocess.run([test_commands.FLEETCTL, "list-units", "--endpoint", endpoint], env=self.environment(LD_DEBUG="files"),
-                                  capture_output=True, text=True, timeout=60, check=False)
-            self.assertEqual("libcurl" in done.stderr, is_loaded)
 
     @staticmethod
     def answer_once(listener, answer):
