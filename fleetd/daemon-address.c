@@ -109,7 +109,7 @@ static void on_address_change(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, address_change);
 
         daemon_renew_address(daemon);
-        if (daemon->cluster.n_members > 0)
+        if (daemon_has_authority(daemon))
                 daemon_check_state(daemon, true);
 }
 

@@ -431,7 +431,9 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                           "good, see \"A lost quorum\" in fleet's recovery.md; if their data is, "
                           "run 'fleetd restore --replicated'"
                         : "look at etcd, or at the machine that serves the store, and at the way "
-                          "to it from here; this machine joins by itself once it gets there. Ask "
+                          "to it from here; this machine joins by itself once it gets there. If "
+                          "the store has a new address, or was restored elsewhere, run 'fleetd "
+                          "follow ADDRESS' here. Ask "
                           "another machine's API how the rest of the cluster is",
                 "this machine is not in the cluster: %s. Its %zu unit%s %s running",
                 report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),

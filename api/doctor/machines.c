@@ -47,8 +47,9 @@ static void check_machine(Findings *findings, const DoctorView *view,
         else if (machine->is_retained)
                 findings_add(
                         findings, machine->id,
-                        "find out what they have in common. Its units move when so many are back "
-                        "that evictions resume, or at once: fleetctl evict",
+                        "find out what they have in common; if the store has a new address, run "
+                        "'fleetd follow ADDRESS' there. Its units move when so many are back "
+                        "that evictions resume. If it is really down, at once: fleetctl evict",
                         "the machine is not there and keeps its units, because too many machines "
                         "vanished together (eviction_limit)");
         else if (machine->n_singles > machine->n_misfits)

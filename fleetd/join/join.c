@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetd/address.h"
 #include "fleetd/join/command.h"
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
@@ -361,7 +362,9 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         /* With a token, the admin has chosen the store as it is now. */
         if (r == 0 && join->key)
                 r = state_remove(STATE_WITNESS, diag);
+        /* A key without a certificate is from a run that was interrupted. */
         if (r == 0 && join->key &&
+            (*join->certificate.name || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
             !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0)
@@ -466,13 +469,13 @@ static int become_member(Setup *setup, Join *join, Diag *diag) {
 }
 
 /* Finds the address in this machine's record. */
-typedef struct OwnAddress {
+typedef struct RecordedAddress {
         const char *machine;
         char text[ADDRESS_BYTES];
-} OwnAddress;
+} RecordedAddress;
 
 static int note_address(const Machine *machine, void *userdata) {
-        OwnAddress *own = userdata;
+        RecordedAddress *own = userdata;
 
         if (streq(machine->id, own->machine) && machine->primary_ip)
                 (void)snprintf(own->text, sizeof(own->text), "%s", machine->primary_ip);
@@ -480,7 +483,7 @@ static int note_address(const Machine *machine, void *userdata) {
 }
 
 static int join_store(Setup *setup, const Join *join, Diag *diag) {
-        OwnAddress own = { .machine = setup->identity.machine };
+        RecordedAddress own = { .machine = setup->identity.machine };
         int r = service_each_machine(note_address, &own, diag);
 
         if (r == 0 && !address_is_reachable(own.text))
@@ -508,9 +511,12 @@ static int prepare_store(Join *join, Diag *diag) {
         return r;
 }
 
-/* Otherwise its store may have been restored at that address. */
+/* Otherwise its store may have been restored at that address; or it is a clone, whose certificate names the original. */
 static bool is_own_authority(const Join *join) {
-        return authority_is_here() && machine_certificate_names(join->host);
+        const bool is_elsewhere = address_is_reachable(join->host) && !address_is_here(join->host);
+
+        return authority_is_here() && machine_certificate_names(join->host) &&
+               !(is_elsewhere && join->credentials == CREDENTIALS_UNUSABLE);
 }
 
 static int run(Setup *setup, Diag *diag) {
@@ -531,9 +537,9 @@ static int run(Setup *setup, Diag *diag) {
             (!setup->options.is_forced || is_own_authority(&join))) {
                 if (join.credentials != CREDENTIALS_VALID || *setup->options.address ||
                     setup->options.metadata)
-                        return diag_set(
-                                diag, -EINVAL,
-                                "this is the first machine of the cluster: use 'fleetd init' here");
+                        return diag_set(diag, -EINVAL,
+                                        "this is the first machine of the cluster: use 'fleetd "
+                                        "init' here, or --force on a clone of it");
                 r = service_start_fleet(setup, diag);
         } else
                 r = become_member(setup, &join, diag);

@@ -73,6 +73,7 @@ static int exit_status(int error) {
         case -ENOKEY:
                 return 4;
         case -EAGAIN:
+        case -ETIME:
         case -ETIMEDOUT:
                 return 5;
         case -ENOTUNIQ:

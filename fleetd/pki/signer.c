@@ -161,6 +161,17 @@ static void add_epoch(PkiMessage *reply) {
         pki_message_add(reply, "epoch", text);
 }
 
+/* Lets a clone find out that the machine of which it is a copy still runs. */
+static void add_own_addresses(const PkiMessage *request, PkiMessage *reply) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        PkiCertificate own;
+
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, NULL, NULL) == 0 &&
+            streq_optional(pki_message_get(request, "machine"), own.name) &&
+            machine_addresses(NULL, MACHINE_ADDRESSES_MAX, &addresses, NULL) == 0)
+                pki_message_add_all(reply, "address", &addresses);
+}
+
 static int grant(const Authority *authority, const Applicant *applicant, const KeyEntry *entry,
                  const char *peer, PkiMessage *reply, Diag *diag) {
         const PkiSubject subject = {
@@ -272,6 +283,7 @@ void signer_answer(Signer *signer, const PkiMessage *request, const char *peer, 
         /* For anybody: the machine of a former store may have been removed. */
         if (streq_optional(pki_message_get(request, "kind"), "epoch")) {
                 add_epoch(reply);
+                add_own_addresses(request, reply);
                 return;
         }
         r = decide(signer, request, peer, from, reply, &diag);

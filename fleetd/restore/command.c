@@ -129,6 +129,30 @@ static void read_own(Restore *restore) {
                                                                           : (uint64_t)st.st_mtime;
 }
 
+static int read_pin(const Contents *contents, char ret_pin[static PKI_DIGEST_BYTES]) {
+        _cleanup_(freep) char *certificate = NULL;
+        PkiCertificate authority;
+
+        if (!contents->files[FILE_MACHINES] || !contents->files[FILE_PEOPLE] ||
+            pki_authority_certificate(contents->files[FILE_MACHINES], &certificate) < 0 ||
+            pki_certificate_read(certificate, &authority) < 0)
+                return -EBADMSG;
+        memcpy(ret_pin, authority.fingerprint, PKI_DIGEST_BYTES);
+        return 0;
+}
+
+/* A replacement adds a secrets key, and keeps the former ones. */
+static bool predates_replacement(const Restore *restore) {
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+        char pin[PKI_DIGEST_BYTES];
+
+        return *restore->own_pin && read_pin(&restore->contents, pin) == 0 &&
+               !streq(pin, restore->own_pin) &&
+               keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) == 0 &&
+               keyring_find(&keyring, restore->contents.key) &&
+               strcmp(restore->contents.key, keyring.keys[0].id) < 0;
+}
+
 static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         Contents *contents = &restore->contents;
         char newest[PATH_MAX];
@@ -146,7 +170,8 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         r = r ?: contents_read(contents, restore->path, true, diag);
         if (r == -ENOEXEC)
                 return diag_wrap(diag, r,
-                                 "for a file of 'fleetd store backup', use 'fleetd store restore'");
+                                 "name another file. Only for one of 'fleetd store backup', use "
+                                 "'fleetd store restore'");
         if ((r == -ENOKEY || r == -EKEYREJECTED) && setup->options.is_forced) {
                 (void)puts("The authorities in the backup cannot be decrypted, so only its records "
                            "are restored.");
@@ -161,6 +186,13 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                                 "it, under new authorities",
                                 state_path(STATE_SECRETS_KEY).text);
 
+        /* They were replaced because somebody else may have them. */
+        if (r == 0 && predates_replacement(restore)) {
+                for (AuthorityFile file = 0; file < _AUTHORITY_FILE_MAX; file++)
+                        pki_secret_freep(&contents->files[file]);
+                memset(contents->files, 0, sizeof(contents->files));
+                contents->has_own_key = true;
+        }
         /* One of `fleetctl backup` has no keys. */
         if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
             backup_folder_newest(newest, &(BackupHead){ 0 }, &(Diag){ 0 }) == 0)
@@ -170,24 +202,20 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
 
 static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
         char *const *files = restore->contents.files;
-        _cleanup_(freep) char *certificate = NULL;
-        PkiCertificate authority;
 
         if (!files[FILE_MACHINES] && authority_is_here())
                 memcpy(restore->pin, restore->own_pin, PKI_DIGEST_BYTES);
-        else if (files[FILE_MACHINES]) {
-                if (!files[FILE_PEOPLE] ||
-                    pki_authority_certificate(files[FILE_MACHINES], &certificate) < 0 ||
-                    pki_certificate_read(certificate, &authority) < 0)
-                        return diag_set(diag, -EBADMSG,
-                                        "the authorities in the backup are damaged");
-                memcpy(restore->pin, authority.fingerprint, PKI_DIGEST_BYTES);
-        }
+        else if (files[FILE_MACHINES] && read_pin(&restore->contents, restore->pin) < 0)
+                return diag_set(diag, -EBADMSG, "the authorities in the backup are damaged");
         if (!*restore->own_pin || streq(restore->own_pin, restore->pin))
                 return 0;
 
         /* Whoever has a role under the one authority has none under the other. */
         restore->contents.known_s = 0;
+        if (setup->options.is_forced && *restore->pin)
+                (void)puts("The backup has other authorities than this machine. Machines that "
+                           "trust this machine's need 'fleetd join --force'. If those of the "
+                           "backup were replaced, run 'fleetd replace-authorities' again.");
         if (setup->options.is_forced)
                 return 0;
         return diag_set(

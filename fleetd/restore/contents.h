@@ -7,6 +7,7 @@
 #include "api/keys/table.h"
 #include "engine/failure/eviction-rule.h"
 #include "lib/backup/file.h"
+#include "lib/base/keyring.h"
 #include "lib/base/state.h"
 #include "lib/model/record/record.h"
 
@@ -44,6 +45,7 @@ typedef struct Contents {
         FormerMachine *machines;          /* members, and those with a key or a lock */
         size_t n_machines;                /* how many */
         char *files[_AUTHORITY_FILE_MAX]; /* NULL if the backup lacks one */
+        char key[KEYRING_ID_BYTES];       /* ID of the secrets key that has encrypted them */
         bool has_own_key, is_own_key_revoked, has_secrets;
 } Contents;
 

@@ -100,6 +100,7 @@ static bool call_connected(const Round *round, Call *call, int fd, Peer *peer) {
 
 /* Returns the events to wait for, or not more than 0 at the end. */
 static int call_step(const Round *round, Call *call, int fd, Peer *peer) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
         int r;
 
         if (call->state == CALL_CONNECTS && !call_connected(round, call, fd, peer))
@@ -111,9 +112,12 @@ static int call_step(const Round *round, Call *call, int fd, Peer *peer) {
                 call->state = CALL_RECEIVES;
         }
         r = pki_channel_receive(call->channel, &call->reply, REPLY_MAX_BYTES);
-        if (r == 0)
-                peer->epoch = strtoull(pki_message_get(&call->reply, "epoch") ?: "0", NULL, 10);
-        return r;
+        if (r != 0)
+                return r;
+        peer->epoch = strtoull(pki_message_get(&call->reply, "epoch") ?: "0", NULL, 10);
+        peer->is_same_machine = pki_message_get_all(&call->reply, "address", &addresses) == 0 &&
+                                strlist_has(&addresses, peer->host);
+        return 0;
 }
 
 /* Returns whether any call is still open. */
@@ -144,12 +148,13 @@ static bool round_turn(Round *round, Peers *peers, uint64_t began_us) {
 }
 
 /* The epoch is told to anybody, so the key is one for this round. */
-static int round_prepare(Round *round, const char *pin) {
+static int round_prepare(Round *round, const char *pin, const char *machine) {
         _cleanup_(pki_secret_freep) char *key = NULL;
         _cleanup_(freep) char *certificate = NULL;
         int r = pki_key_new(&key);
 
         pki_message_add(&round->request, "kind", "epoch");
+        pki_message_add(&round->request, "machine", machine);
         r = r ?: pki_self_sign(key, &certificate);
         return r ?: pki_side_new(&round->side, key, certificate, pin);
 }
@@ -161,7 +166,7 @@ int peers_ask(Peers *peers, const char *pin) {
 
         if (!round)
                 return -ENOMEM;
-        r = pin && peers->n_items > 0 ? round_prepare(round, pin) : 0;
+        r = pin && peers->n_items > 0 ? round_prepare(round, pin, peers->machine) : 0;
         for (size_t i = 0; r == 0 && i < peers->n_items; i++)
                 call_begin(&round->calls[i], &round->fds[i], &peers->items[i]);
         while (r == 0 && peers->n_items > 0 && round_turn(round, peers, began_us))

@@ -22,13 +22,15 @@ typedef struct Peer {
         char host[ADDRESS_BYTES];
         uint16_t port; /* only PKI_PORT is asked; others are merely connected to */
         PeerAnswer answer;
-        uint64_t epoch; /* 0 unless an authority with the pinned key has told one */
+        uint64_t epoch;       /* 0 unless an authority with the pinned key has told one */
+        bool is_same_machine; /* that authority has the ID `machine`, and `host` on an interface */
 } Peer;
 
 /* A list of them; zeroed is empty. */
 typedef struct Peers {
         Peer items[PEERS_MAX];
         size_t n_items;
+        const char *machine; /* borrowed; or NULL */
 } Peers;
 
 /* Add one, unless the list has it or is full, or `host` is NULL or no address that others can reach. */

@@ -27,7 +27,7 @@ typedef struct DiskState {
         StateJudgement keys; /* the last answer of `check` */
         StateVerdict logged;
         bool has_joined; /* daemon_has_joined(), whose stack an idle daemon is not to touch */
-        bool may_join;   /* it has been a member under this ID, or is known to be no clone */
+        bool may_join;   /* it is known to be no clone, or the store would notice that */
         Periodic check;
         uint64_t stamp, polled_us; /* of the files that it judges */
         LoopTimer save;            /* set while the witness has changed */
@@ -161,6 +161,9 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);
+        /* Its network has come late. The next fleetd stays out. */
+        if (verdict == VERDICT_OTHER_MACHINE && state->daemon->membership && state_has(STATE_CLONE))
+                daemon_close(state->daemon, DAEMON_EXIT_AGAIN);
         if (state->may_join || verdict == VERDICT_OTHER_MACHINE)
                 return;
         state->may_join = true;
@@ -207,7 +210,8 @@ int daemon_start_state(Daemon *daemon) {
 
         state->cluster = digest_cluster(daemon);
         state->has_joined = daemon_has_joined(daemon->config);
-        state->may_join = !state->has_joined || is_restart || state_has_witness(&state->facts);
+        state->may_join = !state->has_joined || (!daemon_has_authority(daemon) &&
+                                                 (is_restart || state_has_witness(&state->facts)));
         daemon_check_state(daemon, true);
         if (!keeps_witness(daemon) && witness->revision > 0)
                 (void)state_remove(STATE_WITNESS, NULL);

@@ -14,6 +14,7 @@
 #include "fleetd/pki/authority.h"
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
+#include "fleetd/restore/peers.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
 #include "lib/model/entity/secret.h"
@@ -158,6 +159,34 @@ static bool has_schedule_of(const char *machine) {
         return owner && streq(owner->value, machine);
 }
 
+static bool is_known_clone(const PkiCertificate *own) {
+        _cleanup_(freep) char *fingerprint = NULL;
+
+        return state_read(STATE_CLONE, &fingerprint, NULL) == 0 && *fingerprint &&
+               streq(fingerprint, own->fingerprint);
+}
+
+/* The answer is kept on disk, or the clone would take over whenever the original reboots. */
+void state_look_for_original(const char *machine) {
+        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        _cleanup_(freep) char *pin = NULL;
+        PkiCertificate own;
+
+        if (!peers || !authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
+            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
+            is_known_clone(&own))
+                return;
+        peers->machine = machine;
+        for (size_t i = 0; i < hosts.n_items; i++)
+                if (!address_is_here(hosts.items[i]))
+                        peers_add(peers, hosts.items[i], PKI_PORT);
+        (void)peers_ask(peers, text_trim(pin));
+        for (size_t i = 0; i < peers->n_items; i++)
+                if (peers->items[i].is_same_machine && !address_is_here(peers->items[i].host))
+                        (void)state_write(STATE_CLONE, own.fingerprint, NULL);
+}
+
 void state_survey(StateSurvey *survey, const char *machine, const Config *config, const char *pin) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         _cleanup_(keyring_done) Keyring keyring = { 0 };
@@ -171,6 +200,7 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
         *survey = (StateSurvey){ .facts = { machine, .epoch = cluster.epoch } };
         (void)witness_read(&facts->witness);
         survey_machine(survey, &texts, pin);
+        facts->has_original = is_known_clone(&survey->own);
         expect(survey, STATE_SECRETS_KEY,
                keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) == 0);
         if (facts->holder && !streq(facts->holder, machine))
@@ -261,6 +291,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         if (r < 0)
                 return r;
 
+        state_look_for_original(identity.machine);
         state_survey(&survey, identity.machine, &config, NULL);
         if (is_repairable(&survey)) {
                 (void)state_renew(identity.machine, argv[1], diag);

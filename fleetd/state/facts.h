@@ -18,6 +18,10 @@ typedef struct StateSurvey {
 void state_survey(StateSurvey *ret_survey, const char *machine, const Config *config,
                   const char *pin);
 
+/* On a machine with the authorities: ask at the addresses that it has had whether it is the clone of a machine that runs there,
+ * which may take some seconds. If so, that holds for state_survey() until it has another key. */
+void state_look_for_original(const char *machine);
+
 /* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. Nothing may then be signed, or
  * put into a backup. */
 int state_check_authority(const char *machine, Diag *diag);

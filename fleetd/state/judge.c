@@ -43,6 +43,8 @@ static StateVerdict judge_keys(const StateFacts *facts, StateFile *ret_file) {
         if (facts->holder && !streq(facts->holder, facts->machine))
                 return facts->has_schedule || state_has_witness(facts) ? VERDICT_SHARED_KEY
                                                                        : VERDICT_OTHER_MACHINE;
+        if (facts->has_original)
+                return VERDICT_OTHER_MACHINE;
         return facts->has_expired    ? VERDICT_EXPIRED
                : facts->is_premature ? VERDICT_CLOCK_BEHIND
                                      : VERDICT_SOUND;
@@ -82,7 +84,7 @@ static const char *cause_of(StateVerdict verdict) {
                 return " is missing, damaged, or of another cluster";
         case VERDICT_OTHER_MACHINE:
         case VERDICT_SHARED_KEY:
-                return "its key belongs to another machine ID: it is a clone, or its ID has "
+                return "its key belongs to another machine: it is a clone, or its ID has "
                        "changed";
         case VERDICT_EXPIRED:
                 return "its certificate has expired, or its clock is ahead";
@@ -115,10 +117,10 @@ static const char *remedy_of(StateJudgement judgement) {
                 return judgement.has_authority ? "run 'fleetd init' here" : JOIN_AGAIN;
         case VERDICT_OTHER_MACHINE:
         case VERDICT_SHARED_KEY:
-                return judgement.has_authority
-                               ? "on a clone, " JOIN_AGAIN
-                                 "; if only the ID has changed, run 'fleetd init --force'"
-                               : JOIN_AGAIN;
+                return judgement.has_authority ? "on a clone, " JOIN_AGAIN
+                                                 "; if the other machine is gone for good, or only "
+                                                 "the ID has changed, run 'fleetd init --force'"
+                                               : JOIN_AGAIN;
         case VERDICT_EXPIRED:
                 return "check the clock. If it is right, run 'fleetctl create-token' on a member, "
                        "and here the 'fleetd join' "

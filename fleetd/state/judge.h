@@ -13,7 +13,7 @@ typedef enum StateVerdict {
         VERDICT_OTHER_CLUSTER,     /* it has one of another cluster than the expected */
         VERDICT_AUTHORITY_DAMAGED, /* a file of the authorities is missing, damaged or foreign */
         VERDICT_DAMAGED,           /* one of its own key and certificates is */
-        VERDICT_OTHER_MACHINE,     /* they name another machine ID: it is a clone */
+        VERDICT_OTHER_MACHINE,     /* they are another machine's: it is a clone */
         VERDICT_SHARED_KEY,        /* likewise, but an older version has let it become a member */
         VERDICT_EXPIRED,           /* by this machine's clock */
         VERDICT_CLOCK_BEHIND,      /* by that, its certificate is not valid yet */
@@ -50,6 +50,7 @@ typedef struct StateFacts {
         StateFiles damaged; /* missing, unreadable, or not matching the others */
         const char *holder; /* the machine ID in its certificate */
         bool has_schedule;  /* on disk, under `machine` */
+        bool has_original; /* another machine with its ID and key was found at its former address */
         bool has_expired, is_premature;
 
         /* The built-in store on this machine. */

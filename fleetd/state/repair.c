@@ -40,6 +40,11 @@ static StateJudgement look(const Setup *setup, StateSurvey *survey) {
         return state_judge(&survey->facts);
 }
 
+static bool is_clone(StateJudgement judgement) {
+        return judgement.verdict == VERDICT_OTHER_MACHINE ||
+               judgement.verdict == VERDICT_SHARED_KEY;
+}
+
 /* Only the newest backup counts: an older one may have authorities that were replaced since. Settings are written again
  * by init, and without a backup the keys stay damaged. */
 static int repair_authority(Setup *setup, StateFiles damaged, Diag *diag) {
@@ -71,10 +76,12 @@ int repair_files(Setup *setup, Diag *diag) {
         const bool is_forced = setup->options.is_forced;
         StateSurvey survey;
         const StateFacts *facts = &survey.facts;
-        StateJudgement judgement = look(setup, &survey);
+        StateJudgement judgement;
         char why[STATE_WHY_BYTES];
         int r = 0;
 
+        state_look_for_original(setup->identity.machine);
+        judgement = look(setup, &survey);
         /* A run that was interrupted has left these, or the machine has never had the authorities. */
         if (facts->has_none || !facts->has_authority || secure_is_pending())
                 return 0;
@@ -91,8 +98,7 @@ int repair_files(Setup *setup, Diag *diag) {
                                             "run 'fleetd restore'. --force makes new authorities, "
                                             "and all machines and people need new tokens",
                                             why);
-        if (r == 0 && facts->holder && !streq(facts->holder, facts->machine) && !is_forced &&
-            judgement.verdict != VERDICT_DAMAGED)
+        if (r == 0 && is_clone(judgement) && !is_forced)
                 return diag_set(diag, -EALREADY, "%s; %s", why, state_explain(judgement, why));
         if (r == 0 && facts->damaged & STATE_FILES(STATE_SECRETS_KEY)) {
                 if (!is_forced)
@@ -105,9 +111,7 @@ int repair_files(Setup *setup, Diag *diag) {
                 r = setup_set_aside(setup, STATE_SECRETS_KEY, "secrets key", diag);
         }
 
-        if (r == 0 &&
-            (facts->damaged & STATE_FILES(STATE_MACHINE_KEY) ||
-             judgement.verdict == VERDICT_OTHER_MACHINE || judgement.verdict == VERDICT_SHARED_KEY))
+        if (r == 0 && (facts->damaged & STATE_FILES(STATE_MACHINE_KEY) || is_clone(judgement)))
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0 && facts->damaged & STATE_FILES(STATE_ETCD_ENVIRONMENT))
                 r = repair_member(setup, diag);

@@ -26,6 +26,7 @@ typedef enum StateFile {
         STATE_PEERS,        /* addresses of machines that may have restored the store */
         STATE_RESTORE_PLAN, /* of the last `fleetd restore` */
         STATE_BACKUP_DUE,   /* exists from a replacement of the records to the next backup */
+        STATE_CLONE,        /* fingerprint of the key that another machine was found to have, too */
         STATE_SECRETS_KEY,
         STATE_BACKUPS,
 

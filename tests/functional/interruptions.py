@@ -67,6 +67,11 @@ def lose(cluster, machine):
     machine.power_off()
 
 
+def renumber(machine, address):
+    former, machine.address = machine.address, address
+    machine.exec("sh", "-ec", f"ip address delete {former}/16 dev eth0; ip address add {address}/16 dev eth0; ip route add default via 10.77.0.254").ok()
+
+
 def lose_store(cluster):
     """The first machine is lost, and the others have a copy of its backup."""
     first, *others = cluster.machines
@@ -125,6 +130,25 @@ def join_store(cluster):
 def move(cluster):
     set_up(cluster, 2)
     yield cluster.machines[0], ("fleetd", "init", "--replicated")
+
+
+def renumbering(cluster, *options):
+    first, second = cluster.machines
+    set_up(cluster, 1, *options)
+    fleetd(second, "join", *join_arguments(first.fleetctl("create-token").ok()))
+    renumber(first, "10.77.1.21")
+    yield first, ("fleetd", "init", "--address", first.address)
+    fleetd(second, "follow", first.address)
+
+
+@story(2)
+def new_address(cluster):
+    yield from renumbering(cluster)
+
+
+@story(2)
+def new_address_member(cluster):
+    yield from renumbering(cluster, "--replicated")
 
 
 @story(2)

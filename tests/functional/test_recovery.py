@@ -9,6 +9,7 @@ from pathlib import Path
 
 from damage import STATE, Damaged
 from harness import TOP, Cluster, ClusterTest, keep_journals_if_failed, service, wait_for
+from interruptions import Enumeration, renumber
 from joined import PKI, JoinedCluster, join_arguments, store_arguments, write_config
 
 TTL_S = 5
@@ -145,11 +146,55 @@ class Afresh(RecoveryTest):
         self.assertEqual(self.cluster.units(m2), {})
         self.assertEqual([len(self.files(m1, pattern)) for pattern in ("authority.*", "backups.*")], [1, 1])
 
-        former = m1.address
-        m1.address = "10.77.1.21"
-        m1.exec("sh", "-ec", f"ip address delete {former}/16 dev eth0; ip address add {m1.address}/16 dev eth0; ip route add default via 10.77.0.254").ok()
+        renumber(m1, "10.77.1.21")
         self.follow_manual("A new address", 0, {"10.0.0.21": m1.address})
         self.await_content(m2)
+
+
+class ClonedStore(RecoveryTest):
+    def test_a_clone_of_the_machine_with_the_store_stays_out(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        arguments = join_arguments(fleetd(m1, "init").ok())
+        self.units = {"one.service": service(fleet_lines=["Exclusive=true"])}
+        self.cluster.start(self.units, m1).ok()
+        processes = self.processes(m1)
+        image = m1.exec("sh", "-c", f"tar -c /etc/fleet {STATE} /etc/machine-id /etc/systemd/system/*.wants/fleet* | base64").ok()
+        m2.exec("sh", "-c", "base64 -d | tar -C / -x --overwrite", stdin=image).ok()
+        self.boot(m2)
+        self.await_finding(m2, "it is a clone.*'fleetd join --force'")
+        self.assertEqual(fleetd(m2, "init").rc, REFUSED)
+        self.assertIn("--force on a clone", fleetd(m2, "join", *arguments).err)
+
+        m1.exec("systemctl", "stop", "fleet-authority.socket", "fleet-authority.service").ok()
+        self.boot(m2)
+        self.await_finding(m2, "it is a clone")
+        self.assertEqual(self.processes(m1, m2), [*processes, {}])
+
+        m1.exec("systemctl", "start", "fleet-authority.socket").ok()
+        m2.exec("sh", "-c", "echo 0123456789abcdef0123456789abcdef >/etc/machine-id").ok()
+        self.boot(m2)
+        fleetd(m2, "join", "--force", *arguments).ok()
+        self.await_content(m2)
+        self.assertEqual(self.processes(m1, m2), [*processes, {}])
+
+    def boot(self, machine):
+        machine.power_off()
+        machine.power_on()
+
+
+class AfterReplacement(RecoveryTest):
+    def test_an_older_backup_does_not_bring_replaced_authorities_back(self):
+        m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
+        self.start_units(m1, m2)
+        processes = self.processes(m1, m2)
+        path = re.search(r"Wrote (\S+):", fleetd(m1, "backup").ok())[1]
+        fleetd(m2, *re.search(r"fleetd (join --force .*)", fleetd(m1, "replace-authorities").ok())[1].split()).ok()
+        fleetd(m1, "replace-authorities", "--finish").ok()
+        pin = m1.exec("cat", f"{PKI}/pin").ok()
+        self.assertIn("fleetd follow", fleetd(m1, "restore", "--force", path).ok())
+        fleetd(m2, "follow", m1.address).ok()
+        self.await_content(m2)
+        self.assertEqual((m1.exec("cat", f"{PKI}/pin").ok(), self.processes(m1, m2)), (pin, processes))
 
 
 class WithoutTheKey(RecoveryTest):
@@ -272,6 +317,14 @@ class Clocks(RecoveryTest):
         self.await_content(machine)
 
 
+class Interruptions(unittest.TestCase):
+    def test_a_join_that_is_killed_halfway_or_run_twice(self):
+        """tests/soak/interruptions has each step of each command."""
+        enumeration = Enumeration(ClusterTest.install_root, "join")
+        self.assertTrue(enumeration.kill_after(len(enumeration.steps) // 2))
+        enumeration.twice_at_once()
+
+
 class Damage(RecoveryTest):
     def test_damaged_files_are_repaired(self):
         """A row for each remedy. tests/soak/damage has all."""
@@ -281,6 +334,7 @@ class Damage(RecoveryTest):
         for machine, name, damage, commands in [
             (m2, "pki/machines-ca.pem", "empty", ["fleetd join --force"]),
             (m2, "secrets.key", "missing", ["fleetd secrets-key import"]),
+            (m2, "secrets.key", "foreign", ["fleetd secrets-key import"]),
             (m1, "authority/machines.key", "foreign", ["fleetd init"]),
             (m1, "store.db", "earlier", ["fleetd restore"]),
             (m1, "keys", "truncated", []),
