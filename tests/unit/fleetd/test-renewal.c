@@ -3,6 +3,7 @@
 #include "fleetd/renewal.h"
 
 #include <stdio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/base/file.h"
@@ -98,6 +99,8 @@ START_TEST(test_renewal_runs_when_due_moved_or_failed) {
         ck_assert_int_eq(renewal_new(&renewal, loop, program), 0);
         run_story(&env, loop, renewal);
         renewal_free(renewal);
+        while (waitid(P_ALL, 0, &(siginfo_t){ 0 }, WEXITED | WNOHANG | WNOWAIT) == 0)
+                ck_assert_int_ge(loop_turn(loop, US_PER_MS), 0); /* reaps the one that was killed */
         runs = path_of("runs");
         (void)unlink(runs); /* the last run may have been killed before it wrote this */
         ck_assert(unlink(program) == 0 && unlink(act) == 0 && rmdir(folder) == 0);
