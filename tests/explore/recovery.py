@@ -7,7 +7,6 @@ import shutil
 import subprocess
 import time
 import uuid
-from pathlib import Path
 
 import harness
 from effects import await_schedules, boot_alone, note_restored, power_on, sh, strike, wait_ttls
