@@ -49,30 +49,38 @@ static void evict_audit(ApiCall *call) {
 
 static const ApiCallVtable evict_vtable = { .audit = evict_audit };
 
-static void on_assignments(ApiCall *call, const RegistryPage *page) {
-        EvictCall *evict = container_of(call, EvictCall, call);
-        const EvictRecord record = {
-                .asked_s = api_call_wall_us(call) / US_PER_S,
-        };
-
-        /* An earlier attempt succeeded although its answer was lost, and the units have moved. */
-        if (page->n_records == 0 && call->n_retries > 0) {
-                api_call_reply(call, 204, NULL);
-                return;
-        }
-        if (page->n_records == 0) {
-                api_call_error(call, 404, "no unit is scheduled to a machine %s", evict->machine);
-                return;
-        }
+static void evict_write(ApiCall *call) {
+        const char *machine = container_of(call, EvictCall, call)->machine;
+        const EvictRecord record = { .asked_s = api_call_wall_us(call) / US_PER_S };
 
         api_call_begin_write(call);
-        registry_write_if_absent(&call->write,
-                                 (RecordKey){ .kind = RECORD_MACHINE, .machine = evict->machine });
-        registry_write_if_absent(&call->write,
-                                 (RecordKey){ .kind = RECORD_EVICT, .machine = evict->machine });
-        registry_write_put(&call->write,
-                           &(Record){ { RECORD_EVICT, evict->machine }, .evict = record });
+        registry_write_if_absent(&call->write, (RecordKey){ RECORD_MACHINE, machine });
+        registry_write_if_absent(&call->write, (RecordKey){ RECORD_EVICT, machine });
+        registry_write_put(&call->write, &(Record){ { RECORD_EVICT, machine }, .evict = record });
         api_call_commit(call);
+}
+
+/* A missing machine without units keeps the eviction pause on like any other. */
+static void on_missing(ApiCall *call, const RegistryPage *page) {
+        const char *machine = container_of(call, EvictCall, call)->machine;
+        const Record *record = page->n_records > 0 && !page->records->is_bad ? page->records : NULL;
+        bool is_missing = false;
+
+        for (size_t i = 0; record && i < record->pause.n_machines; i++)
+                is_missing |= streq(record->pause.machines[i].id, machine);
+        if (is_missing)
+                evict_write(call);
+        else if (call->n_retries > 0) /* an attempt whose answer was lost has moved the units */
+                api_call_reply(call, 204, NULL);
+        else
+                api_call_error(call, 404, "no unit is scheduled to a machine %s", machine);
+}
+
+static void on_assignments(ApiCall *call, const RegistryPage *page) {
+        if (page->n_records > 0)
+                evict_write(call);
+        else
+                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_PAUSE }, on_missing);
 }
 
 static void on_earlier(ApiCall *call, const RegistryPage *page) {

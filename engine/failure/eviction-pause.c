@@ -359,14 +359,15 @@ static void on_timer(LoopTimer *timer) {
 /* The records */
 
 /* Has an operator's eviction served its purpose? It has when the machine is back, or has no assignments
- * left. */
+ * left and no part in a pause. */
 static bool evict_is_over(const EvictionPause *pause, const Cluster *cluster, const char *id) {
         const ClusterMachine *machine = cluster_find_machine(cluster, id);
         const KnownMachine *missing = missing_find(&pause->missing_set, id);
 
-        if (!machine || machine->is_present)
+        if (machine && machine->is_present)
                 return true;
-        return machine->n_assignments == 0 && (!missing || !pause->missing_set.is_retaining);
+        return (!machine || machine->n_assignments == 0) &&
+               (!missing || !pause->missing_set.is_retaining);
 }
 
 static void on_write_delay_over(LoopTimer *timer) {
