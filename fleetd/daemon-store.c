@@ -178,7 +178,11 @@ static int serve_builtin(Daemon *daemon) {
         if (r < 0) {
                 if (diag.message[0])
                         log_line(LOG_ERR, "Cannot serve the built-in store: %s", diag.message);
-                return r;
+                /* Damaged keys must not keep the units from starting from disk (state/daemon.c). */
+                return daemon_is_own_certificate(config->store_certfile) && r != -EADDRINUSE &&
+                                       r != -EADDRNOTAVAIL
+                               ? 0
+                               : r;
         }
         log_served(config);
         return 0;

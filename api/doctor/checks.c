@@ -18,6 +18,12 @@ static bool is_present(const DoctorView *view, const char *machine) {
         return node && container_of(node, DoctorMachine, node)->is_present;
 }
 
+static bool is_retained(const DoctorView *view, const char *machine) {
+        HashNode *node = hash_map_get(&view->machines, machine);
+
+        return node && container_of(node, DoctorMachine, node)->is_retained;
+}
+
 static void check_leader(Findings *findings, const DoctorView *view) {
         findings_begin(findings, "leader");
         if (!view->leader)
@@ -152,11 +158,14 @@ static void check_place(Findings *findings, const DoctorView *view, const Doctor
                              "change its requirements, or add a machine that meets them",
                              "no machine fits: %s", why ? why : "-");
         else if (!is_present(view, id))
-                findings_add(findings, unit->name,
-                             why ? "bring that machine back, or let the unit fit on another one"
-                                 : check_remedy_unmoved(view),
-                             "it is on machine %s, which is not there%s%s",
-                             findings_name(view, id).text, why ? ": " : "", why ? why : "");
+                findings_add(
+                        findings, unit->name,
+                        why ? "bring that machine back, or let the unit fit on another one"
+                        : is_retained(view, id)
+                                ? "bring that machine back; if it is really down: fleetctl evict"
+                                : check_remedy_unmoved(view),
+                        "it is on machine %s, which is not there%s%s", findings_name(view, id).text,
+                        why ? ": " : "", why ? why : "");
         else if (!unit->has_assignment_there)
                 findings_add(findings, unit->name,
                              "wait a minute: the leader repairs it; else look at its log",
@@ -422,7 +431,8 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
         findings_add(
                 &findings, machine,
                 remedy      ? remedy
-                : is_closed ? "have this machine use the store that has the records now, and run "
+                : is_closed ? "if 'fleetd init --replicated' was interrupted, repeat it. Otherwise "
+                              "have this machine use the store that has the records now, and run "
                               "'systemctl restart fleet' here; or, to stay with the old one, run "
                               "'fleetd store open' for it before any machine uses the new one"
                 : obstacle.is_replicated

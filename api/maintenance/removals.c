@@ -31,6 +31,19 @@ static void reply(ApiCall *call) {
                              &container_of(call, RemovalCall, call)->removal);
 }
 
+static int take_awaited(ApiCall *call, const Record *record) {
+        RemovalCall *self = container_of(call, RemovalCall, call);
+
+        self->removal.n_awaited += !streq(record->key.machine, self->machine);
+        return 0;
+}
+
+static void read_awaited(ApiCall *call) {
+        const RegistryRange range = { .key.kind = RECORD_AWAITED, .limit = PAGE_RECORDS };
+
+        api_call_scan(call, (ApiScan){ range, take_awaited, reply });
+}
+
 static int take_placement(ApiCall *call, const Record *record) {
         RemovalCall *self = container_of(call, RemovalCall, call);
 
@@ -51,7 +64,7 @@ static void read_placements(ApiCall *call) {
                                "store: upgrade it, or drain it and stop fleet there",
                                self->name.text);
         else
-                api_call_scan(call, (ApiScan){ range, take_placement, reply });
+                api_call_scan(call, (ApiScan){ range, take_placement, read_awaited });
 }
 
 static int take_machine(ApiCall *call, const Record *record) {

@@ -480,7 +480,12 @@ static int carry_out(Remove *self) {
         if (r < 0)
                 return r;
         report_removed(self);
-        return await_units(self);
+        if (self->removal.n_awaited == 0)
+                return await_units(self);
+        /* The wait would keep the admin from the command that ends it. */
+        maintenance_print(stdout, "Exclusive units still wait for other machines to follow the "
+                                  "restore, or to be removed. 'fleetctl doctor' names them");
+        return 0;
 }
 
 static int run(Cli *cli) {

@@ -66,10 +66,15 @@ static int choose_by_name(Maintenance *maintenance, const char *word) {
 
 static int read_machines(Maintenance *maintenance, const char *route) {
         _cleanup_(page_done) Page more = { 0 };
+        const Deadline deadline = deadline_begin(maintenance->answer_ms);
         int r;
 
-        r = client_list(maintenance->operations.client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 },
-                        &maintenance->machines, &maintenance->diag);
+        /* These commands are often run just after a member of the store has restarted. */
+        do {
+                page_done(&maintenance->machines);
+                r = client_list(maintenance->operations.client, LIST_MACHINES_AND_FACTS,
+                                (ListScope){ 0 }, &maintenance->machines, &maintenance->diag);
+        } while (deadline_retries(&deadline, r));
         if (r == 0)
                 r = operations_list(&maintenance->operations, route, &more, &maintenance->diag);
         return r < 0 ? r : machines_take(&maintenance->machines, more.machines, more.n_machines);

@@ -181,9 +181,11 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         if (r == -ENOKEY || r == -EKEYREJECTED)
                 return diag_set(diag, -EPERM,
                                 "this machine lacks the secrets key with which the backup's "
-                                "authorities are encrypted: give --secrets-key, with a copy of %s "
+                                "authorities are encrypted%s: give --secrets-key, with a current "
+                                "copy of %s "
                                 "from a machine of the cluster. --force restores the units without "
                                 "it, under new authorities",
+                                restore->secrets_key ? ", and so does the file that was given" : "",
                                 state_path(STATE_SECRETS_KEY).text);
 
         /* They were replaced because somebody else may have them. */

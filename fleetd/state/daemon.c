@@ -106,10 +106,17 @@ static void on_save(LoopTimer *timer) {
                                 &(ChildWork){ saver_run, saver_on_end, state });
 }
 
+static bool has_failed_to_serve(const Daemon *daemon) {
+        return daemon->sqlite && daemon->config->store_listen.n_items > 0 && !daemon->serve;
+}
+
 int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         DiskState *state = ((Daemon *)userdata)->state;
         const char *remedy;
 
+        /* With the store to itself, this machine would take the units of all others. */
+        if (has_failed_to_serve(state->daemon))
+                return diag_set(diag, -ENODATA, "it stays closed until it can be served");
         /* `fleetd store restore` removes it while this daemon waits. */
         read_witness(state);
         state->facts.has_builtin = true;
@@ -161,8 +168,10 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);
-        /* Its network has come late. The next fleetd stays out. */
-        if (verdict == VERDICT_OTHER_MACHINE && state->daemon->membership && state_has(STATE_CLONE))
+        /* The next fleetd stays out, as a clone whose network has come late; or serves, with repaired keys. */
+        if ((verdict == VERDICT_OTHER_MACHINE && state->daemon->membership &&
+             state_has(STATE_CLONE)) ||
+            (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))
                 daemon_close(state->daemon, DAEMON_EXIT_AGAIN);
         if (state->may_join || verdict == VERDICT_OTHER_MACHINE)
                 return;
@@ -282,7 +291,7 @@ ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles) {
         const char *remedy = state_explain(judgement, daemon->state->why);
 
         if (!remedy || (only_obstacles && (judgement.verdict == VERDICT_SHARED_KEY ||
-                                           judgement.verdict == VERDICT_SECRETS_KEY_DAMAGED)))
+                                           judgement.verdict >= VERDICT_SECRETS_KEY_DAMAGED)))
                 return (ApiObstacle){ 0 };
         return (ApiObstacle){ daemon->state->why, remedy };
 }

@@ -214,6 +214,10 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
         facts->has_authority = is_member || state_has(STATE_AUTHORITY) ||
                                (config &&
                                 state_is_path(STATE_MACHINE_CERTIFICATE, config->store_certfile));
+        facts->is_member_unfinished = cluster.n_members > 0 &&
+                                      !cluster_record_member(&cluster, machine) &&
+                                      !strlist_has(&cluster.removed, machine) &&
+                                      authority_is_here();
         if (facts->has_authority && !is_changing)
                 survey_authority(survey, &texts);
         if (is_member && !is_changing)
@@ -235,13 +239,13 @@ static bool is_repairable(const StateSurvey *survey) {
                was_changed_after(STATE_PEOPLE_CA, STATE_MACHINE_CERTIFICATE);
 }
 
-/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the last renewal, so
+/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the machine has joined, so
  * that thousands of machines that boot do not all list the secrets. */
 static bool is_secrets_key_foreign(void) {
         _cleanup_(secret_list_done) SecretList list = { 0 };
         _cleanup_(keyring_done) Keyring keyring = { 0 };
 
-        if (!was_changed_after(STATE_SECRETS_KEY, STATE_MACHINE_CERTIFICATE) ||
+        if (!was_changed_after(STATE_SECRETS_KEY, STATE_MACHINE_KEY) ||
             local_get("secrets", &secret_list_schema, &list, STORE_WAIT_US, NULL) < 0 ||
             keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) < 0)
                 return false;

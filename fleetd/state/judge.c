@@ -73,6 +73,8 @@ StateJudgement state_judge(const StateFacts *facts) {
                 judgement.verdict = judge_store(facts);
         if (judgement.verdict == VERDICT_SOUND && facts->damaged)
                 judgement.verdict = VERDICT_SECRETS_KEY_DAMAGED;
+        if (judgement.verdict == VERDICT_SOUND && facts->is_member_unfinished)
+                judgement.verdict = VERDICT_MEMBER_UNFINISHED;
         return judgement;
 }
 
@@ -104,6 +106,8 @@ static const char *cause_of(StateVerdict verdict) {
                 return "its member of the store has lost its data";
         case VERDICT_OTHER_ADDRESS:
                 return "it no longer has the address of its member of the store";
+        case VERDICT_MEMBER_UNFINISHED:
+                return "it has the keys of the authorities, but is no member of the store";
         default:
                 return "";
         }
@@ -149,6 +153,8 @@ static const char *remedy_of(StateJudgement judgement) {
         case VERDICT_SECRETS_KEY_DAMAGED:
                 return "run 'fleetd secrets-key import' here, with that file of another machine as "
                        "its input";
+        case VERDICT_MEMBER_UNFINISHED:
+                return "repeat the 'fleetd join --store' that was interrupted here";
         default:
                 return NULL;
         }

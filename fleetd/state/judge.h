@@ -24,6 +24,7 @@ typedef enum StateVerdict {
         VERDICT_MEMBER_LOST,
         VERDICT_OTHER_ADDRESS,
         VERDICT_SECRETS_KEY_DAMAGED,
+        VERDICT_MEMBER_UNFINISHED,
         VERDICT_SOUND,
 } StateVerdict;
 
@@ -60,7 +61,8 @@ typedef struct StateFacts {
 
         /* The member of the replicated store on this machine. */
         bool is_member_empty;
-        bool is_member_elsewhere; /* no interface has its address */
+        bool is_member_elsewhere;  /* no interface has its address */
+        bool is_member_unfinished; /* it has the keys of one, and the store has not listed it */
 
         /* What the store and the authority have said. */
         bool is_revoked;

@@ -37,6 +37,9 @@ static int take_file(const BackupEntry *entry, void *userdata, Diag *diag) {
 
 static StateJudgement look(const Setup *setup, StateSurvey *survey) {
         state_survey(survey, setup->identity.machine, &setup->config, NULL);
+        survey->facts.has_none &= !authority_is_here() ||
+                                  !state_is_path(STATE_MACHINE_CERTIFICATE,
+                                                 setup->config.api_certfile);
         return state_judge(&survey->facts);
 }
 

@@ -165,7 +165,8 @@ int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
         static const char suffixes[][9] = { "-wal", "-shm", ".corrupt", "" };
         const StatePath path = state_path(file);
         struct stat st = { 0 };
-        const bool exists = stat(path.text, &st) == 0;
+        const bool exists = rmdir(path.text) < 0 /* an empty folder has nothing to keep */ &&
+                            stat(path.text, &st) == 0;
         int r = 0;
 
         do

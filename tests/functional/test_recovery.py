@@ -182,6 +182,23 @@ class ClonedStore(RecoveryTest):
         machine.power_on()
 
 
+class TwoLost(RecoveryTest):
+    def test_the_first_removal_does_not_wait_for_the_second(self):
+        m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
+        self.units = {"one.service": service(fleet_lines=["Exclusive=true"])}
+        self.cluster.start(self.units, m1).ok()
+        self.back_up(m1, m2, m3)
+        holder = m1 if self.processes(m1)[0] else m2 if self.processes(m2)[0] else m3
+        other, survivor = (m2, m3) if holder is m1 else (m1, m3 if holder is m2 else m2)
+        holder.power_off()
+        other.power_off()
+        fleetd(survivor, "restore").ok()
+        self.assertIn("still wait for other machines", survivor.fleetctl("remove", holder.name).ok())
+        survivor.fleetctl("remove", other.name).ok()
+        wait_for(lambda: self.processes(survivor)[0], 60)
+        self.await_content(survivor)
+
+
 class AfterReplacement(RecoveryTest):
     def test_an_older_backup_does_not_bring_replaced_authorities_back(self):
         m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
@@ -336,6 +353,7 @@ class Damage(RecoveryTest):
             (m2, "secrets.key", "missing", ["fleetd secrets-key import"]),
             (m2, "secrets.key", "foreign", ["fleetd secrets-key import"]),
             (m1, "authority/machines.key", "foreign", ["fleetd init"]),
+            (m1, "pki", "missing", ["fleetd init"]),
             (m1, "store.db", "earlier", ["fleetd restore"]),
             (m1, "keys", "truncated", []),
         ]:

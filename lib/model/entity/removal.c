@@ -6,6 +6,7 @@
 
 static const Field removal_fields[] = {
         { "authority", MEMBER(Removal, has_authority) },
+        { "awaited", MEMBER(Removal, n_awaited) },
         { "builtIn", MEMBER(Removal, is_store_built_in) },
         { "data", MEMBER(Removal, data) },
         { "dataCount", MEMBER(Removal, n_data) },

@@ -18,5 +18,6 @@ typedef struct Removal {
         bool is_store_replicated; /* it is the etcd that fleet runs */
         StrList data;             /* the first units whose local data is there... */
         uint64_t n_data;          /* ...and the number of all */
+        uint64_t n_awaited;       /* other machines that have yet to follow a restore */
 } Removal;
 DECLARE_ENTITY(Removal, removal)
