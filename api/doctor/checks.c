@@ -445,7 +445,8 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                           "the store has a new address, or was restored elsewhere, run 'fleetd "
                           "follow ADDRESS' here. Ask "
                           "another machine's API how the rest of the cluster is",
-                "this machine is not in the cluster: %s. Its %zu unit%s %s running",
+                "this machine is not in the cluster: %s. Its %zu unit%s %s running, unless "
+                "Exclusive",
                 report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),
                 report->n_units == 1 ? "keeps" : "keep");
         findings_end(&findings, "%s",

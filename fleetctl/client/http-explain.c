@@ -185,6 +185,10 @@ static const Explanation explanations[] = {
 
         /* Request and reply. */
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
+          .kind = KIND_UNIX,
+          .cause = "it does not answer in HTTP",
+          .remedy = check_api },
+        { .code = CURLE_UNSUPPORTED_PROTOCOL,
           .words = "HTTP/0.9",
           .cause = "it does not answer in HTTP",
           .remedy = "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check "

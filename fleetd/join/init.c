@@ -100,6 +100,12 @@ static InitStore judge_builtin(const Config *config) {
         return INIT_STORE_OPEN;
 }
 
+/* Also if a run that has begun to make authorities here was interrupted. */
+static bool uses_store_of_another(const Setup *setup) {
+        return state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
+               (!authority_is_here() || secure_is_pending());
+}
+
 static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
         const bool uses_builtin = configure_uses_builtin(setup);
         char version[PEER_VERSION_BYTES];
@@ -108,8 +114,9 @@ static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
         if (r < 0)
                 return r;
         /* check_cluster() refuses that without --force. */
-        if ((!authority_is_here() || peer_is_here()) && !uses_builtin &&
-            state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile)) {
+        if (!uses_builtin && (uses_store_of_another(setup) ||
+                              (peer_is_here() && state_is_path(STATE_MACHINE_CERTIFICATE,
+                                                               setup->config.etcd_certfile)))) {
                 init->store = INIT_STORE_NEW;
                 return 0;
         }
@@ -139,10 +146,7 @@ static int choose_store(Setup *setup, Init *init, Diag *diag) {
                 init->store = judge_builtin(&setup->config);
                 return 0;
         }
-        r = state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile) &&
-                            !authority_is_here()
-                    ? 1
-                    : probe_etcd(setup, diag);
+        r = uses_store_of_another(setup) ? 1 : probe_etcd(setup, diag);
         if (r < 0)
                 return r;
         if (r > 0 && !setup->options.is_forced)

@@ -450,9 +450,23 @@ static int obtain(Setup *setup, Join *join, Diag *diag) {
         return join->listed == LISTED_UNKNOWN ? inquire(setup, join, diag) : 0;
 }
 
-static int become_member(Setup *setup, Join *join, Diag *diag) {
-        int r = obtain(setup, join, diag);
+/* A clone has the fleet.conf of its original. */
+static void drop_inherited_address(Setup *setup, const Join *join) {
+        char *address = setup->config.public_ip;
 
+        if (join->credentials != CREDENTIALS_UNUSABLE || address_is_here(address) ||
+            !machine_certificate_names(address) ||
+            (streq(join->certificate.name, setup->identity.machine) && !state_has(STATE_CLONE)))
+                return;
+        edit_delete(&setup->edit, "public_ip");
+        *address = '\0';
+}
+
+static int become_member(Setup *setup, Join *join, Diag *diag) {
+        int r;
+
+        drop_inherited_address(setup, join);
+        r = obtain(setup, join, diag);
         if (r == 0)
                 r = edit_config(setup, join, diag);
         if (r == 0 && join->grant.certificate)

@@ -375,7 +375,9 @@ static int begin(Setup *setup, Restore *restore, Diag *diag) {
         read_own(restore);
         r = r ?: read_backup(setup, restore, diag);
         r = r ?: choose_authority(setup, restore, diag);
-        r = r ?: former_find(&restore->former, setup, &restore->contents, restore->pin, diag);
+        r = r
+                    ?: former_find(&restore->former, setup, &restore->contents, restore->pin,
+                                   restore->own_pin, diag);
         if (r < 0)
                 return r;
 

@@ -87,26 +87,35 @@ int contents_add_member(Contents *contents, const char *id, const MachineRecord 
         return set_once(&machine->address, record->address);
 }
 
+int contents_add_later(Contents *contents, const char *id, const char *hostname) {
+        FormerMachine *machine = machine_of(contents, id, hostname);
+
+        if (!machine)
+                return -ENOMEM;
+        machine->has_key = true;
+        return 0;
+}
+
 bool contents_awaits(const FormerMachine *machine, const char *self) {
         return !streq(machine->id, self) && (machine->has_key || !machine->has_revoked_key);
 }
 
 static int take_key(Contents *contents, const char *fingerprint, const KeyRecord *key) {
         const KnownKey *known = key_table_find(&contents->known, fingerprint);
-        const bool is_revoked = key->revoked_s > 0 || (known && known->is_revoked);
         FormerMachine *machine;
 
         if (streq_optional(contents->own_key, fingerprint)) {
                 contents->has_own_key = true;
-                contents->is_own_key_revoked = is_revoked;
+                contents->is_own_key_revoked = key->revoked_s > 0 || (known && known->is_revoked);
         }
         if (key->kind != HOLDER_MACHINE || !key->name || !record_machine_id_is_valid(key->name))
                 return 0;
         machine = machine_of(contents, key->name, key->hostname);
         if (!machine)
                 return -ENOMEM;
-        machine->has_key |= !is_revoked;
-        machine->has_revoked_key |= is_revoked;
+        /* One that was removed after the backup may have joined again, with a key that nobody here knows. */
+        machine->has_key |= key->revoked_s == 0;
+        machine->has_revoked_key |= key->revoked_s > 0;
         return 0;
 }
 

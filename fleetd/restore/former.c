@@ -116,7 +116,7 @@ int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag) {
 static int note_member(const Record *record, void *userdata) {
         return record->is_bad
                        ? 0
-                       : contents_add_member(userdata, record->key.machine, &record->machine);
+                       : contents_add_member(userdata, record->key.machine, &record->machine) ?: contents_add_later(userdata, record->key.machine, record->machine.hostname);
 }
 
 /* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
@@ -173,7 +173,7 @@ static bool own_store_answers(const Setup *setup) {
 }
 
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
-                Diag *diag) {
+                const char *own_pin, Diag *diag) {
         _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
         _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
         const bool is_forced = setup->options.is_forced;
@@ -185,6 +185,11 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
         (void)cluster_record_load(&known, NULL);
         former->epoch = known.epoch > contents->cluster.epoch ? known.epoch
                                                               : contents->cluster.epoch;
+        for (size_t i = 0; streq(pin, own_pin) && i < known.n_members; i++)
+                if (!strlist_has(&known.removed, known.members[i].machine) &&
+                    contents_add_later(contents, known.members[i].machine,
+                                       known.members[i].hostname) < 0)
+                        return -ENOMEM;
         list_peers(peers, setup, contents, &known);
         r = peers_ask(peers, *pin ? pin : NULL) ?: find_store(former, setup, contents, peers, diag);
         if (r < 0)

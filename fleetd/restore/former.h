@@ -16,9 +16,9 @@ typedef struct Former {
 } Former;
 
 /* Look, and refuse unless forced. The members of a store that answers are added to `contents`. `pin` is
- * that of the cluster's authority, or "". */
+ * that of the cluster's authority, or ""; `own_pin` of the one that this machine trusts. */
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
-                Diag *diag);
+                const char *own_pin, Diag *diag);
 
 /* Close the store of another machine that has answered, in favour of this machine. */
 int former_close(Former *former, Setup *setup, Diag *diag);

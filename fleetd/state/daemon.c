@@ -165,6 +165,8 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         state->keys.has_authority = strtoul(rest, NULL, 10);
         if (!has_answer || verdict != VERDICT_SOUND)
                 periodic_run_in(periodic, result->code == 0 && !has_answer ? US_PER_S : AGAIN_US);
+        if (has_answer && verdict == VERDICT_SOUND && *state->daemon->access_fault.message)
+                daemon_renew_access(state->daemon); /* its files may have been repaired */
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);

@@ -93,6 +93,8 @@ static void survey_machine(StateSurvey *survey, const Texts *texts, const char *
         expect(survey, STATE_MACHINE_KEY,
                has_key_of(texts->of[STATE_MACHINE_KEY], &survey->own) ||
                        (texts->of[STATE_MACHINE_KEY] &&
+                        pki_key_fingerprint(texts->of[STATE_MACHINE_KEY],
+                                            (char[PKI_DIGEST_BYTES]){ 0 }) == 0 &&
                         facts->damaged & STATE_FILES(STATE_MACHINE_CERTIFICATE)));
         expect(survey, STATE_PEOPLE_CA, *certificate_in(texts->of[STATE_PEOPLE_CA]).name);
         expect(survey, STATE_PIN, streq(pin, survey->pin));
@@ -116,8 +118,17 @@ static void survey_authority(StateSurvey *survey, const Texts *texts) {
                    *join = texts->of[STATE_AUTHORITY_JOIN_CONF];
         _cleanup_(freep) char *prefix = edit_get(join, "etcd_key_prefix");
         _cleanup_(authority_done) Authority authority = { 0 };
-        const StateFiles before = survey->facts.damaged;
+        StateFiles before;
 
+        /* If pki/ is of another authority and of another machine, it is pki/ that is wrong. */
+        if (*own.name && survey->facts.holder &&
+            !streq(survey->facts.holder, survey->facts.machine) &&
+            !streq(own.fingerprint, survey->pin)) {
+                survey->facts.damaged |= STATE_FILES(STATE_MACHINE_KEY) |
+                                         STATE_FILES(STATE_MACHINE_CERTIFICATE);
+                memcpy(survey->pin, own.fingerprint, sizeof(survey->pin));
+        }
+        before = survey->facts.damaged;
         expect(survey, STATE_AUTHORITY_MACHINES,
                has_key_of(texts->of[STATE_AUTHORITY_MACHINES], &own) &&
                        (!*survey->pin || streq(own.fingerprint, survey->pin)));

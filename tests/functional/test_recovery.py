@@ -154,7 +154,7 @@ class Afresh(RecoveryTest):
 class ClonedStore(RecoveryTest):
     def test_a_clone_of_the_machine_with_the_store_stays_out(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
-        arguments = join_arguments(fleetd(m1, "init").ok())
+        arguments = join_arguments(fleetd(m1, "init", "--address", m1.address).ok())
         self.units = {"one.service": service(fleet_lines=["Exclusive=true"])}
         self.cluster.start(self.units, m1).ok()
         processes = self.processes(m1)
@@ -174,6 +174,7 @@ class ClonedStore(RecoveryTest):
         m2.exec("sh", "-c", "echo 0123456789abcdef0123456789abcdef >/etc/machine-id").ok()
         self.boot(m2)
         fleetd(m2, "join", "--force", *arguments).ok()
+        self.assertIn(m2.address, m1.fleetctl("list-machines").ok())
         self.await_content(m2)
         self.assertEqual(self.processes(m1, m2), [*processes, {}])
 
@@ -197,6 +198,20 @@ class TwoLost(RecoveryTest):
         survivor.fleetctl("remove", other.name).ok()
         wait_for(lambda: self.processes(survivor)[0], 60)
         self.await_content(survivor)
+
+
+class JoinedAgain(RecoveryTest):
+    def test_a_restore_waits_for_a_machine_that_has_joined_again_since_the_backup(self):
+        m1, m2, m3 = self.use(JoinedCluster(ClusterTest.install_root, 3, ttl_s=TTL_S))
+        self.start_units(m2)
+        self.back_up(m1, m2)
+        m1.fleetctl("remove", "m3").ok()
+        fleetd(m3, "join", "--force", *join_arguments(m1.fleetctl("create-token").ok())).ok()
+        m1.power_off()
+        fleetd(m2, "restore").ok()
+        self.assertIn("still wait for other machines", m2.fleetctl("remove", "m1").ok())
+        fleetd(m3, "follow", m2.address).ok()
+        self.await_content(m2)
 
 
 class AfterReplacement(RecoveryTest):

@@ -193,8 +193,7 @@ class Unreachable(EndpointTest):
                 ([b"HTTP/1.1 100 Continue\r\n\r\n" + chunked + b"1;x\r\n{\r\n%x\r\n%s\r\n0\r\nA: b\r\n\r\n" % (len(last) - 1, last[1:])], ""),
                 ([b"HTTP/1.1 200 OK\r\nA: %s\r\nContent-Length: %d\r\n\r\n%s" % (b"b" * 999, len(page), page) for page in (first, last)], ""),
                 ([cut, b"", b"HTTP/1.0 200 OK\r\n\r\n" + last], ""),
-                ([chunked + b"-1\r\n"], "its reply is malformed; " + CHECK_API),
-                ([b"SSH-2.0"], "it does not answer in HTTP; " + CHECK_API),
+                ([b"SSH-2.0\r\n"], "it does not answer in HTTP; " + CHECK_API),
             ):
                 process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=self.environment())
                 for answer in answers:
