@@ -257,8 +257,6 @@ void missing_skip_probes(MissingSet *missing_set) {
 }
 
 void missing_set_given_up(MissingSet *missing_set, const StrList *ids) {
-        FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node)
-                machine->is_given_up = false;
         for (size_t i = 0; i < ids->n_items; i++) {
                 KnownMachine *machine = missing_find(missing_set, ids->items[i]);
 
