@@ -431,7 +431,8 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
         findings_add(
                 &findings, machine,
                 remedy      ? remedy
-                : is_closed ? "if 'fleetd init --replicated' was interrupted, repeat it. Otherwise "
+                : is_closed ? "if the reason names a command, run that, or repeat it if it was "
+                              "interrupted. Otherwise "
                               "have this machine use the store that has the records now, and run "
                               "'systemctl restart fleet' here; or, to stay with the old one, run "
                               "'fleetd store open' for it before any machine uses the new one"

@@ -99,7 +99,8 @@ int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag)
         while (r == 0 && !etcd_has_data())
                 if (!retry_pause(&retry))
                         r = diag_set(diag, -ETIMEDOUT,
-                                     "etcd does not start. Check that no firewall blocks port %d "
+                                     "etcd does not start. Check that its disk has room, and that "
+                                     "no firewall blocks port %d "
                                      "between the members; see: journalctl -u " ETCD_UNIT,
                                      ETCD_PEER_PORT);
 

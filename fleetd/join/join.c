@@ -362,9 +362,9 @@ static int install(Setup *setup, Join *join, Diag *diag) {
         /* With a token, the admin has chosen the store as it is now. */
         if (r == 0 && join->key)
                 r = state_remove(STATE_WITNESS, diag);
-        /* A key without a certificate is from a run that was interrupted. */
+        /* A run that was interrupted has done that, and has left a key that nothing uses. */
         if (r == 0 && join->key &&
-            (*join->certificate.name || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
+            (join->credentials > CREDENTIALS_UNUSABLE || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
             !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
                 r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
         if (r == 0)

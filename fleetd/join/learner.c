@@ -186,17 +186,21 @@ static int add(Learner *learner, Diag *diag) {
         return start(learner, self, diag);
 }
 
-static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
+static bool answers_here(const AdminMember *self, Diag *diag) {
         char url[ETCD_URL_BYTES];
         AdminStatus status;
+
+        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, url);
+        return admin_status(url, &status, diag) >= 0 && status.id == self->id;
+}
+
+static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
         int r = service_enable(learner->setup, ETCD_UNIT, diag); /* a voter must survive a boot */
 
         if (r < 0)
                 return r;
         /* etcd judges by the last index that it has heard of, even if the learner has died since. */
-        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, url);
-        if (admin_status(url, &status, diag) < 0 || status.id != self->id ||
-            admin_promote(learner->url, self->id, diag) < 0)
+        if (!answers_here(self, diag) || admin_promote(learner->url, self->id, diag) < 0)
                 return diag_set(diag, -EAGAIN,
                                 "this member has not caught up. Check that no firewall blocks port "
                                 "%d between the members; see: journalctl -u " ETCD_UNIT,
@@ -226,8 +230,14 @@ static int step(Learner *learner, Diag *diag) {
         if (strlist_has(&learner->cluster.removed, self->name) &&
             cluster_record_member(&learner->cluster, self->name))
                 return diag_set(diag, -EAGAIN, "the former member is still being removed");
-        return has_its_data ? service_enable(learner->setup, ETCD_UNIT, diag)
-                            : refuse_listed(self->name, diag);
+        r = has_its_data ? service_enable(learner->setup, ETCD_UNIT, diag)
+                         : refuse_listed(self->name, diag);
+        if (r == 0 && !answers_here(self, diag))
+                return diag_set(diag, -EAGAIN,
+                                "the etcd here does not answer; see: journalctl -u " ETCD_UNIT
+                                ". If its data is damaged, first run 'fleetctl remove' for this "
+                                "machine on another one");
+        return r;
 }
 
 static int become_voter(Learner *learner, Diag *diag) {

@@ -174,19 +174,21 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
                                  "'fleetd store restore'");
         if ((r == -ENOKEY || r == -EKEYREJECTED) && setup->options.is_forced) {
                 (void)puts("The authorities in the backup cannot be decrypted, so only its records "
-                           "are restored.");
+                           "are restored. Its secrets cannot, either: import their key, or set "
+                           "them again.");
                 return 0;
         }
         /* The cipher's own remedy needs a running cluster. */
         if (r == -ENOKEY || r == -EKEYREJECTED)
-                return diag_set(diag, -EPERM,
-                                "this machine lacks the secrets key with which the backup's "
-                                "authorities are encrypted%s: give --secrets-key, with a current "
-                                "copy of %s "
-                                "from a machine of the cluster. --force restores the units without "
-                                "it, under new authorities",
-                                restore->secrets_key ? ", and so does the file that was given" : "",
-                                state_path(STATE_SECRETS_KEY).text);
+                return diag_set(
+                        diag, -EPERM,
+                        "%s the secrets key %s, with which the backup's authorities are encrypted: "
+                        "give --secrets-key, with a copy of %s that has it, from another machine "
+                        "or from before it was pruned. --force restores the units without those "
+                        "authorities, and without usable secrets",
+                        restore->secrets_key ? "this machine and the given file lack"
+                                             : "this machine lacks",
+                        contents->key, state_path(STATE_SECRETS_KEY).text);
 
         /* They were replaced because somebody else may have them. */
         if (r == 0 && predates_replacement(restore)) {
@@ -453,6 +455,21 @@ static void conclude(const Setup *setup, const Edit *plan, const char *address, 
                    "backup.");
 }
 
+/* The former store may have come back since the run that was interrupted. */
+static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
+
+        if (!setup->options.is_forced && former_answers_here(setup) &&
+            cluster_get(&stored, &(Diag){ 0 }) == 0 &&
+            stored.epoch < plan_number(&restore->plan, "epoch"))
+                return diag_set(
+                        diag, -EALREADY,
+                        "the former store answers again. --force finishes the restore, and "
+                        "discards all changes since the backup. To keep that store, 'fleetctl "
+                        "remove' this machine on another one, and run 'fleetd join --force' here");
+        return install_secrets_key(restore, diag);
+}
+
 static int run(Setup *setup, Diag *diag) {
         _cleanup_(restore_done) Restore restore = { 0 };
         char address[ADDRESS_BYTES], token[PKI_TOKEN_BYTES] = "";
@@ -461,7 +478,7 @@ static int run(Setup *setup, Diag *diag) {
         int r = key ? read_secrets_key(key, &restore.secrets_key, diag) : 0;
 
         if (r == 0)
-                r = resumes(setup, &restore) ? install_secrets_key(&restore, diag)
+                r = resumes(setup, &restore) ? resume(setup, &restore, diag)
                                              : begin(setup, &restore, diag);
         if (r == 0 && plan_number(plan, "switched") == 0)
                 r = switch_store(setup, plan, diag);

@@ -159,7 +159,7 @@ static int take_file(const BackupEntry *entry, void *userdata, Diag *diag) {
         r = backup_authority_decrypt(entry, NULL, &name, &text, diag);
         if ((r == -ENOKEY || r == -EKEYREJECTED) && contents->secrets_key)
                 r = backup_authority_decrypt(entry, contents->secrets_key, &name, &text, diag);
-        if (r == 0)
+        if (entry->n_value_bytes >= sizeof(contents->key))
                 memcpy(contents->key, entry->value, sizeof(contents->key) - 1);
         for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
                 if (streq(name, state_name(authority_file_name(file))) && !contents->files[file])

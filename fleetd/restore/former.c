@@ -164,7 +164,7 @@ static int find_store(Former *former, const Setup *setup, Contents *contents, co
 }
 
 /* A built-in store without units is that of a fresh machine, or was emptied. */
-static bool own_store_answers(const Setup *setup) {
+bool former_answers_here(const Setup *setup) {
         _cleanup_(page_done) Page page = { 0 };
 
         return !service_has_lost_store() &&
@@ -203,7 +203,7 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
                                 latest->host, latest->host);
         if (latest && latest->epoch > former->epoch)
                 former->epoch = latest->epoch;
-        if (is_forced || !(former->answers || own_store_answers(setup)))
+        if (is_forced || !(former->answers || former_answers_here(setup)))
                 return 0;
         return diag_set(diag, -EALREADY,
                         "the store still answers%s%s. --force replaces it by the backup, and "

@@ -20,6 +20,9 @@ typedef struct Former {
 int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
                 const char *own_pin, Diag *diag);
 
+/* Does this machine's fleetd use a store that has records? */
+bool former_answers_here(const Setup *setup);
+
 /* Close the store of another machine that has answered, in favour of this machine. */
 int former_close(Former *former, Setup *setup, Diag *diag);
 

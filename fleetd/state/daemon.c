@@ -136,7 +136,7 @@ static uint64_t stamp_files(void) {
         uint64_t stamp = 0;
         struct stat st;
 
-        for (StateFile file = STATE_SECRETS_KEY; file < _STATE_FILE_MAX; file++)
+        for (StateFile file = STATE_RESTORE_PLAN; file < _STATE_FILE_MAX; file++)
                 if (file != STATE_BACKUPS && stat(state_path(file).text, &st) == 0)
                         stamp = text_digest(stamp, &st.st_ctim, sizeof(st.st_ctim));
         return stamp;
@@ -291,9 +291,11 @@ StateJudgement daemon_judge(const Daemon *daemon) {
 ApiObstacle daemon_explain(const Daemon *daemon, bool only_obstacles) {
         const StateJudgement judgement = daemon_judge(daemon);
         const char *remedy = state_explain(judgement, daemon->state->why);
+        const bool is_harmless = judgement.verdict >= VERDICT_SECRETS_KEY_DAMAGED ||
+                                 (judgement.verdict == VERDICT_SHARED_KEY &&
+                                  store_is_connected(daemon->store));
 
-        if (!remedy || (only_obstacles && (judgement.verdict == VERDICT_SHARED_KEY ||
-                                           judgement.verdict >= VERDICT_SECRETS_KEY_DAMAGED)))
+        if (!remedy || (only_obstacles && is_harmless))
                 return (ApiObstacle){ 0 };
         return (ApiObstacle){ daemon->state->why, remedy };
 }

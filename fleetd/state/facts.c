@@ -68,6 +68,14 @@ static int verify(const Texts *texts, StateFile certificate, StateFile authority
                                       machine_now_s());
 }
 
+/* fleet writes the list just after the certificate. A later one must at least name the authority that the machine has joined. */
+static bool is_list_foreign(const Texts *texts) {
+        _cleanup_(freep) char *host = edit_get(texts->of[STATE_JOIN_SETTINGS], "host");
+
+        return host && !strstr(texts->of[STATE_AUTHORITIES], host) &&
+               was_changed_after(STATE_AUTHORITIES, STATE_MACHINE_CERTIFICATE);
+}
+
 /* Of the pin, the authority's certificate and the machine's own, two that agree name the cluster. */
 static void survey_machine(StateSurvey *survey, const Texts *texts, const char *expected) {
         const PkiCertificate authority = certificate_in(texts->of[STATE_MACHINES_CA]);
@@ -98,7 +106,8 @@ static void survey_machine(StateSurvey *survey, const Texts *texts, const char *
                         facts->damaged & STATE_FILES(STATE_MACHINE_CERTIFICATE)));
         expect(survey, STATE_PEOPLE_CA, *certificate_in(texts->of[STATE_PEOPLE_CA]).name);
         expect(survey, STATE_PIN, streq(pin, survey->pin));
-        expect(survey, STATE_AUTHORITIES, is_whole(texts->of[STATE_AUTHORITIES]));
+        expect(survey, STATE_AUTHORITIES,
+               is_whole(texts->of[STATE_AUTHORITIES]) && !is_list_foreign(texts));
 }
 
 /* Of an authority and the copy of its certificate that differ, the one that was written last is wrong. */
@@ -170,6 +179,16 @@ static bool has_schedule_of(const char *machine) {
         return owner && streq(owner->value, machine);
 }
 
+/* Unless the machine has since gone to a store of another epoch. */
+static bool is_restore_unfinished(uint64_t epoch) {
+        _cleanup_(freep) char *plan = NULL, *done = NULL, *planned = NULL;
+
+        (void)state_read(STATE_RESTORE_PLAN, &plan, NULL);
+        done = edit_get(plan, "done");
+        planned = edit_get(plan, "epoch");
+        return !done && planned && strtoull(planned, NULL, 10) == epoch;
+}
+
 static bool is_known_clone(const PkiCertificate *own) {
         _cleanup_(freep) char *fingerprint = NULL;
 
@@ -225,10 +244,10 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
         facts->has_authority = is_member || state_has(STATE_AUTHORITY) ||
                                (config &&
                                 state_is_path(STATE_MACHINE_CERTIFICATE, config->store_certfile));
-        facts->is_member_unfinished = cluster.n_members > 0 &&
-                                      !cluster_record_member(&cluster, machine) &&
-                                      !strlist_has(&cluster.removed, machine) &&
-                                      authority_is_here();
+        facts->is_replacing = texts.of[STATE_AUTHORITY_REPLACED_PIN];
+        facts->is_restoring = is_restore_unfinished(cluster.epoch);
+        facts->is_joining = cluster.n_members > 0 && !cluster_record_member(&cluster, machine) &&
+                            !strlist_has(&cluster.removed, machine) && authority_is_here();
         if (facts->has_authority && !is_changing)
                 survey_authority(survey, &texts);
         if (is_member && !is_changing)

@@ -71,10 +71,12 @@ StateJudgement state_judge(const StateFacts *facts) {
         judgement.verdict = judge_keys(facts, &judgement.file);
         if (judgement.verdict == VERDICT_SOUND)
                 judgement.verdict = judge_store(facts);
-        if (judgement.verdict == VERDICT_SOUND && facts->damaged)
-                judgement.verdict = VERDICT_SECRETS_KEY_DAMAGED;
-        if (judgement.verdict == VERDICT_SOUND && facts->is_member_unfinished)
-                judgement.verdict = VERDICT_MEMBER_UNFINISHED;
+        if (judgement.verdict == VERDICT_SOUND)
+                judgement.verdict = facts->damaged        ? VERDICT_SECRETS_KEY_DAMAGED
+                                    : facts->is_restoring ? VERDICT_RESTORE_UNFINISHED
+                                    : facts->is_joining   ? VERDICT_JOIN_UNFINISHED
+                                    : facts->is_replacing ? VERDICT_REPLACEMENT_UNFINISHED
+                                                          : VERDICT_SOUND;
         return judgement;
 }
 
@@ -106,8 +108,12 @@ static const char *cause_of(StateVerdict verdict) {
                 return "its member of the store has lost its data";
         case VERDICT_OTHER_ADDRESS:
                 return "it no longer has the address of its member of the store";
-        case VERDICT_MEMBER_UNFINISHED:
+        case VERDICT_JOIN_UNFINISHED:
                 return "it has the keys of the authorities, but is no member of the store";
+        case VERDICT_RESTORE_UNFINISHED:
+                return "'fleetd restore' has not finished";
+        case VERDICT_REPLACEMENT_UNFINISHED:
+                return "the authorities are being replaced, and the former ones still count";
         default:
                 return "";
         }
@@ -152,9 +158,15 @@ static const char *remedy_of(StateJudgement judgement) {
                        "with the new one";
         case VERDICT_SECRETS_KEY_DAMAGED:
                 return "run 'fleetd secrets-key import' here, with that file of another machine as "
-                       "its input";
-        case VERDICT_MEMBER_UNFINISHED:
+                       "its input. If all lack the key, import your copy of a former one, or set "
+                       "the secrets again";
+        case VERDICT_JOIN_UNFINISHED:
                 return "repeat the 'fleetd join --store' that was interrupted here";
+        case VERDICT_RESTORE_UNFINISHED:
+                return "repeat that command here";
+        case VERDICT_REPLACEMENT_UNFINISHED:
+                return "run 'fleetd replace-authorities --finish' here, which names the machines "
+                       "that have yet to join";
         default:
                 return NULL;
         }

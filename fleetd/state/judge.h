@@ -24,7 +24,9 @@ typedef enum StateVerdict {
         VERDICT_MEMBER_LOST,
         VERDICT_OTHER_ADDRESS,
         VERDICT_SECRETS_KEY_DAMAGED,
-        VERDICT_MEMBER_UNFINISHED,
+        VERDICT_JOIN_UNFINISHED, /* from here on: a command was interrupted, or needs another */
+        VERDICT_RESTORE_UNFINISHED,
+        VERDICT_REPLACEMENT_UNFINISHED,
         VERDICT_SOUND,
 } StateVerdict;
 
@@ -61,8 +63,11 @@ typedef struct StateFacts {
 
         /* The member of the replicated store on this machine. */
         bool is_member_empty;
-        bool is_member_elsewhere;  /* no interface has its address */
-        bool is_member_unfinished; /* it has the keys of one, and the store has not listed it */
+        bool is_member_elsewhere; /* no interface has its address */
+
+        /* What commands have left. */
+        bool is_joining; /* it has the keys of a member, and the store has not listed it */
+        bool is_restoring, is_replacing;
 
         /* What the store and the authority have said. */
         bool is_revoked;

@@ -121,9 +121,9 @@ def join_force(cluster):
     yield second, ("fleetd", *arguments, "--force")
 
 
-@story(2)
+@story(3)
 def join_store(cluster):
-    yield cluster.machines[1], ("fleetd", *set_up(cluster, 1, "--replicated"))
+    yield cluster.machines[2], ("fleetd", *set_up(cluster, 2, "--replicated"))
 
 
 @story(2)
@@ -209,7 +209,7 @@ def remove(cluster):
     yield from removal(cluster)
 
 
-@story(3)
+@story(4)
 def remove_member(cluster):
     yield from removal(cluster, "--replicated")
 

@@ -214,6 +214,25 @@ class JoinedAgain(RecoveryTest):
         self.await_content(m2)
 
 
+class Overtaken(RecoveryTest):
+    def test_a_repeated_restore_does_not_replace_a_store_that_is_back(self):
+        m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
+        self.start_units(m1)
+        self.back_up(m1, m2)
+        m1.power_off()
+        m2.exec("sh", "-c", "printf '[Service]\\nExecStart=\\nExecStart=/bin/false\\n' | install -D /dev/stdin /run/systemd/system/fleet-etcd.service.d/fail.conf").ok()
+        m2.exec("systemctl", "daemon-reload").ok()
+        self.assertNotEqual(fleetd(m2, "restore", "--replicated", "--timeout=3s").rc, 0)
+        m1.power_on()
+        self.await_finding(m2, "'fleetd restore' has not finished")
+        wait_for(lambda: m2.fleetctl("list-units").ok(), 40)
+        refused = fleetd(m2, "restore", "--replicated")
+        self.assertEqual(refused.rc, REFUSED, str(refused))
+        m1.fleetctl("remove", "m2").ok()
+        fleetd(m2, "join", "--force", *join_arguments(m1.fleetctl("create-token").ok())).ok()
+        self.await_content(m2)
+
+
 class AfterReplacement(RecoveryTest):
     def test_an_older_backup_does_not_bring_replaced_authorities_back(self):
         m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
@@ -221,6 +240,7 @@ class AfterReplacement(RecoveryTest):
         processes = self.processes(m1, m2)
         path = re.search(r"Wrote (\S+):", fleetd(m1, "backup").ok())[1]
         fleetd(m2, *re.search(r"fleetd (join --force .*)", fleetd(m1, "replace-authorities").ok())[1].split()).ok()
+        self.await_finding(m1, "'fleetd replace-authorities --finish'")
         fleetd(m1, "replace-authorities", "--finish").ok()
         pin = m1.exec("cat", f"{PKI}/pin").ok()
         self.assertIn("fleetd follow", fleetd(m1, "restore", "--force", path).ok())
