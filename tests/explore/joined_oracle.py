@@ -80,7 +80,8 @@ class JoinedScene(Scene):
     def _judge_lost_store(self):
         for app in self.world.apps.values():
             self._judge_copies(app)
+        known = set().union(*self.world.generations.values())  # a machine may still fetch a copy of these
         for name, before in self.world.generations.items():
-            if (now := generations_on(self.witness.machines[name])) != before:
+            if not before <= (now := generations_on(self.witness.machines[name])) <= known:
                 raise Broken("a lost store displaces no backup", None, f"but {name} had {sorted(before)}, and has {sorted(now)}")
         self._judge_remedy(self.world.store_machines[0], "fleetd restore")
