@@ -438,7 +438,9 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                               "'fleetd store open' for it before any machine uses the new one"
                 : obstacle.is_replicated
                         ? "check the way to the store's members, and systemctl status fleet-etcd "
-                          "on each: more than half of them must run. If too many are lost for "
+                          "on each: more than half of them must run, and one that runs without "
+                          "answering needs 'systemctl restart fleet-etcd'. If too many are lost "
+                          "for "
                           "good, see \"A lost quorum\" in fleet's recovery.md; if their data is, "
                           "run 'fleetd restore --replicated'"
                         : "look at etcd, or at the machine that serves the store, and at the way "

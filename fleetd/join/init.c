@@ -80,9 +80,8 @@ static bool is_served_in_plain(const Config *config) {
 
         if (serve_address_parse(config->store_listen.items[0], &address, NULL) < 0)
                 return true;
-        (void)snprintf(url, sizeof(url),
-                       strchr(address.host, ':') ? "http://[%s]:%u" : "http://%s:%u", address.host,
-                       address.port);
+        (void)snprintf(url, sizeof(url), "http://%.100s",
+                       address_join_port(address.host, address.port).text);
         return probe_store(config, url, &(Diag){ 0 }) >= 0;
 }
 
@@ -517,12 +516,14 @@ static int start_replicated(Setup *setup, Init *init, Diag *diag) {
         return r ?: write_settings(setup, init, diag);
 }
 
-/* A store file and backups that it has are from before it joined, or copies. */
+/* A store file and backups that it has are from before it joined, or copies. The secrets key would open the former cluster's backups
+ * to every machine of the new one. */
 static int leave_cluster(Setup *setup, Diag *diag) {
         if (authority_is_here() || configure_uses_builtin(setup) ||
             !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
                 return 0;
-        return repair_begin_afresh(setup, diag);
+        return setup_set_aside(setup, STATE_SECRETS_KEY, "secrets key", diag)
+                       ?: repair_begin_afresh(setup, diag);
 }
 
 static int set_up(Setup *setup, Init *init, Diag *diag) {

@@ -108,6 +108,12 @@ static bool has_own_units(void) {
 static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
         if (setup->options.is_forced)
                 return 0;
+        if (peer_is_here() && authority_is_here() && join->credentials == CREDENTIALS_FOREIGN)
+                return diag_set(diag, -EALREADY,
+                                "this machine is a member of the store of another cluster than the "
+                                "token, whose quorum counts on it: first run 'fleetctl remove' for "
+                                "it there. --force joins the token's cluster, and stops the units "
+                                "that it does not have");
         if ((authority_is_here() && !join->has_member) ||
             (join->credentials == CREDENTIALS_FOREIGN && join->listed != LISTED_YES))
                 return diag_set(diag, -EALREADY,

@@ -104,7 +104,8 @@ static int update_peer_url(const Setup *setup, const char *former, const char *a
                 return diag_wrap(
                         diag, r,
                         "the store needs a quorum to move this member from %s to %s. Start "
-                        "the other members. If they have new addresses, too, make the "
+                        "the other members; if they run, repeat this command. If they have new "
+                        "addresses, too, make the "
                         "former ones reachable until all have moved; fleet's recovery.md "
                         "says how",
                         former, address);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -10,6 +11,7 @@
 #include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
+#include "lib/base/file.h"
 #include "lib/base/text.h"
 #include "lib/model/record/operation.h"
 
@@ -82,12 +84,32 @@ static bool is_time_to_ask(Keeper *keeper, bool has_store) {
         return service_is_active("fleet.service");
 }
 
+/* `fleetd follow` sets aside the keys that a restored cluster still uses. Those of other clusters stay. */
+static void remove_copies(StateFile file) {
+        _cleanup_(freep) char *pattern = text_format("%s.*/%s", state_path(STATE_AUTHORITY).text,
+                                                     strchr(state_name(file), '/') + 1);
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        glob_t found;
+
+        if (!pattern || state_read(file, &key, NULL) < 0 || glob(pattern, 0, NULL, &found) != 0)
+                return;
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                _cleanup_(pki_secret_freep) char *copy = NULL;
+
+                if (file_read(found.gl_pathv[i], strlen(key), &copy, NULL) == 0 && streq(copy, key))
+                        (void)unlink(found.gl_pathv[i]);
+        }
+        globfree(&found);
+}
+
 /* Until etcd_retire() has ended, an interrupted run is repeated. The backups have the authorities' keys,
  * under a key that this machine knows. Stopping fleet closes its connections to the store, which spares
  * two remaining members a restart. */
 static int retire(Setup *setup, Diag *diag) {
         int r = service_stop_authority(diag);
 
+        for (StateFile file = STATE_AUTHORITY_MACHINES; file <= STATE_AUTHORITY_PEERS; file++)
+                remove_copies(file);
         r = r ?: state_remove(STATE_AUTHORITY, diag);
         r = r ?: state_remove(STATE_BACKUPS, diag);
         r = r ?: service_do("disable", "fleet.service", diag);

@@ -401,7 +401,8 @@ static void edit_config(Setup *setup, const Edit *plan) {
         _cleanup_(freep) char *prefix = edit_get(plan->text, "etcd_key_prefix");
 
         configure_no_etcd(setup);
-        if (!state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.store_certfile))
+        if (setup->config.store_listen.n_items > 0 &&
+            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.store_certfile))
                 configure_no_serving(setup);
         edit_delete(&setup->edit, "store_admit_plain");
         edit_set(&setup->edit, "store", "builtin");

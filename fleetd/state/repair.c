@@ -71,8 +71,10 @@ static int repair_member(const Setup *setup, Diag *diag) {
 
         (void)cluster_record_load(&cluster, NULL);
         own = cluster_record_member(&cluster, setup->identity.machine);
-        return own && cluster_url_parse(own->url, host, &port) ? etcd_configure(setup, host, diag)
-                                                               : 0;
+        if (!own || !cluster_url_parse(own->url, host, &port))
+                return 0;
+        /* etcd's sandbox has the folder that it started with, which may have been replaced. */
+        return etcd_configure(setup, host, diag) ?: authority_certify_self(own->machine, host, NULL, diag) ?: service_do("try-restart", ETCD_UNIT, diag);
 }
 
 int repair_files(Setup *setup, Diag *diag) {
@@ -98,7 +100,8 @@ int repair_files(Setup *setup, Diag *diag) {
                 return is_forced ? join_retire_authorities(setup, diag)
                                  : diag_set(diag, -EALREADY,
                                             "%s, and no backup here has it: put a copy there, or "
-                                            "run 'fleetd restore'. --force makes new authorities, "
+                                            "run 'fleetd restore'. --force begins a new cluster, "
+                                            "also on a machine that was removed, "
                                             "and all machines and people need new tokens",
                                             why);
         if (r == 0 && is_clone(judgement) && !is_forced)

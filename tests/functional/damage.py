@@ -16,6 +16,7 @@ STATE = "/var/lib/fleet"
 EARLIER, FOREIGN = "/root/earlier", "/root/foreign"
 TTL_S = 30  # longer than any row, so that no unit moves
 WAIT_S = 60
+REMEDY = r"'((?:fleetd (?:restore|init|join --force|secrets-key import)|systemctl restart fleet-etcd)[^']*)'"
 
 # $file is in the state directory.
 DAMAGES = {
@@ -101,6 +102,9 @@ class Damaged:
 
     def carry_out(self, machine, words):
         other = self.first if machine is self.second else self.second
+        if words[0] == "restart":
+            machine.exec("systemctl", *words).ok()
+            return
         if words[0] == "join":
             printed = self.first.fleetctl("create-token", *(["--store"] if "--store" in words else [])).ok()
             words += (store_arguments if "--store" in words else join_arguments)(printed)
@@ -114,12 +118,14 @@ class Damaged:
         if name == "store.db":
             self.await_witness()
         machine.end_daemon()
+        # fleet compares the times of files in whole seconds.
+        wait_for(lambda: time.time() > int((machine.root / STATE[1:] / "pki/machine.pem").stat().st_ctime) + 1.1)
         machine.exec("sh", "-ec", f"cd {STATE}; file={name}; rm -f $file-wal $file-shm; {DAMAGES[damage]}").ok()
         machine.begin_daemon()
         deadline = time.monotonic() + WAIT_S * BUSY
         while True:
             doctor = machine.fleetctl("doctor")
-            named = re.search(r"'(fleetd (?:restore|init|join --force|secrets-key import)[^']*)'", " ".join(doctor.out.split()))
+            named = re.search(REMEDY, " ".join(doctor.out.split()))
             if doctor.rc == 1 and named and named[1] not in commands:
                 self.carry_out(machine, named[1].split()[1:])
                 commands.append(named[1])

@@ -303,6 +303,18 @@ class Members(RecoveryTest):
         self.assertEqual(self.processes(m1), processes)
 
 
+class RemovedMember(RecoveryTest):
+    def test_it_keeps_no_key_of_its_former_cluster(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        fleetd(m2, "join", "--store", *store_arguments(fleetd(m1, "init", "--replicated").ok())).ok()
+        m2.exec("sh", "-ec", f"cd {STATE}; cp -a authority authority.1; mkdir authority.2; echo other >authority.2/machines.key").ok()
+        m1.fleetctl("remove", "m2", timeout_s=120).ok()
+        wait_for(lambda: self.files(m2, "authority*/*.key") == ["machines.key"] and not m2.is_active("fleet-etcd.service"), 40)
+        self.assertEqual(self.files(m2, "authority.2/*"), ["machines.key"])
+        fleetd(m2, "init", "--force").ok()
+        self.assertNotEqual(fleetd(m2, "secrets-key", "list").ok(), fleetd(m1, "secrets-key", "list").ok())
+
+
 class Moved(RecoveryTest):
     def test_a_move_ends_its_long_lease_and_a_moved_socket_blocks_nothing(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
