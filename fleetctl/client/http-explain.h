@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http.h"
 #include "lib/base/diag.h"
 
 /* What libcurl and the connection report about a failed transfer. */
@@ -39,3 +40,7 @@ int http_explain(const HttpFailure *failure, Diag *diag);
 
 /* The same for an endpoint of the login for `cluster`, whose user has set no flags and no files. */
 int http_explain_login(const HttpFailure *failure, const char *cluster, Diag *diag);
+
+/* Returns 0 if the reply may be fleet's. Otherwise its status says nothing about the cluster: then
+ * returns -EHOSTUNREACH if the failure may be temporary, or else -EPROTO, with a message. */
+int http_check_sender(const HttpRequest *request, const Endpoint *endpoint, Diag *diag);

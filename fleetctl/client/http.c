@@ -28,7 +28,6 @@
 #include "fleetctl/client/endpoint.h"
 #include "fleetctl/client/http-curl.h"
 #include "fleetctl/client/http-explain.h"
-#include "fleetctl/client/http-sender.h"
 #include "fleetctl/client/http-tls.h"
 #include "fleetctl/client/login-refresh.h"
 #include "lib/base/env.h"

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/part.h"
+#include "fleetctl/client/selection.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/way.h"

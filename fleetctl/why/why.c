@@ -10,7 +10,7 @@
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
-#include "fleetctl/client/part.h"
+#include "fleetctl/client/selection.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/array.h"

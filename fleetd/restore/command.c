@@ -22,7 +22,6 @@
 #include "fleetd/pki/machine.h"
 #include "fleetd/restore/former.h"
 #include "fleetd/restore/peers.h"
-#include "fleetd/restore/restore.h"
 #include "fleetd/setup/config-value.h"
 #include "fleetd/state/facts.h"
 #include "lib/base/durable.h"

@@ -13,7 +13,7 @@
 
 #include "agent/restore/followers.h"
 #include "fleetd/daemon-private.h"
-#include "fleetd/restore/restore.h"
+#include "fleetd/restore/command.h"
 #include "lib/base/durable.h"
 #include "lib/base/log.h"
 #include "lib/loop/periodic.h"

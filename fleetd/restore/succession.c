@@ -14,7 +14,6 @@
 #include "fleetd/restore/command.h"
 #include "fleetd/restore/former.h"
 #include "fleetd/restore/peers.h"
-#include "fleetd/restore/restore.h"
 #include "lib/base/file.h"
 
 enum {
