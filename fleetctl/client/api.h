@@ -57,3 +57,7 @@ int attached_send(Client *client, const Unit *units, size_t n_units, Diag *diag)
 
 /* Read events, as client_read_events() describes. */
 int api_read_events(Client *client, const EventsQuery *query, ClientListener *listener, Diag *diag);
+
+/* Gather the bytes in `line`. Whenever it is complete, call `on_line`, without the newline, and empty
+ * it. Returns 0, the first other result of `on_line`, or an error of buf_append(). */
+int lines_split(Buf *line, const char *bytes, size_t n_bytes, int (*on_line)(Buf *line));

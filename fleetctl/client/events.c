@@ -7,7 +7,6 @@
 #include <stdio.h>
 
 #include "fleetctl/client/api.h"
-#include "fleetctl/client/lines.h"
 #include "lib/base/env.h"
 
 enum {

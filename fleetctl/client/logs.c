@@ -13,7 +13,6 @@
 
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/lines.h"
 #include "fleetctl/print/text.h"
 #include "lib/model/entity/journal-entry.h"
 

@@ -15,7 +15,6 @@
 
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/lines.h"
 #include "lib/base/env.h"
 
 enum {

@@ -451,7 +451,8 @@ static void report_removed(const Remove *self) {
                         ? "It stops its units and disables fleet by itself, unless it was cut off "
                           "just now"
                         : "The cluster cannot reach it, so it may keep running units, except "
-                          "Exclusive ones. Switch it off, or run 'systemctl disable fleet' there "
+                          "Exclusive ones; and those, too, if it had the store before a restore. "
+                          "Switch it off, or run 'systemctl disable fleet' there "
                           "and "
                           "reboot it");
         if (self->removal.n_data > 0)

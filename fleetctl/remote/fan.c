@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "fleetctl/cli.h"
-#include "fleetctl/client/lines.h"
+#include "fleetctl/client/api.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"

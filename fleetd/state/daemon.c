@@ -6,6 +6,7 @@
  * `fleet-pki check` judges those: at the start, and when a file has changed. */
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -110,6 +111,20 @@ static bool has_failed_to_serve(const Daemon *daemon) {
         return daemon->sqlite && daemon->config->store_listen.n_items > 0 && !daemon->serve;
 }
 
+/* The folder may be a mount point, or have been made beforehand. */
+static bool has_backups(void) {
+        _cleanup_(freep) char *pattern = state_has(STATE_BACKUPS)
+                                                 ? text_format("%s/*.backup",
+                                                               state_path(STATE_BACKUPS).text)
+                                                 : NULL;
+        glob_t found;
+
+        if (!pattern || glob(pattern, GLOB_NOSORT, NULL, &found) != 0)
+                return false;
+        globfree(&found);
+        return true;
+}
+
 int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         DiskState *state = ((Daemon *)userdata)->state;
         const char *remedy;
@@ -120,7 +135,7 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         /* `fleetd store restore` removes it while this daemon waits. */
         read_witness(state);
         state->facts.has_builtin = true;
-        state->facts.has_backups = state_has(STATE_BACKUPS);
+        state->facts.has_backups = position.identity == 0 && has_backups();
         state->facts.file = position.identity;
         state->facts.revision = position.revision;
         remedy = state_explain(state_judge(&state->facts), state->why);

@@ -143,7 +143,8 @@ static const char *remedy_of(StateJudgement judgement) {
                 return "run 'fleetd follow ADDRESS' here, with the address of the restored store";
         case VERDICT_STORE_LOST:
                 return "run 'fleetd restore' on the machine with the store, or on one with a copy "
-                       "of its backups. fleet's recovery.md has other ways, and how to begin with "
+                       "of its backups; with --force if the store still answers. fleet's "
+                       "recovery.md has other ways, and how to begin with "
                        "an empty store";
         case VERDICT_ETCD_LOST:
                 return "to continue with etcd as it is, run 'systemctl restart fleet' on every "

@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -156,8 +157,34 @@ int state_remove(StateFile file, Diag *diag) {
         for (const struct dirent *entry; (entry = readdir(folder));)
                 (void)unlinkat(dirfd(folder), entry->d_name, 0);
         (void)closedir(folder);
-        return explain(rmdir(path.text) < 0 ? -errno : durable_sync_parent(path.text), "remove",
-                       file, diag);
+        return explain(rmdir(path.text) < 0 && errno != EBUSY ? -errno
+                                                              : durable_sync_parent(path.text),
+                       "remove", file, diag);
+}
+
+/* A mount point cannot be renamed, so its files go into a folder of that name inside it. */
+static int move_files(const char *path, StatePath *aside) {
+        const StatePath name = *aside;
+        DIR *folder = opendir(path);
+        int r = folder ? 0 : -errno;
+
+        *aside->text = '\0';
+        for (const struct dirent *entry; r == 0 && (entry = readdir(folder));) {
+                char to[sizeof(aside->text) + sizeof(entry->d_name)];
+
+                if (entry->d_type != DT_REG)
+                        continue;
+                (void)snprintf(aside->text, sizeof(aside->text), "%.3000s%.100s", path,
+                               strrchr(name.text, '/'));
+                (void)snprintf(to, sizeof(to), "%s/%s", aside->text, entry->d_name);
+                (void)mkdir(aside->text, 0700);
+                r = renameat(dirfd(folder), entry->d_name, AT_FDCWD, to) < 0
+                            ? -errno
+                            : durable_sync_parent(to);
+        }
+        if (folder)
+                (void)closedir(folder);
+        return r;
 }
 
 int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
@@ -181,6 +208,8 @@ int state_set_aside(StateFile file, StatePath *ret_path, Diag *diag) {
                 r = from && to ? durable_rename(from, to, true) : -ENOMEM;
                 r = r == -ENOENT ? 0 : r;
         }
+        if (r == -EBUSY && S_ISDIR(st.st_mode))
+                r = move_files(path.text, ret_path);
         if (!exists)
                 *ret_path->text = '\0';
         return explain(r, "rename", file, diag);

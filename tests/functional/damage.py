@@ -122,6 +122,7 @@ class Damaged:
         wait_for(lambda: time.time() > int((machine.root / STATE[1:] / "pki/machine.pem").stat().st_ctime) + 1.1)
         machine.exec("sh", "-ec", f"cd {STATE}; file={name}; rm -f $file-wal $file-shm; {DAMAGES[damage]}").ok()
         machine.begin_daemon()
+        wait_for(lambda: machine.exec("pgrep", "-f", "fleet-pki [c]heck").rc == 1, WAIT_S, "fleetd has judged its files")
         deadline = time.monotonic() + WAIT_S * BUSY
         while True:
             doctor = machine.fleetctl("doctor")

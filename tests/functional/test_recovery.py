@@ -249,6 +249,18 @@ class AfterReplacement(RecoveryTest):
         self.assertEqual((m1.exec("cat", f"{PKI}/pin").ok(), self.processes(m1, m2)), (pin, processes))
 
 
+class BackupDisk(RecoveryTest):
+    def test_the_folder_of_backups_may_be_a_mount_point(self):
+        m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
+        for machine in m1, m2:
+            machine.exec("sh", "-c", f"mkdir -p {STATE}/backups && mount -t tmpfs -o mode=700 none {STATE}/backups").ok()
+        arguments = join_arguments(fleetd(m1, "init").ok())
+        fleetd(m2, "init").ok()
+        name = Path(re.search(r"Wrote (\S+):", fleetd(m2, "backup").ok())[1]).name
+        fleetd(m2, "join", "--force", *arguments).ok()
+        self.assertIn(name, m2.exec("sh", "-c", f"ls {STATE}/backups/backups.*").ok())
+
+
 class WithoutTheKey(RecoveryTest):
     def test_units_are_restored_without_the_secrets_key(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
