@@ -513,7 +513,7 @@ static int join_store(Setup *setup, const Join *join, Diag *diag) {
         if (r == 0 && !peer_is_here())
                 r = etcd_configure(setup, own.text, diag);
         if (r == 0 && !authority_is_here())
-                r = peer_receive_keys(&join->grant.reply, diag);
+                r = service_note_restart(diag) ?: peer_receive_keys(&join->grant.reply, diag);
         return r ?: learner_join(setup, own.text, join->version, diag);
 }
 

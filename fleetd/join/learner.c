@@ -284,6 +284,6 @@ int learner_join(Setup *setup, const char *address, const char *version, Diag *d
         r = r ?: service_enable(setup, "fleet-authority.socket", diag);
         r = r ?: etcd_record(setup, false, diag);
 
-        /* The machine's record is to say that it has the authorities. */
-        return r < 0 || !setup->has_changed ? r : service_do("reload", "fleet.service", diag);
+        /* Only a fleetd that starts with the authorities asks whether the store was restored elsewhere. */
+        return r < 0 ? r : service_start_fleet(setup, diag);
 }

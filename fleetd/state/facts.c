@@ -134,6 +134,7 @@ static void survey_authority(StateSurvey *survey, const Texts *texts) {
             !streq(survey->facts.holder, survey->facts.machine) &&
             !streq(own.fingerprint, survey->pin)) {
                 survey->facts.damaged |= STATE_FILES(STATE_MACHINE_KEY) |
+                                         STATE_FILES(STATE_ETCD_ENVIRONMENT) |
                                          STATE_FILES(STATE_MACHINE_CERTIFICATE);
                 memcpy(survey->pin, own.fingerprint, sizeof(survey->pin));
         }

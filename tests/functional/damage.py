@@ -103,7 +103,7 @@ class Damaged:
     def carry_out(self, machine, words):
         other = self.first if machine is self.second else self.second
         if words[0] == "restart":
-            machine.exec("systemctl", *words).ok()
+            self.first.exec("systemctl", *words).ok()
             return
         if words[0] == "join":
             printed = self.first.fleetctl("create-token", *(["--store"] if "--store" in words else [])).ok()
