@@ -151,6 +151,45 @@ class Afresh(RecoveryTest):
         self.await_content(m2)
 
 
+class ByHand(RecoveryTest):
+    def test_a_boot_does_not_accept_an_etcd_that_was_emptied(self):
+        (m1,) = self.use(Cluster(ClusterTest.install_root, 1, options={"m1": ["keep_schedule=true"]}, store="etcd"))
+        self.start_units(m1)
+        self.await_schedules(m1)
+        m1.power_off()
+        self.cluster.lab.call("etcd-restore").ok()
+        m1.power_on()
+        self.await_finding(m1, "etcd was emptied or restored.*'systemctl restart fleet'")
+        wait_for(lambda: all(self.processes(m1)), 30, "the unit starts from the disk")
+        m1.exec("systemctl", "restart", "fleet").ok()
+        wait_for(lambda: not any(self.processes(m1)), 30)
+
+    def test_a_lost_store_is_given_up(self):
+        (m1,) = self.use(Cluster(ClusterTest.install_root, 1, n_etcd=0, configured=False))
+        m1.exec("systemctl", "start", "fleet").ok()
+        self.start_units(m1)
+        m1.exec("sh", "-c", f"systemctl restart fleet && rm {STATE}/store.db* && systemctl restart fleet").ok()
+        self.await_finding(m1, "has lost its records")
+        self.assertTrue(all(self.processes(m1)))
+        fleetd(m1, "store", "restore", "--empty").ok()
+        self.await_content(m1)
+        self.assertEqual(self.cluster.units(m1), {})
+
+
+class AdmittedClone(RecoveryTest):
+    def test_a_clone_that_is_a_member_stays_one_and_is_named(self):
+        m1, m2 = self.use(JoinedCluster(ClusterTest.install_root, 2, ttl_s=TTL_S))
+        self.start_units(m2)
+        self.await_schedules(m2)
+        clone = "0123456789abcdef0123456789abcdef"
+        # As if it had been a member under its new ID.
+        m2.exec("sh", "-c", f"systemctl kill -s STOP fleet; sed -i s/{m2.id}/{clone}/ /etc/machine-id {STATE}/witness").ok()
+        m2.power_off()
+        m2.power_on()
+        wait_for(lambda: clone in self.cluster.machine_ids(m1), 30)
+        self.await_finding(m1, "it is a clone.*'fleetd join --force'")
+
+
 class ClonedStore(RecoveryTest):
     def test_a_clone_of_the_machine_with_the_store_stays_out(self):
         m1, m2 = self.use(Cluster(ClusterTest.install_root, 2, n_etcd=0, configured=False))
