@@ -257,6 +257,8 @@ void missing_skip_probes(MissingSet *missing_set) {
 }
 
 void missing_set_given_up(MissingSet *missing_set, const StrList *ids) {
+        FOREACH_IN_LIST (KnownMachine, machine, &missing_set->missing, missing_node)
+                machine->is_given_up = false;
         for (size_t i = 0; i < ids->n_items; i++) {
                 KnownMachine *machine = missing_find(missing_set, ids->items[i]);
 
@@ -333,7 +335,8 @@ static void missing_add_gone(MissingSet *missing_set, const char *id, uint64_t s
 void missing_forget(MissingSet *missing_set, uint64_t now_us) {
         FOREACH_IN_LIST_SAFE (KnownMachine, machine, &missing_set->missing, missing_node) {
                 if (!missing_set->is_retaining && !machine->is_retained &&
-                    evict_forgets(machine->vanished_us, now_us, missing_set->window_us)) {
+                    (machine->is_given_up ||
+                     evict_forgets(machine->vanished_us, now_us, missing_set->window_us))) {
                         missing_add_gone(missing_set, machine->id, machine->vanished_us);
                         missing_free_machine(missing_set, machine);
                 }

@@ -12,7 +12,7 @@
  *   or the eviction pause retains all missing machines (eviction-rule.h), and for MISSING_RETURN_US
  *   after that,
  *
- * unless an operator has given it up. Once it keeps nothing and vanished too long ago to count, it is
+ * unless an operator has given it up. Once it keeps nothing, and was given up or vanished too long ago to count, it is
  * no longer missing, but gone. The set still knows since when, for all parts of the engine.
  */
 
@@ -44,7 +44,7 @@ typedef struct KnownMachine {
         uint64_t retain_until_us; /* it has until then to come back; 0 = no extra time */
         bool has_auto_ttl;        /* it follows the cluster's TTL */
         bool awaits_probe;        /* a lease probe is still due because it vanished */
-        bool is_given_up;         /* by an operator; it stays so until it returns */
+        bool is_given_up;         /* by an operator */
         bool is_retained;         /* it keeps its units, as missing_evaluate() decided */
         bool is_listed;           /* scratch: the current list contains it */
 } KnownMachine;

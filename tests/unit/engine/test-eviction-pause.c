@@ -251,7 +251,8 @@ START_TEST(test_when_the_brake_is_written) {
 }
 END_TEST
 
-/* An eviction counts once, can be taken back, and its record stays while the machine has rows. */
+/* An eviction counts once, can be taken back, and its record stays while the pause lasts or the machine has rows.
+ * Machines that were given up begin no further pause. */
 START_TEST(test_records_of_evictions) {
         const Record evict = { .key.kind = RECORD_EVICT };
         Fixture f;
@@ -268,13 +269,19 @@ START_TEST(test_records_of_evictions) {
         tell(&f, 5, 5, (Record){ .key.kind = RECORD_EVICT, .is_deleted = true });
         rig_run_ms(&f.rig, 1);
         ck_assert_uint_eq(pause_n_retained(&f.pause), 31);
-        ck_assert_uint_eq(take_news(&f), 100);
-        ck_assert_uint_eq(take_news(&f), 18);
         ck_assert_uint_eq(take_news(&f), 0);
         pause_on_reset(&f.pause);
         join(&f, 0, 0, 1);
         rig_run_ms(&f.rig, 1);
         ck_assert_uint_eq(pause_n_retained(&f.pause), 150);
+
+        tell(&f, 1, 150, evict);
+        rig_run_ms(&f.rig, 1);
+        ck_assert_uint_eq(take_news(&f), 1 + 100);
+        ck_assert_uint_eq(take_news(&f), 49);
+        rig_run_ms(&f.rig, 2 * MISSING_RETURN_US / US_PER_MS);
+        ck_assert_uint_eq(take_news(&f), 0);
+        ck_assert_uint_eq(pause_n_retained(&f.pause), 0);
         tear_down(&f);
 }
 END_TEST
