@@ -73,8 +73,11 @@ class JoinedScene(Scene):
         if outsider == Outsider.REMOVED:
             if kept := sorted(generations_on(machine)) + ["its schedule"] * (machine.root / "var/lib/fleet/schedule").exists():
                 raise Broken("a removed machine deletes its schedule and backups", None, f"but {name} has {', '.join(kept)}")
-        # A removed member of the store stops fleet, so nothing is there to answer until it boots.
-        if self.world.conditions[name] == Condition.OUT or machine.is_active("fleet.socket"):
+        # A removed member of the store stops fleet, also just after a boot, so nothing is there to answer.
+        if outsider == Outsider.REMOVED and not machine.is_active("fleet.socket") and "This machine was removed" in machine.journal("fleet-members"):
+            if keys := sorted((machine.root / "var/lib/fleet").glob("authority/*.key")):
+                raise Broken("a removed member deletes the keys of the authorities", None, f"but {name} has {keys}")
+        elif self.world.conditions[name] == Condition.OUT or machine.is_active("fleet.socket"):
             self._judge_remedy(name, outsider.value)
 
     def _judge_lost_store(self):
