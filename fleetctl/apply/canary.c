@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/canary.h"
+#include "fleetctl/apply/changes.h"
 
 #include <assert.h>
 #include <errno.h>

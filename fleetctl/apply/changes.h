@@ -48,3 +48,8 @@ Change *changes_get(const Changes *changes, const char *name);
 
 /* Is there nothing to do? */
 bool changes_are_none(const Changes *changes);
+
+/* For each template whose instances get new content, defer all but `n_canaries` (at least 1) of them;
+ * instances that have the content already count as canaries. Templates stay as they are, and nothing is
+ * pruned. The rollout limits global units. Returns 0 or -ENOMEM. */
+int canaries_choose(Changes *changes, size_t n_canaries);

@@ -2,7 +2,7 @@
 
 /* Uploads the files that are attached to units, before the units themselves, and reads them. */
 
-#include "fleetctl/client/attached.h"
+#include "fleetctl/client/client.h"
 
 #include <errno.h>
 #include <stdlib.h>

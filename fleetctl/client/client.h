@@ -166,3 +166,8 @@ int client_announced(Client *client, EndpointList *ret_list, Diag *diag);
 /* Write the cluster's records to a file (docs/backups.md), as backup_commit() does. */
 int client_backup(Client *client, const char *path, bool replaces, BackupHead *ret_head,
                   Diag *diag);
+
+/* Read the content with this hash (GET /fleet/v1/files/HASH). The caller calls buf_done(). Returns as
+ * the other calls, and with a message -ENOENT if the store does not have it, or -EPERM if the
+ * server sends no such files to this client. */
+int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);

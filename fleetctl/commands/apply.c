@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/apply/canary.h"
+#include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/apply/set-log.h"
 #include "fleetctl/rollout/run.h"

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fleetctl/client/attached.h"
+#include "fleetctl/client/client.h"
 #include "fleetctl/export/disk.h"
 #include "fleetctl/export/paths.h"
 #include "fleetctl/folder/instances.h"
