@@ -161,6 +161,7 @@ int etcd_record(Setup *setup, bool is_first, Diag *diag) {
         if (peer_own_address(&own) < 0 || own.n_items == 0)
                 return diag_set(diag, -EBADMSG, "cannot read %s",
                                 state_path(STATE_ETCD_ENVIRONMENT).text);
+        (void)unlink(FIRST_START_PATH); /* of a run that was interrupted */
         etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
         while ((r = cluster_update(add_entry, &entry, diag)) == -EAGAIN && retry_pause(&retry))
                 continue;

@@ -40,7 +40,8 @@ int daemon_take_restored_store(void) {
 
         if (access(staged.text, F_OK) < 0)
                 return 0;
-        r = state_set_aside(STATE_STORE, &aside, NULL)
+        /* The former fleetd may have written its witness once more. */
+        r = state_remove(STATE_WITNESS, NULL) ?: state_set_aside(STATE_STORE, &aside, NULL)
                     ?: durable_rename(staged.text, path.text, false);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot put %s in place: %s", staged.text, strerror(-r));

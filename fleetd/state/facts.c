@@ -197,6 +197,13 @@ static bool is_known_clone(const PkiCertificate *own) {
                streq(fingerprint, own->fingerprint);
 }
 
+/* address_is_here() misses a second address in the same network, at which this machine would answer itself. */
+static bool is_on_interface(const char *host) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+
+        return machine_addresses(NULL, SIZE_MAX, &own, NULL) < 0 || strlist_has(&own, host);
+}
+
 /* The answer is kept on disk, or the clone would take over whenever the original reboots. */
 void state_look_for_original(const char *machine) {
         _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
@@ -210,11 +217,11 @@ void state_look_for_original(const char *machine) {
                 return;
         peers->machine = machine;
         for (size_t i = 0; i < hosts.n_items; i++)
-                if (!address_is_here(hosts.items[i]))
+                if (!is_on_interface(hosts.items[i]))
                         peers_add(peers, hosts.items[i], PKI_PORT);
         (void)peers_ask(peers, text_trim(pin));
         for (size_t i = 0; i < peers->n_items; i++)
-                if (peers->items[i].is_same_machine && !address_is_here(peers->items[i].host))
+                if (peers->items[i].is_same_machine && !is_on_interface(peers->items[i].host))
                         (void)state_write(STATE_CLONE, own.fingerprint, NULL);
 }
 

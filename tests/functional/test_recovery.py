@@ -259,7 +259,8 @@ class Overtaken(RecoveryTest):
         self.start_units(m1)
         self.back_up(m1, m2)
         m1.power_off()
-        m2.exec("sh", "-c", "printf '[Service]\\nExecStart=\\nExecStart=/bin/false\\n' | install -D /dev/stdin /run/systemd/system/fleet-etcd.service.d/fail.conf").ok()
+        drop_in = "[Service]\nExecStart=\nExecStart=/bin/false\n"
+        m2.exec("sh", "-c", "cat >/run/x && install -D /run/x /run/systemd/system/fleet-etcd.service.d/fail.conf", stdin=drop_in).ok()
         m2.exec("systemctl", "daemon-reload").ok()
         self.assertNotEqual(fleetd(m2, "restore", "--replicated", "--timeout=3s").rc, 0)
         m1.power_on()
