@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/forecast.h"
+#include "fleetctl/apply/intent.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -11,10 +11,8 @@
 #include <sys/stat.h>
 
 #include "fleetctl/apply/apart.h"
-#include "fleetctl/apply/forecast.h"
 #include "fleetctl/apply/plan-file.h"
 #include "fleetctl/apply/scaled.h"
-#include "fleetctl/apply/scope.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"

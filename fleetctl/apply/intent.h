@@ -49,3 +49,14 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
 /* Print the changes as text. Returns 0 or a negative errno. */
 int intent_print(const Cli *cli, const Intent *intent);
+
+/* Read the units that the plan for a folder depends on. Of a small cluster, read all units. Of a large one, read a part (Snapshot.is_part): those of the
+ * folder, of `gone`, and of `set`, which may be NULL or empty; the instances of the folder's templates;
+ * whatever these units name, over any chain; and what activates them or has joined their pods on their
+ * machines. Returns as snapshot_read(). */
+int scope_read(Client *client, const Folder *folder, const StrList *gone, const char *set,
+               Snapshot *ret_snapshot, Diag *diag);
+
+/* Note in the changes where placement will fail (fleetctl/predict): set `why_unplaced` and `predecessors`. `cluster` is
+ * from scope_read(). If that fails, there is only a warning: the engine has the last word in any case. */
+void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster);

@@ -3,7 +3,7 @@
 /* {"after":{"options":[..]},"before":{"options":[..]},"change":"content","effect":"restart",
  *  "unit":{"desiredState":"launched","name":"web@1.service",..}} */
 
-#include "fleetctl/apply/plan-json.h"
+#include "fleetctl/apply/show.h"
 
 #include "fleetctl/apply/difference.h"
 #include "lib/model/job-state.h"

@@ -5,7 +5,7 @@
  * for units that name a given one; but these have an effect only on its machine, and are looked for
  * there. */
 
-#include "fleetctl/apply/scope.h"
+#include "fleetctl/apply/intent.h"
 
 #include <errno.h>
 

@@ -6,7 +6,7 @@
 
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/apply/plan-file.h"
-#include "fleetctl/apply/plan-json.h"
+#include "fleetctl/apply/show.h"
 
 enum {
         JSON_MAX_BYTES = 256 * 1024 * 1024,

@@ -10,7 +10,7 @@
 typedef struct Snapshot {
         Page units;   /* sorted (sort_units()) */
         Page states;  /* sorted (sort_states()) */
-        bool is_part; /* only what a folder depends on (fleetctl/apply/scope.h) */
+        bool is_part; /* only what a folder depends on (scope_read()) */
 } Snapshot;
 
 /* Read at least the units whose names begin with one of `prefixes`, or with NULL all. Returns 0, or a

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fleetctl/apply/plan-json.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/summary.h"

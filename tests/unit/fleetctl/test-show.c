@@ -3,7 +3,6 @@
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/apply/show.h"
 
-#include "fleetctl/apply/plan-json.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/fleetctl/world.h"
 
