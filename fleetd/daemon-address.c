@@ -23,6 +23,7 @@
 
 enum {
         ADDRESS_LOOK_US = 60 * US_PER_S,
+        CLOCK_STEP_S = 60,
 
         /* Routes appear after an address does, and a new address after the old one is gone. */
         ADDRESS_SETTLE_US = 500 * US_PER_MS,
@@ -92,13 +93,28 @@ static void renew_hostname(Daemon *daemon) {
                 announce(daemon, "host name", daemon->identity->hostname);
 }
 
+/* Certificates and backups are due by the wall clock, but timers do not follow its steps. */
+static void check_clock(Daemon *daemon) {
+        const int64_t before_s = daemon->clock_s,
+                      now_s = ((int64_t)env_wall_us(loop_env(daemon->loop)) -
+                               (int64_t)env_now_us(loop_env(daemon->loop))) /
+                              US_PER_S;
+
+        if (llabs(now_s - before_s) < CLOCK_STEP_S)
+                return;
+        daemon->clock_s = now_s;
+        if (before_s != 0 && daemon->renewal)
+                renewal_run_soon(daemon->renewal);
+        if (before_s != 0 && daemon->backups)
+                daemon_check_backups(daemon);
+}
+
 void daemon_check_address(Daemon *daemon) {
         bool has_news = daemon->serve && daemon->address.origin < ADDRESS_STORE &&
                         serve_stats(daemon->serve).n_connections != daemon->n_seen_clients;
 
         renew_hostname(daemon);
-        if (daemon->renewal)
-                renewal_check_clock(daemon->renewal);
+        check_clock(daemon);
         if (has_news || loop_now_us(daemon->loop) - daemon->looked_us >= ADDRESS_LOOK_US)
                 daemon_renew_address(daemon);
 }
@@ -130,6 +146,7 @@ void daemon_start_address(Daemon *daemon) {
                                             .nl_groups = RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR };
         int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
 
+        check_clock(daemon);
         daemon_start_renewal(daemon);
         daemon->addresses.fn = on_addresses;
         daemon->address_change.fn = on_address_change;

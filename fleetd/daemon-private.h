@@ -136,6 +136,7 @@ struct Daemon {
         LoopTimer address_change; /* ...which are checked a moment later */
         unsigned n_seen_clients;  /* of the store that we serve, at the last look-up */
 
+        int64_t clock_s;            /* the wall clock less the steady one, after its last step */
         uint64_t named_us;          /* when the host name was last read */
         uint64_t looked_us;         /* when the address was last looked up */
         char endpoint[512];         /* the endpoint of etcd that is connected, or why none is */

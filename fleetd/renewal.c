@@ -20,7 +20,6 @@ struct Renewal {
         Periodic periodic;
         const char *path; /* borrowed */
         char address[ADDRESS_BYTES];
-        int64_t clock_s;     /* the wall clock less the steady one, at the last run */
         unsigned n_failures; /* in a row */
         Diag failure;        /* the last one */
         Diag fault;          /* scratch of renewal_fault() */
@@ -33,12 +32,6 @@ uint64_t renewal_delay_s(unsigned n_failures, uint64_t lifetime_s, uint64_t due_
                 return n_failures < 12 && 1U << n_failures < max_s ? 1U << n_failures : max_s;
         /* A new certificate is due at once if our clock is far ahead of the authority's. */
         return due_s > 0 ? due_s : max_s;
-}
-
-static int64_t clock_s(const Renewal *renewal) {
-        return ((int64_t)env_wall_us(loop_env(renewal->periodic.loop)) -
-                (int64_t)env_now_us(loop_env(renewal->periodic.loop))) /
-               US_PER_S;
 }
 
 static void note_failure(Renewal *renewal, const char *why) {
@@ -76,8 +69,7 @@ static int add_words(Periodic *periodic, StrList *words) {
         return r ?: strlist_add(words, renewal->address);
 }
 
-static void run_soon(Renewal *renewal) {
-        renewal->clock_s = clock_s(renewal);
+void renewal_run_soon(Renewal *renewal) {
         periodic_run_in(&renewal->periodic, 0);
 }
 
@@ -88,7 +80,7 @@ int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program) {
         if (!renewal)
                 return -ENOMEM;
         *renewal = (Renewal){ .periodic = { loop, &kind }, .path = program };
-        run_soon(renewal);
+        renewal_run_soon(renewal);
         *ret_renewal = renewal;
         return 0;
 }
@@ -104,17 +96,12 @@ void renewal_set_address(Renewal *renewal, const char *address) {
         if (streq(address, renewal->address))
                 return;
         (void)snprintf(renewal->address, sizeof(renewal->address), "%s", address);
-        run_soon(renewal);
-}
-
-void renewal_check_clock(Renewal *renewal) {
-        if (llabs(clock_s(renewal) - renewal->clock_s) >= MINUTE_S)
-                run_soon(renewal);
+        renewal_run_soon(renewal);
 }
 
 void renewal_retry(Renewal *renewal) {
         if (renewal->n_failures > 0)
-                run_soon(renewal);
+                renewal_run_soon(renewal);
 }
 
 const char *renewal_fault(Renewal *renewal, uint64_t expires_s) {

@@ -18,8 +18,8 @@ Renewal *renewal_free(Renewal *renewal);
 /* Tell it the machine's address, or "". */
 void renewal_set_address(Renewal *renewal, const char *address);
 
-/* Have it look whether the clock was set, which may make a renewal due. Cheap. */
-void renewal_check_clock(Renewal *renewal);
+/* Have it look now whether a renewal is due, as after a step of the clock. */
+void renewal_run_soon(Renewal *renewal);
 
 /* If the last run has failed, try again now. */
 void renewal_retry(Renewal *renewal);

@@ -30,7 +30,7 @@
 enum {
         AGAIN_S = 60,      /* for the first unit, or for the store */
         MACHINES_S = 300,  /* for machines that are lost */
-        CHECK_S = 60 * 60, /* for damage, new keys, and a clock that was set */
+        CHECK_S = 60 * 60, /* for damage and new keys */
 };
 
 typedef struct Run {

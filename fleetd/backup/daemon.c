@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The daemon's part of the automatic backups. `fleet-pki backups` decides and does the work (command.c);
- * this runs it when it has asked to be run, when the record `cluster` or the keys change, and again after a
+ * this runs it when it has asked to be run, when the record `cluster`, the keys or the clock change, and again after a
  * failure. In between it is one timer, and only on a machine with a part in the backups. */
 
 #include <sys/wait.h>

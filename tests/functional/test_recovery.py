@@ -423,6 +423,9 @@ class Clocks(RecoveryTest):
         for machine in machines:
             machine.power_on()
         wait_for(lambda: all(self.processes(m1, m2)), 40, "both run their units")
+        m1.exec("env", *variables, "fleetd", "backup").ok()
+        m1.exec("systemctl", "restart", "fleet").ok()
+        wait_for(lambda: "hours old" in m1.exec("fleetctl", "doctor").out, 40, "the newest backup has the wrong date")
         for machine in machines:
             self.set_clock(machine, 0)
         self.reconnect(m2)

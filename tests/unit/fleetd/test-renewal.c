@@ -57,7 +57,7 @@ static void run_story(VirtualEnv *env, Loop *loop, Renewal *renewal) {
         put("act", "echo 31536000 0 0; echo no authority >&2; exit 1");
         env->wall_offset_us += (uint64_t)DAY_S * US_PER_S;
         expires_s = env_wall_us(&env->env) / US_PER_S + 10 * DAY_S + HOUR_S;
-        renewal_check_clock(renewal);
+        renewal_run_soon(renewal);
         expect_run(env, loop, 0, "renew 192.0.2.1;");
         ck_assert_pstr_eq(renewal_fault(renewal, 1),
                           "its certificate has expired, and cannot be renewed: no authority");
