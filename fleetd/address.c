@@ -76,8 +76,9 @@ static void prefer_lasting(int fd) {
 }
 
 /* Finds the address from which this machine would send to the peer: through the given interface,
- * or, with NULL, through the one that the kernel chooses. */
-static bool find_source(const char *peer, const char *interface,
+ * or, with NULL, through the one that the kernel chooses. For IPv4 that is never the second address of a
+ * network, so `tries_peer` asks for the peer's own. */
+static bool find_source(const char *peer, const char *interface, bool tries_peer,
                         char ret_address[static ADDRESS_BYTES]) {
         const AddressList list = address_list_parse(peer, ANY_PORT);
         const Address *to = &list.items[0];
@@ -94,6 +95,9 @@ static bool find_source(const char *peer, const char *interface,
 
         if (to->any.sa_family == AF_INET6)
                 prefer_lasting(fd);
+        else if (tries_peer)
+                (void)bind(fd, &(Address){ .v4 = { AF_INET, 0, to->v4.sin_addr } }.any,
+                           sizeof(to->v4));
         if ((!interface || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface,
                                       (socklen_t)strlen(interface) + 1) == 0) &&
             connect(fd, &to->any, address_size(to)) == 0 &&
@@ -105,14 +109,14 @@ static bool find_source(const char *peer, const char *interface,
 }
 
 bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]) {
-        return find_source(peer, NULL, ret_address);
+        return find_source(peer, NULL, false, ret_address);
 }
 
-/* A machine sends to its own addresses from that same address. */
+/* A machine sends to its own addresses from that same address, and can send from no other. */
 bool address_is_here(const char *text) {
         char source[ADDRESS_BYTES];
 
-        return find_source(text, NULL, source) && streq(source, text);
+        return find_source(text, NULL, true, source) && streq(source, text);
 }
 
 /* ---- the default route */
@@ -192,7 +196,7 @@ bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
                 if (file_read(tables[i].path, ROUTES_MAX_BYTES, &routes, NULL) == 0)
                         interface = tables[i].find(routes);
                 if (interface)
-                        (void)find_source(tables[i].far, interface, ret_address);
+                        (void)find_source(tables[i].far, interface, false, ret_address);
         }
         return *ret_address;
 }

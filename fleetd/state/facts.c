@@ -2,24 +2,16 @@
 
 #include "fleetd/state/facts.h"
 
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "agent/boot/copy.h"
 #include "fleetd/address.h"
 #include "fleetd/join/etcd.h"
 #include "fleetd/pki/authority.h"
-#include "fleetd/pki/local.h"
 #include "fleetd/pki/machine.h"
-#include "fleetd/restore/peers.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
-#include "lib/model/entity/secret.h"
-
-enum { STORE_WAIT_US = 5 * US_PER_S };
 
 /* The texts of the small files; NULL for one that is missing. */
 typedef struct Texts {
@@ -39,7 +31,7 @@ static bool is_whole(const char *text) {
         return text && *text && text[strlen(text) - 1] == '\n';
 }
 
-static bool was_changed_after(StateFile a, StateFile b) {
+bool state_was_changed_after(StateFile a, StateFile b) {
         struct stat first, second;
 
         return stat(state_path(a).text, &first) == 0 && stat(state_path(b).text, &second) == 0 &&
@@ -70,10 +62,19 @@ static int verify(const Texts *texts, StateFile certificate, StateFile authority
 
 /* fleet writes the list just after the certificate. A later one must at least name the authority that the machine has joined. */
 static bool is_list_foreign(const Texts *texts) {
-        _cleanup_(freep) char *host = edit_get(texts->of[STATE_JOIN_SETTINGS], "host");
+        _cleanup_(freep) char *joined = edit_get(texts->of[STATE_JOIN_SETTINGS], "host");
+        _cleanup_(strlist_done) StrList list = { 0 };
 
-        return host && !strstr(texts->of[STATE_AUTHORITIES], host) &&
-               was_changed_after(STATE_AUTHORITIES, STATE_MACHINE_CERTIFICATE);
+        if (!joined || state_read_lines(STATE_AUTHORITIES, &list, NULL) < 0)
+                return false;
+        for (size_t i = 0; i < list.n_items; i++) {
+                _cleanup_(freep) char *host = NULL;
+
+                if (pki_address_parse(list.items[i], &host, &(uint16_t){ 0 }, NULL) == 0 &&
+                    streq(host, joined))
+                        return false;
+        }
+        return state_was_changed_after(STATE_AUTHORITIES, STATE_MACHINE_CERTIFICATE);
 }
 
 /* Of the pin, the authority's certificate and the machine's own, two that agree name the cluster. */
@@ -118,7 +119,8 @@ static void survey_pair(StateSurvey *survey, const Texts *texts, StateFile key, 
         if (!has_key_of(texts->of[key], &own))
                 expect(survey, key, false);
         else if (!streq(own.fingerprint, other.fingerprint))
-                expect(survey, *other.name && was_changed_after(key, copy) ? key : copy, false);
+                expect(survey, *other.name && state_was_changed_after(key, copy) ? key : copy,
+                       false);
 }
 
 static void survey_authority(StateSurvey *survey, const Texts *texts) {
@@ -190,39 +192,11 @@ static bool is_restore_unfinished(uint64_t epoch) {
         return !done && planned && strtoull(planned, NULL, 10) == epoch;
 }
 
-static bool is_known_clone(const PkiCertificate *own) {
+bool state_is_known_clone(const PkiCertificate *own) {
         _cleanup_(freep) char *fingerprint = NULL;
 
         return state_read(STATE_CLONE, &fingerprint, NULL) == 0 && *fingerprint &&
                streq(fingerprint, own->fingerprint);
-}
-
-/* address_is_here() misses a second address in the same network, at which this machine would answer itself. */
-static bool is_on_interface(const char *host) {
-        _cleanup_(strlist_done) StrList own = { 0 };
-
-        return machine_addresses(NULL, SIZE_MAX, &own, NULL) < 0 || strlist_has(&own, host);
-}
-
-/* The answer is kept on disk, or the clone would take over whenever the original reboots. */
-void state_look_for_original(const char *machine) {
-        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
-        _cleanup_(strlist_done) StrList hosts = { 0 };
-        _cleanup_(freep) char *pin = NULL;
-        PkiCertificate own;
-
-        if (!peers || !authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
-            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
-            is_known_clone(&own))
-                return;
-        peers->machine = machine;
-        for (size_t i = 0; i < hosts.n_items; i++)
-                if (!is_on_interface(hosts.items[i]))
-                        peers_add(peers, hosts.items[i], PKI_PORT);
-        (void)peers_ask(peers, text_trim(pin));
-        for (size_t i = 0; i < peers->n_items; i++)
-                if (peers->items[i].is_same_machine && !is_on_interface(peers->items[i].host))
-                        (void)state_write(STATE_CLONE, own.fingerprint, NULL);
 }
 
 void state_survey(StateSurvey *survey, const char *machine, const Config *config, const char *pin) {
@@ -238,7 +212,7 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
         *survey = (StateSurvey){ .facts = { machine, .epoch = cluster.epoch } };
         (void)witness_read(&facts->witness);
         survey_machine(survey, &texts, pin);
-        facts->has_original = is_known_clone(&survey->own);
+        facts->has_original = state_is_known_clone(&survey->own);
         expect(survey, STATE_SECRETS_KEY,
                keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) == 0);
         if (facts->holder && !streq(facts->holder, machine))
@@ -262,37 +236,6 @@ void state_survey(StateSurvey *survey, const char *machine, const Config *config
                 survey_member(survey, &texts);
 }
 
-/* A renewal needs only the key and the certificate, and writes the other files again. The certificate
- * changes each time, so a file that is newer was written by somebody else. */
-static bool is_repairable(const StateSurvey *survey) {
-        const StateFiles needed = STATE_FILES(STATE_MACHINE_KEY) |
-                                  STATE_FILES(STATE_MACHINE_CERTIFICATE) |
-                                  STATE_FILES(STATE_ETCD_ENVIRONMENT);
-        const StateVerdict verdict = state_judge(&survey->facts).verdict;
-
-        if (verdict == VERDICT_DAMAGED)
-                return !(survey->facts.damaged & needed) &&
-                       streq(survey->own.name, survey->facts.machine);
-        return verdict == VERDICT_SOUND &&
-               was_changed_after(STATE_PEOPLE_CA, STATE_MACHINE_CERTIFICATE);
-}
-
-/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the machine has joined, so
- * that thousands of machines that boot do not all list the secrets. */
-static bool is_secrets_key_foreign(void) {
-        _cleanup_(secret_list_done) SecretList list = { 0 };
-        _cleanup_(keyring_done) Keyring keyring = { 0 };
-
-        if (!was_changed_after(STATE_SECRETS_KEY, STATE_MACHINE_KEY) ||
-            local_get("secrets", &secret_list_schema, &list, STORE_WAIT_US, NULL) < 0 ||
-            keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) < 0)
-                return false;
-        for (size_t i = 0; i < list.keys.n_items; i++)
-                if (keyring_find(&keyring, list.keys.items[i]))
-                        return false;
-        return list.keys.n_items > 0;
-}
-
 int state_check_authority(const char *machine, Diag *diag) {
         char why[STATE_WHY_BYTES];
         StateJudgement judgement;
@@ -306,45 +249,4 @@ int state_check_authority(const char *machine, Diag *diag) {
         return judgement.verdict == VERDICT_AUTHORITY_DAMAGED
                        ? diag_set(diag, -EBADMSG, "%s; %s", why, remedy)
                        : 0;
-}
-
-int state_renew(const char *machine, const char *address, Diag *diag) {
-        if (!authority_is_here())
-                return machine_renew(address, diag);
-        return state_check_authority(machine, diag)
-                       ?: authority_certify_self(machine, address, NULL, diag);
-}
-
-int command_check(int argc, char **argv, Diag *diag) {
-        _cleanup_(strlist_done) StrList notices = { 0 };
-        _cleanup_(identity_done) Identity identity = { 0 };
-        _cleanup_(config_done) Config config = { 0 };
-        const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
-        StateJudgement judgement;
-        StateSurvey survey;
-        int r;
-
-        if (argc != 2)
-                return diag_set(diag, -EINVAL, "fleet-pki check is run by fleetd");
-        if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
-                return 0;
-        r = identity_read(&identity, "", diag)
-                    ?: config_load(&config, NULL, environ, &notices, diag);
-        if (r < 0)
-                return r;
-
-        state_look_for_original(identity.machine);
-        state_survey(&survey, identity.machine, &config, NULL);
-        if (is_repairable(&survey)) {
-                (void)state_renew(identity.machine, argv[1], diag);
-                state_survey(&survey, identity.machine, &config, NULL);
-        }
-        if (lock_fd >= 0)
-                (void)close(lock_fd);
-        survey.facts.has_none = false; /* fleet.conf names them */
-        if (state_judge(&survey.facts).verdict == VERDICT_SOUND)
-                expect(&survey, STATE_SECRETS_KEY, !is_secrets_key_foreign());
-        judgement = state_judge(&survey.facts);
-        (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
-        return 0;
 }

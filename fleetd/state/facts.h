@@ -18,6 +18,12 @@ typedef struct StateSurvey {
 void state_survey(StateSurvey *ret_survey, const char *machine, const Config *config,
                   const char *pin);
 
+/* Do both files exist, and has `a` changed later than `b`? */
+bool state_was_changed_after(StateFile a, StateFile b);
+
+/* Has state_look_for_original() found another machine with this certificate's key? */
+bool state_is_known_clone(const PkiCertificate *own);
+
 /* On a machine with the authorities: ask at the addresses that it has had whether it is the clone of a machine that runs there,
  * which may take some seconds. If so, that holds for state_survey() until it has another key. */
 void state_look_for_original(const char *machine);
