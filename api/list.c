@@ -14,9 +14,7 @@ char *list_parameter(const HttpExchange *exchange, const char *name) {
 }
 
 bool list_parameter_is(const HttpExchange *exchange, const char *name, const char *value) {
-        _cleanup_(freep) char *found = http_exchange_parameter(exchange, name, 0);
-
-        return streq_optional(found, value);
+        return http_query_has(http_exchange_query(exchange), name, 0, value);
 }
 
 bool list_can_begin_a_name(const char *prefix) {

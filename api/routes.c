@@ -315,10 +315,30 @@ bool api_route_is_local(const HttpExchange *exchange) {
                          (route->class == API_CLASS_LOGS && api_local_is_asked(exchange)));
 }
 
+/* No handler sees a malformed parameter: taken for a missing one, it would switch a guard off. */
+static int query_check(const char *query, Diag *diag) {
+        static const char booleans[][12] = { "current",  "facts",  "follow", "generations",
+                                             "globals",  "health", "list",   "local",
+                                             "previous", "reboot", "sets",   "states",
+                                             "terse" };
+
+        if (!http_query_is_valid(query))
+                return diag_set(diag, -EINVAL,
+                                "malformed query: %% must be followed by two hexadecimal digits, "
+                                "other than 00");
+        for (size_t i = 0; i < ELEMENTSOF(booleans); i++)
+                if (http_query_has(query, booleans[i], 0, NULL) &&
+                    !http_query_has(query, booleans[i], 0, "true") &&
+                    !http_query_has(query, booleans[i], 0, "false"))
+                        return diag_set(diag, -EINVAL, "%s must be true or false", booleans[i]);
+        return 0;
+}
+
 void api_route(Api *api, HttpExchange *exchange) {
         const char *raw = http_exchange_path(exchange);
         _cleanup_(freep) char *path = http_path_decode(raw, strlen(raw));
         _cleanup_(freep) char *clean = NULL;
+        Diag diag = { 0 };
 
         if (!path) {
                 api_reply_error(api, exchange, 400, "malformed path");
@@ -330,6 +350,8 @@ void api_route(Api *api, HttpExchange *exchange) {
                 api_reply_failure(api, exchange, -ENOMEM);
         else if (!streq(clean, path))
                 redirect(api, exchange, clean);
+        else if (query_check(http_exchange_query(exchange), &diag) < 0)
+                api_reply_error(api, exchange, 400, "%s", diag.message);
         else
                 route_clean(api, exchange, path);
 }

@@ -16,22 +16,12 @@ int events_parameter(const char *query, const char *name, const char *what, uint
         return diag_set(diag, -EINVAL, "%s must be %s", name, what ?: "a number from 1 up");
 }
 
-static int parse_switch(const char *query, const char *name, bool *ret_is_on, Diag *diag) {
-        _cleanup_(freep) char *text = http_query_parameter(query, name, 0);
-
-        *ret_is_on = streq_optional(text, "true");
-        if (!text || *ret_is_on || streq(text, "false"))
-                return 0;
-        return diag_set(diag, -EINVAL, "%s must be true or false", name);
-}
-
 int events_query_parse(const char *text, EventsQuery *ret_query, Diag *diag) {
-        EventsQuery query = { 0 };
+        EventsQuery query = { .lists = http_query_has(text, "list", 0, "true"),
+                              .follows = http_query_has(text, "follow", 0, "true") };
 
         if (events_parameter(text, "after", NULL, (uint64_t *)&query.after, diag) < 0 ||
-            events_parameter(text, "back", NULL, (uint64_t *)&query.back, diag) < 0 ||
-            parse_switch(text, "list", &query.lists, diag) < 0 ||
-            parse_switch(text, "follow", &query.follows, diag) < 0)
+            events_parameter(text, "back", NULL, (uint64_t *)&query.back, diag) < 0)
                 return -EINVAL;
         if (query.after > 0 && query.back > 0)
                 return diag_set(diag, -EINVAL, "give either after or back, not both");

@@ -42,10 +42,9 @@ static int parse_units(LogsQuery *query, const char *text, Diag *diag) {
 /* Nothing else may tell journalctl where to begin or end. */
 static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
         static const char unit[] = "milliseconds since the epoch";
-        _cleanup_(freep) char *previous = http_query_parameter(text, "previous", 0);
         LogsRequest *logs = &query->logs;
 
-        query->is_previous = streq_optional(previous, "true");
+        query->is_previous = http_query_has(text, "previous", 0, "true");
         if (!query->is_previous)
                 return 0;
         if (query->units.n_items > 1 || logs->since || logs->after || logs->follows)
@@ -58,8 +57,6 @@ static int parse_previous(LogsQuery *query, const char *text, Diag *diag) {
 
 /* The values are left for journalctl to validate. */
 int logs_query_parse(LogsQuery *query, const char *text, Diag *diag) {
-        _cleanup_(freep) char *follow = http_query_parameter(text, "follow", 0);
-        _cleanup_(freep) char *health = http_query_parameter(text, "health", 0);
         LogsRequest *logs = &query->logs;
         const struct {
                 const char *name, **value;
@@ -70,8 +67,8 @@ int logs_query_parse(LogsQuery *query, const char *text, Diag *diag) {
         };
 
         logs->units = &query->units;
-        logs->follows = streq_optional(follow, "true");
-        logs->is_health = streq_optional(health, "true");
+        logs->follows = http_query_has(text, "follow", 0, "true");
+        logs->is_health = http_query_has(text, "health", 0, "true");
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 *rows[i].value = http_query_parameter(text, rows[i].name, 0);
                 if (*rows[i].value && strlen(*rows[i].value) > VALUE_MAX_BYTES)

@@ -99,7 +99,8 @@ void api_unit_delete(Api *api, HttpExchange *exchange, const char *name) {
         delete->replaces = http_exchange_parameter(exchange, "replaces", 0);
         api_call_author(&delete->call, delete->author);
         delete->name = strdup(name);
-        if (delete->name)
+        if (delete->name && (delete->replaces ||
+                             !http_query_has(http_exchange_query(exchange), "replaces", 0, NULL)))
                 api_call_attempt(&delete->call, delete_read);
         else
                 api_call_fail(&delete->call, -ENOMEM);

@@ -326,16 +326,6 @@ static bool is_prefix(const char *text) {
         return *text && list_can_begin_a_name(text);
 }
 
-static unsigned count_parameters(const HttpExchange *exchange, const char *name) {
-        unsigned n = 0;
-
-        for (const char *at = http_exchange_query(exchange); at; at = strchr(at, '&')) {
-                at += *at == '&';
-                n += begins_with(at, name) && at[strlen(name)] == '=';
-        }
-        return n;
-}
-
 /* Values that another one covers are left out, so that no unit is read twice. */
 static int read_terms(const HttpExchange *exchange, const char *name,
                       bool (*is_valid)(const char *), StrList *terms) {
@@ -345,7 +335,7 @@ static int read_terms(const HttpExchange *exchange, const char *name,
                 _cleanup_(freep) char *value = http_exchange_parameter(exchange, name, i);
 
                 /* An answer that lacks some units would be misread. */
-                if (!value && i < count_parameters(exchange, name))
+                if (!value && http_query_has(http_exchange_query(exchange), name, i, NULL))
                         return -ENOMEM;
                 if (!value)
                         break;

@@ -109,7 +109,7 @@ unsigned http_exchange_count_header(const HttpExchange *exchange, const char *na
 const char *http_exchange_body(const HttpExchange *exchange, size_t *ret_n_bytes);
 
 /* The percent-decoded value of a query parameter: the `index`-th (from 0) of that name, or NULL if
- * there are fewer. The caller frees it. */
+ * there are fewer, it is malformed, or memory is short. The caller frees it. */
 char *http_exchange_parameter(const HttpExchange *exchange, const char *name, unsigned index);
 
 /* The handler's own number for the exchange; 0 at first. */
@@ -118,6 +118,10 @@ unsigned http_exchange_tag(const HttpExchange *exchange);
 
 /* Like http_exchange_parameter(), for a query: the text after '?', or NULL. */
 char *http_query_parameter(const char *query, const char *name, unsigned index);
+/* Is there such a parameter, with this value unless that is NULL? Needs no memory. */
+bool http_query_has(const char *query, const char *name, unsigned index, const char *value);
+/* Is the query, which may be NULL, free of malformed escapes and encoded NULs? */
+bool http_query_is_valid(const char *query);
 
 /* Percent-decode a path segment; the caller frees it. Returns NULL when out of memory, or for a
  * malformed escape or an encoded NUL. */

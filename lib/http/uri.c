@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Percent-encoding (RFC 3986 section 2.1), and query parameters as forms encode them: '&' separates
- * them, and '+' is a blank. A pair with a malformed escape is ignored, so that one bad parameter
- * does not hide the others. Works on any bytes; an encoded NUL is malformed, since the results are
- * strings.
+ * them, and '+' is a blank. Works on any bytes; an encoded NUL is malformed, since the results are
+ * strings. Only a copy of a value needs memory, so a lack of it cannot hide a parameter.
  */
 
 #include <assert.h>
@@ -20,29 +19,25 @@ static int hex_value(char c) {
         return -1;
 }
 
+/* The byte at `*at`, which is moved past it; 0 if it is malformed. */
+static char decode_byte(const char **at, const char *end, bool plus_is_blank) {
+        const char c = *(*at)++;
+
+        if (c != '%')
+                return plus_is_blank && c == '+' ? ' ' : c;
+        if (end - *at < 2 || hex_value((*at)[0]) < 0 || hex_value((*at)[1]) < 0)
+                return 0;
+        *at += 2;
+        return (char)(hex_value((*at)[-2]) * 16 + hex_value((*at)[-1]));
+}
+
 static char *decode(const char *text, size_t n_bytes, bool plus_is_blank) {
-        _cleanup_(freep) char *decoded = malloc(n_bytes + 1);
-        size_t n = 0;
+        _cleanup_(freep) char *decoded = calloc(n_bytes + 1, 1);
+        const char *end = text + n_bytes;
 
-        if (!decoded)
-                return NULL;
-
-        for (size_t i = 0; i < n_bytes; i++) {
-                int high, low;
-
-                if (text[i] != '%') {
-                        decoded[n++] = plus_is_blank && text[i] == '+' ? ' ' : text[i];
-                        continue;
-                }
-                high = i + 2 < n_bytes ? hex_value(text[i + 1]) : -1;
-                low = high >= 0 ? hex_value(text[i + 2]) : -1;
-                if (low < 0 || (high == 0 && low == 0))
+        for (char *out = decoded; out && text < end; out++)
+                if (!(*out = decode_byte(&text, end, plus_is_blank)))
                         return NULL;
-                decoded[n++] = (char)(high * 16 + low);
-                i += 2;
-        }
-
-        decoded[n] = '\0';
         return TAKE(decoded);
 }
 
@@ -52,34 +47,43 @@ char *http_path_decode(const char *segment, size_t n_bytes) {
         return decode(segment, n_bytes, false);
 }
 
-/* The value of the pair if it has this name, else NULL. */
-static char *pair_value(const char *pair, size_t n_bytes, const char *name) {
-        const char *equals = memchr(pair, '=', n_bytes);
-        size_t n_name_bytes = equals ? (size_t)(equals - pair) : n_bytes;
-        _cleanup_(freep) char *key = decode(pair, n_name_bytes, true);
+bool http_query_is_valid(const char *query) {
+        for (const char *end = query ? strchr(query, '\0') : NULL; query != end;)
+                if (!decode_byte(&query, end, true))
+                        return false;
+        return true;
+}
 
-        if (!key || !streq(key, name))
-                return NULL;
-        if (!equals)
-                return strdup("");
-        return decode(equals + 1, n_bytes - n_name_bytes - 1, true);
+/* Does the text, up to one of the `stops`, decode to `expected`? */
+static bool decodes_to(const char *text, const char *stops, const char *expected) {
+        const char *end = text + strcspn(text, stops);
+
+        while (text < end)
+                if (!*expected || decode_byte(&text, end, true) != *expected++)
+                        return false;
+        return !*expected;
+}
+
+/* Where the value begins, still encoded; or NULL. */
+static const char *find_value(const char *query, const char *name, unsigned index) {
+        for (const char *at = query; at && *(at += strspn(at, "&")); at += strcspn(at, "&"))
+                if (decodes_to(at, "=&", name) && index-- == 0) {
+                        at += strcspn(at, "=&");
+                        return at + (*at == '=');
+                }
+        return NULL;
+}
+
+bool http_query_has(const char *query, const char *name, unsigned index, const char *value) {
+        const char *found = find_value(query, name, index);
+
+        return found && (!value || decodes_to(found, "&", value));
 }
 
 char *http_query_parameter(const char *query, const char *name, unsigned index) {
-        const char *at = query;
+        const char *found = find_value(query, name, index);
 
-        while (at && *at) {
-                size_t n_bytes = strcspn(at, "&");
-                char *value = n_bytes > 0 ? pair_value(at, n_bytes, name) : NULL;
-
-                if (value && index-- == 0)
-                        return value;
-                free(value);
-                at += n_bytes;
-                at += *at == '&';
-        }
-
-        return NULL;
+        return found ? decode(found, strcspn(found, "&"), true) : NULL;
 }
 
 char *http_exchange_parameter(const HttpExchange *exchange, const char *name, unsigned index) {

@@ -9,9 +9,12 @@
 static unsigned count_values(const char *query, const char *name) {
         unsigned n = 0;
 
-        for (char *value; (value = http_query_parameter(query, name, n)); n++) {
-                fuzz_require(strlen(value) <= strlen(query), "decoding does not make it longer");
-                free(value);
+        for (; http_query_has(query, name, n, NULL); n++) {
+                _cleanup_(freep) char *value = http_query_parameter(query, name, n);
+
+                fuzz_require(value ? http_query_has(query, name, n, value)
+                                   : !http_query_is_valid(query),
+                             "only a malformed value cannot be read");
         }
         return n;
 }

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 
+#include "api/routes.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 
@@ -76,6 +77,35 @@ START_TEST(test_routes) {
         Fixture *f = fixture_new(100);
 
         run(f, rows, ELEMENTSOF(rows));
+        fixture_free(f);
+}
+END_TEST
+
+/* Every route refuses a malformed parameter, whether or not it reads that one. */
+START_TEST(test_malformed_parameters) {
+        static const char *const rows[][2] = {
+                { "replaces=%zz", "malformed query" },
+                { "a=1&replaces=%", "malformed query" },
+                { "replaces%00=1", "malformed query" },
+                { "reboot=yes", "reboot must be true or false" },
+                { "%72eboot", "reboot must be true or false" },
+        };
+        Fixture *f = fixture_new(100);
+        ApiRouteInfo route;
+
+        for (size_t i = 0; api_route_info(i, &route); i++)
+                for (size_t k = 0; k < ELEMENTSOF(rows); k++) {
+                        const bool takes_name = route.path[strlen(route.path) - 1] == '/';
+                        char path[128];
+                        Reply reply;
+
+                        (void)snprintf(path, sizeof(path), "/fleet/v1%s%s?%s", route.path,
+                                       takes_name ? "a.service" : "", rows[k][0]);
+                        reply = request(f, route.verb, path, NULL, NULL);
+                        ck_assert_msg(reply.status == 400 && strstr(reply.body, rows[k][1]),
+                                      "%s %s: %d", route.verb, path, reply.status);
+                        reply_free(&reply);
+                }
         fixture_free(f);
 }
 END_TEST
@@ -722,27 +752,17 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_routes,
-                test_redirects,
-                test_put_refusals,
-                test_yes_is_spelt_out,
-                test_life_of_a_unit_in_the_api,
-                test_current_state,
-                test_damaged,
-                test_paging,
-                test_tokens,
-                test_units_compacted,
-                test_unavailable,
-                test_units_lost_reply,
-                test_lost_reply_to_a_removal,
-                test_units_conflict,
-                test_batch_compacted,
-                test_units_batch,
-                test_neighbours_are_read_together,
-                test_large_batch,
-                test_put_ignores,
-                test_transitions,
-                test_batch_among_removals,
+                test_routes,           test_malformed_parameters,
+                test_redirects,        test_put_refusals,
+                test_yes_is_spelt_out, test_life_of_a_unit_in_the_api,
+                test_current_state,    test_damaged,
+                test_paging,           test_tokens,
+                test_units_compacted,  test_unavailable,
+                test_units_lost_reply, test_lost_reply_to_a_removal,
+                test_units_conflict,   test_batch_compacted,
+                test_units_batch,      test_neighbours_are_read_together,
+                test_large_batch,      test_put_ignores,
+                test_transitions,      test_batch_among_removals,
         };
 
         return tests_run("api units", tests, ELEMENTSOF(tests));

@@ -43,7 +43,7 @@ START_TEST(test_path_decode_bounds) {
 }
 END_TEST
 
-/* The values of a parameter come in order; a malformed pair is ignored, and so is an empty one. */
+/* The values of a parameter come in order; a malformed one is not replaced by the next. */
 START_TEST(test_query) {
         static const struct {
                 const char *query, *name;
@@ -59,7 +59,8 @@ START_TEST(test_query) {
                 { "a=1&b=2&a=3", "a", 2, NULL },
                 { "a=b=c", "a", 0, "b=c" },
                 { "%61=x+%2b%26", "a", 0, "x +&" },
-                { "a=%zz&a=%&a=%00&a=1", "a", 0, "1" },
+                { "a=%zz&a=%&a=%00&a=1", "a", 0, NULL },
+                { "a=%zz&a=%&a=%00&a=1", "a", 3, "1" },
                 { "%00=1&%zz=2", "", 0, NULL },
                 { "&&a=1&&", "a", 0, "1" },
                 { "&&", "", 0, NULL },
