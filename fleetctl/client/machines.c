@@ -61,6 +61,37 @@ int machines_resolve(const Page *machines, const char *word, StrList *prefixes, 
                         word);
 }
 
+int machines_find_one(const Page *machines, const char *word, size_t min_digits,
+                      const Machine **ret_machine, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        const Machine *found = NULL;
+        const int r = machines_resolve(machines, word, &prefixes, diag);
+
+        if (r < 0)
+                return r;
+        if (strlen(prefixes.items[0]) < min_digits)
+                return diag_set(diag, -ENXIO,
+                                "no machine is called %s; for an ID, give at least %zu digits",
+                                word, min_digits);
+        for (size_t i = 0; i < machines->n_machines; i++) {
+                const Machine *machine = &machines->machines[i];
+
+                if (!machines_include(&prefixes, machine->id))
+                        continue;
+                if (found)
+                        return diag_set(
+                                diag, -ENOTUNIQ,
+                                "several machines are called %s, such as %s and %s: give the ID",
+                                word, found->id, machine->id);
+                found = machine;
+        }
+        if (!found)
+                return diag_set(diag, -ENXIO,
+                                "no machine is called %.100s; see: fleetctl list-machines", word);
+        *ret_machine = found;
+        return 0;
+}
+
 bool machines_include(const StrList *prefixes, const char *id) {
         for (size_t i = 0; id && i < prefixes->n_items; i++)
                 if (begins_with(id, prefixes->items[i]))

@@ -18,6 +18,12 @@ size_t machine_word_id_bytes(const char *word);
  * Pure. Returns 0, -ENOMEM, or -ENXIO with a message if the word is none of these. */
 int machines_resolve(const Page *machines, const char *word, StrList *prefixes, Diag *diag);
 
+/* Find the one machine that the word means, by the same rules. A prefix of an ID needs `min_digits`,
+ * since a mistyped name such as "db" may be one. Returns 0, -ENOMEM, or with a message -ENXIO for none
+ * and -ENOTUNIQ for several. */
+int machines_find_one(const Page *machines, const char *word, size_t min_digits,
+                      const Machine **ret_machine, Diag *diag);
+
 /* Does the ID, which may be NULL, begin with one of the prefixes? An empty list matches all. */
 bool machines_include(const StrList *prefixes, const char *id);
 

@@ -90,32 +90,19 @@ static int add_key_holders(Remove *self, bool are_revoked) {
 }
 
 static int find_among_known(Remove *self, const char *word) {
-        const Page *machines = &self->maintenance.machines;
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
         Diag *diag = &self->maintenance.diag;
-        const char *id = NULL;
-        int r = machines_resolve(machines, word, &prefixes, diag);
+        const Machine *machine;
+        const int r = machines_find_one(&self->maintenance.machines, word, LABEL_ID_SHORT, &machine,
+                                        diag);
 
-        for (size_t i = 0; r == 0 && i < machines->n_machines; i++) {
-                if (strlen(prefixes.items[0]) < LABEL_ID_SHORT ||
-                    !machines_include(&prefixes, machines->machines[i].id))
-                        continue;
-                if (id)
-                        return diag_set(diag, -ENOTUNIQ,
-                                        "several machines are called %s, such as %s and %s: give "
-                                        "the ID",
-                                        word, id, machines->machines[i].id);
-                id = machines->machines[i].id;
-        }
-        if (r == 0 && !id && strlen(prefixes.items[0]) == ID_BYTES)
-                id = prefixes.items[0];
-        if (!id)
-                return r == -ENOMEM ? r
-                                    : diag_set(diag, -ENXIO,
-                                               "no machine is called %.100s; if it has left the "
-                                               "cluster, give its whole ID",
-                                               word);
-        self->id = strdup(id);
+        if (r == -ENXIO && machine_word_id_bytes(word) != ID_BYTES)
+                return diag_set(diag, r,
+                                "no machine is called %.100s; if it has left the cluster, give its "
+                                "whole ID",
+                                word);
+        if (r < 0 && r != -ENXIO)
+                return r;
+        self->id = r == 0 ? strdup(machine->id) : strndup(word, ID_BYTES);
         return self->id ? 0 : -ENOMEM;
 }
 

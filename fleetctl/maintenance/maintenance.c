@@ -38,30 +38,12 @@ static int choose_by_pattern(Maintenance *maintenance, const char *pattern) {
                        : diag_set(&maintenance->diag, -ENXIO, "no host name matches %s", pattern);
 }
 
-/* A mistyped name such as "db" may be a prefix of an ID, so short ones do not count here. */
 static int choose_by_name(Maintenance *maintenance, const char *word) {
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-        int r = machines_resolve(&maintenance->machines, word, &prefixes, &maintenance->diag);
-        const char *id = NULL;
+        const Machine *machine;
 
-        if (r < 0)
-                return r;
-        for (size_t i = 0;
-             strlen(prefixes.items[0]) >= LABEL_ID_SHORT && i < maintenance->machines.n_machines;
-             i++) {
-                if (!machines_include(&prefixes, maintenance->machines.machines[i].id))
-                        continue;
-                if (id)
-                        return diag_set(&maintenance->diag, -ENOTUNIQ,
-                                        "several machines are called %s: give the ID", word);
-                id = maintenance->machines.machines[i].id;
-        }
-        if (!id)
-                return diag_set(&maintenance->diag, -ENXIO,
-                                "no machine is called %s; for an ID, give at least %d digits", word,
-                                LABEL_ID_SHORT);
-        r = strlist_add_once(&maintenance->chosen, id);
-        return r < 0 ? r : strlist_add_once(&maintenance->named, id);
+        return machines_find_one(&maintenance->machines, word, LABEL_ID_SHORT, &machine, &maintenance->diag)
+                       ?: strlist_add_once(&maintenance->chosen, machine->id)
+                       ?: strlist_add_once(&maintenance->named, machine->id);
 }
 
 static int read_machines(Maintenance *maintenance, const char *route) {

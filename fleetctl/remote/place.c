@@ -103,25 +103,12 @@ int place_check(const Place *place, Diag *diag) {
 }
 
 int places_find(const Places *places, const char *word, Place *ret_place) {
-        _cleanup_(strlist_done) StrList prefixes = { 0 };
-        const Machine *found = NULL;
-        int r = machines_resolve(&places->machines, word, &prefixes, NULL);
+        const Machine *machine;
+        const int r = machines_find_one(&places->machines, word, 1, &machine, NULL);
 
-        if (r < 0)
-                return r == -ENXIO ? -ENOENT : r;
-        for (size_t i = 0; i < places->machines.n_machines; i++) {
-                const Machine *machine = &places->machines.machines[i];
-
-                if (!machines_include(&prefixes, machine->id))
-                        continue;
-                if (found)
-                        return -ENOTUNIQ;
-                found = machine;
-        }
-        if (!found)
-                return -ENOENT;
-        *ret_place = place_of(places, found);
-        return 0;
+        if (r == 0)
+                *ret_place = place_of(places, machine);
+        return r == -ENXIO ? -ENOENT : r;
 }
 
 Place places_get(const Places *places, const char *id) {

@@ -232,19 +232,7 @@ static int find_listed(Client *client, const char *word, Evidence *evidence, Dia
         if (r == 0)
                 r = machines_read(client, scope, &evidence->machines, diag);
         if (r == 0)
-                r = machines_resolve(&evidence->machines, word, &prefixes, NULL);
-        for (size_t i = 0; r == 0 && i < evidence->machines.n_machines; i++) {
-                const Machine *machine = &evidence->machines.machines[i];
-
-                if (!machines_include(&prefixes, machine->id))
-                        continue;
-                if (found)
-                        return diag_set(diag, -ENOTUNIQ,
-                                        "%s means several machines, such as %.8s and %.8s; name "
-                                        "one by its ID",
-                                        word, found->id, machine->id);
-                found = machine;
-        }
+                r = machines_find_one(&evidence->machines, word, 1, &found, diag);
         if (found)
                 return text_copy(found->id, (const char **)&evidence->name);
         return r == -ENXIO ? 0 : r;

@@ -145,7 +145,7 @@ class Names(Named):
         for command in ("list-units", "list-unit-files", "status", "restart --no-block"):
             out = self.run_raw(*command.split(), "--machine=two", "web@*").stdout
             self.assertEqual(("web@2" in out, "web@1" in out), (True, False), command)
-        self.assertIn("Machine two is in the cluster", self.run_raw("evict", "two").stderr)
+        self.assertIn("two is in the cluster", self.run_raw("evict", "two").stderr)
 
     def test_names_that_collide(self):
         """A host name goes before the beginning of an ID, but after an ID as lists show it, and after a unit."""

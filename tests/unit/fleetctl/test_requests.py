@@ -176,7 +176,7 @@ class Evict(RequestTest):
         self.cluster.replies[("GET", "/fleet/v1/evictions")] = {"limit": 0, "since": 1, "machines": [{"id": LOST, "missingSince": 1}]}
         done = self.run_raw("evict", "")
         self.assertEqual((done.stdout, done.returncode), ("", 1))
-        self.assertIn("No machine", done.stderr)
+        self.assertIn("no machine", done.stderr)
 
     def test_units_that_do_not_come_up(self):
         """The server judges a whole ID, even if it lists no such machine."""

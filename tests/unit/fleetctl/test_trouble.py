@@ -101,13 +101,22 @@ class Missing(CommandTest):
         self.cluster.replies[("PUT", "/fleet/v1/evictions/" + LOST)] = None
         self.cluster.refuse[("PUT", "/fleet/v1/evictions/" + ALSO_LOST)] = (404, "no unit is scheduled there")
         present = self.cluster.machines[0]["id"]
-        for word, err in (("9a8b", "Several machines that are missing begin with 9a8b: give more of the ID\n"),
-                          (present[:6], "Machine %s is in the cluster, and not given up: stop fleet there, and its units move\n" % present[:8]),
-                          ("ffff", "No machine ffff is missing and keeps its units (fleetctl list-machines)\n"),
-                          (ALSO_LOST, "Error giving up a machine: googleapi: Error 404: no unit is scheduled there\n")):
-            self.check("evict " + word, code=1, err=err)
-        self.check("evict ffff 9a8b7", code=1, out="Machine %s given up\n" % LOST[:8],
-                   err="No machine ffff is missing and keeps its units (fleetctl list-machines)\n")
+        head, unknown = "Error giving up a machine: ", "no machine is called 1234; see: fleetctl list-machines\n"
+        for word, err in (("9a8b", f"several machines are called 9a8b, such as {ALSO_LOST} and {LOST}: give the ID\n"),
+                          (present[:6], f"{present[:8]} is in the cluster: stop fleet there, and its units move\n"),
+                          ("1234", unknown),
+                          (ALSO_LOST, "googleapi: Error 404: no unit is scheduled there\n")):
+            self.check("evict " + word, code=1, err=head + err)
+        self.check("evict 1234 9a8b7", code=1, out="Machine %s given up\n" % LOST[:8], err=head + unknown)
+
+    def test_evict_takes_no_mistyped_name_for_an_id(self):
+        db, named = "db" + LOST[2:], self.cluster.replies[EVICTIONS]["machines"][0]
+        self.cluster.replies[EVICTIONS]["machines"].append({"id": db, "missingSince": 1771000002})
+        self.cluster.replies.update({("PUT", "/fleet/v1/evictions/" + machine): None for machine in (db, LOST)})
+        self.check("evict db", code=1, err="Error giving up a machine: no machine is called db; for an ID, give at least 8 digits\n")
+        self.check("evict " + db[:8], out=f"Machine {db[:8]} given up\n")
+        named["facts"] = {"hostname": "db"}
+        self.check("evict db", out="Machine db given up\n")
 
 
 if __name__ == "__main__":
