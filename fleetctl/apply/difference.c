@@ -5,11 +5,11 @@
 
 #include "fleetctl/apply/difference.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/print/text.h"
 #include "lib/unit/attached.h"
 
 #include "lib/unit/specifier.h"
@@ -103,25 +103,10 @@ bool difference_equals(const Difference *a, const Difference *b) {
         return true;
 }
 
-/* Appends the first `n_bytes` bytes of `text`, so that they cannot control the terminal. */
-static int append_plain(const char *text, size_t n_bytes, Buf *out) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_bytes; i++)
-                r = buf_append(out, iscntrl((unsigned char)text[i]) ? " " : &text[i], 1);
-        return r;
-}
-
 static int append_directive(const UnitOption *option, Buf *out) {
-        int r = buf_append_string(out, "[");
-
-        if (r == 0)
-                r = append_plain(option->section, strlen(option->section), out);
-        if (r == 0)
-                r = buf_append_string(out, "] ");
-        if (r == 0)
-                r = append_plain(option->name, strlen(option->name), out);
-        return r == 0 ? buf_append_string(out, "=") : r;
+        return buf_append_string(out, "[") ?: text_append_flat(out, option->section)
+               ?: buf_append_string(out, "] ") ?: text_append_flat(out, option->name)
+               ?: buf_append_string(out, "=");
 }
 
 static int append_line(const DifferentLine *line, Buf *out) {
@@ -132,7 +117,7 @@ static int append_line(const DifferentLine *line, Buf *out) {
                 r = buf_append_string(out, line->is_new ? "+ " : "- ");
         if (r == 0)
                 r = append_directive(line->option, out);
-        return r == 0 ? append_plain(value, strlen(value), out) : r;
+        return r == 0 ? text_append_flat(out, value) : r;
 }
 
 int difference_print(const Difference *difference, const char *indent, Buf *out) {

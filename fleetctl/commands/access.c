@@ -26,8 +26,8 @@ int access_parse_role(const char *word, Role *ret_role, Diag *diag) {
 }
 
 int access_fail(const char *context, int error, const Diag *diag) {
-        maintenance_print(stderr, "%s: %s", context,
-                          *diag->message ? diag->message : strerror(-error));
+        text_print_line(stderr, "%s: %s", context,
+                        *diag->message ? diag->message : strerror(-error));
         return EXIT_FAILED;
 }
 

@@ -23,8 +23,8 @@ static int await(Maintenance *maintenance, const OperationSpec *operation, Deadl
                 return r;
         if (moves.n_pinned + moves.n_troubled > 0)
                 return diag_set(&maintenance->diag, -EBUSY, "not all of its units run elsewhere");
-        maintenance_print(stdout, "Machine %s is drained",
-                          maintenance_name(maintenance, operation->machine).text);
+        text_print_line(stdout, "Machine %s is drained",
+                        maintenance_name(maintenance, operation->machine).text);
         return 0;
 }
 
@@ -42,8 +42,8 @@ static int run(Cli *cli) {
 
                 if (r < 0)
                         return maintenance_fail(&maintenance, "draining", operation.machine, r);
-                maintenance_print(stdout, "Machine %s is being drained",
-                                  maintenance_name(&maintenance, operation.machine).text);
+                text_print_line(stdout, "Machine %s is being drained",
+                                maintenance_name(&maintenance, operation.machine).text);
         }
         deadline = moves_deadline(&maintenance);
         for (size_t i = 0; i < maintenance.chosen.n_items; i++) {
@@ -94,8 +94,8 @@ static int run_undrain(Cli *cli) {
 
                 if (r < 0)
                         return maintenance_fail(&maintenance, "undraining", operation.machine, r);
-                maintenance_print(stdout, "Machine %s takes units",
-                                  maintenance_name(&maintenance, operation.machine).text);
+                text_print_line(stdout, "Machine %s takes units",
+                                maintenance_name(&maintenance, operation.machine).text);
         }
         return code;
 }

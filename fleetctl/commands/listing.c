@@ -5,6 +5,7 @@
  * before anything is printed, so a list is either complete or missing. */
 
 #include "fleetctl/commands/listing.h"
+#include "fleetctl/print/text.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -234,10 +235,12 @@ static void print_reasons(const ListRun *run, Page *page) {
                 const char *name;
                 const char *why = run->listing->reason(rows.bytes + i * rows.row_bytes, &name);
 
-                if (why && n_printed == REASONS_MAX)
+                if (why && n_printed == 0)
+                        (void)putchar('\n');
+                if (why && n_printed++ >= REASONS_MAX)
                         n_more++;
                 else if (why)
-                        (void)printf("%s%s: %s\n", n_printed++ ? "" : "\n", name, why);
+                        text_print_line(stdout, "%s: %s", name, why);
         }
         if (n_more > 0)
                 (void)printf("... and %zu more: --fields=%s\n", n_more,

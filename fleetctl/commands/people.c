@@ -39,14 +39,14 @@ static int run_whoami(Cli *cli) {
                 return EXIT_OK;
         }
 
-        maintenance_print(stdout, "User:     %s", who.user);
-        maintenance_print(stdout, "Role:     %s", role_to_string(who.role));
+        text_print_line(stdout, "User:     %s", who.user);
+        text_print_line(stdout, "Role:     %s", role_to_string(who.role));
         if (cli->options.login)
-                maintenance_print(stdout, "Cluster:  %s", cli->options.login->name);
+                text_print_line(stdout, "Cluster:  %s", cli->options.login->name);
         if (who.fingerprint)
-                maintenance_print(stdout, "Key:      %s", who.fingerprint);
+                text_print_line(stdout, "Key:      %s", who.fingerprint);
         if (who.expires_s > 0)
-                maintenance_print(stdout, "Expires:  %s", date_format(who.expires_s, date));
+                text_print_line(stdout, "Expires:  %s", date_format(who.expires_s, date));
         return EXIT_OK;
 }
 
@@ -280,9 +280,9 @@ static int run_revoke(Cli *cli) {
                 return access_fail("Cannot revoke", r, &diag);
 
         for (size_t i = 0; i < keys.n_items; i++)
-                maintenance_print(stdout, "Key %.*s%s%s is revoked", KEY_SHORT,
-                                  keys.items[i].fingerprint, keys.items[i].key.name ? " of " : "",
-                                  keys.items[i].key.name ?: "");
+                text_print_line(stdout, "Key %.*s%s%s is revoked", KEY_SHORT,
+                                keys.items[i].fingerprint, keys.items[i].key.name ? " of " : "",
+                                keys.items[i].key.name ?: "");
         if (request.person && (keys.n_invitations > 0 || keys.n_items == 0))
                 (void)printf("The open invitations of %s are revoked\n", request.person);
         return EXIT_OK;

@@ -16,8 +16,8 @@ static int set_automatic(Maintenance *maintenance) {
                                             &maintenance->diag);
 
         if (r == 0)
-                maintenance_print(stdout, "Automatic rebalancing is %s",
-                                  maintenance->options->automatic);
+                text_print_line(stdout, "Automatic rebalancing is %s",
+                                maintenance->options->automatic);
         return r;
 }
 
@@ -40,7 +40,7 @@ static int rebalance(Maintenance *maintenance) {
                 return diag_set(&maintenance->diag, -EBUSY,
                                 "not all units run where they were to go");
         if (moves.n_printed == 0)
-                maintenance_print(stdout, "Nothing is left to move");
+                text_print_line(stdout, "Nothing is left to move");
         return 0;
 }
 

@@ -97,8 +97,8 @@ static int run(Cli *cli) {
                         return cli_fail("To remove the rest, run the command with --cancel");
                 }
                 if (cli->options.cancel)
-                        maintenance_print(stdout, "Machine %s has no pending reboot",
-                                          maintenance_name(&maintenance, id).text);
+                        text_print_line(stdout, "Machine %s has no pending reboot",
+                                        maintenance_name(&maintenance, id).text);
         }
         return code;
 }

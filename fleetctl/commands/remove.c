@@ -254,8 +254,8 @@ static int take_out_of_store(Remove *self) {
 
         self->is_taken_out = r == 0;
         if (r == 0 && self->was_in_store)
-                maintenance_print(stdout, "Machine %s is no longer a member of the store",
-                                  self->name);
+                text_print_line(stdout, "Machine %s is no longer a member of the store",
+                                self->name);
         return r;
 }
 
@@ -292,7 +292,7 @@ static int drain(Remove *self) {
         }
         if (r < 0)
                 return r;
-        maintenance_print(stdout, "Machine %s is being drained", self->name);
+        text_print_line(stdout, "Machine %s is being drained", self->name);
         r = take_out_if_down(self);
         r = r ?: moves_follow(maintenance, &spec, moves_deadline(maintenance), &moves);
         r = r ?: look(self) ?: check(self);
@@ -332,7 +332,7 @@ static int revoke_keys(Remove *self) {
                                   &self->maintenance.diag);
         while (deadline_retries(&deadline, r));
         if (r == 0)
-                maintenance_print(stdout, "The key of machine %s is revoked", self->name);
+                text_print_line(stdout, "The key of machine %s is revoked", self->name);
         return r;
 }
 
@@ -341,7 +341,7 @@ static int await_departure(Remove *self) {
         const Deadline deadline = moves_deadline(maintenance);
         const ListScope scope = { .machines = &(StrList){ &self->id, 1 } };
 
-        maintenance_print(stdout, "Waiting for its lease to expire");
+        text_print_line(stdout, "Waiting for its lease to expire");
         do {
                 _cleanup_(page_done) Page machines = { 0 };
                 int r = client_list(self->client, LIST_MACHINES, scope, &machines,
@@ -401,29 +401,29 @@ static int await_units(Remove *self) {
 
 static void report_access(const Remove *self) {
         if (self->n_keys == 0)
-                maintenance_print(stdout,
-                                  "The cluster has issued no key to it, so nothing keeps it from "
-                                  "joining again. If it has a certificate of fleet-certs, run: "
-                                  "fleetctl revoke --key=host.pem");
+                text_print_line(stdout,
+                                "The cluster has issued no key to it, so nothing keeps it from "
+                                "joining again. If it has a certificate of fleet-certs, run: "
+                                "fleetctl revoke --key=host.pem");
         if (self->was_in_store)
-                maintenance_print(stdout,
-                                  "It deletes the keys of the authorities as soon as it reaches a "
-                                  "member. If it is in the wrong hands, replace the authorities");
+                text_print_line(stdout,
+                                "It deletes the keys of the authorities as soon as it reaches a "
+                                "member. If it is in the wrong hands, replace the authorities");
         if (!is_store_ours(self))
-                maintenance_print(stdout,
-                                  "fleet cannot close your etcd to it. As long as etcd admits it, "
-                                  "it can be a member, and is root on the cluster: revoke its "
-                                  "certificate or password there");
+                text_print_line(stdout,
+                                "fleet cannot close your etcd to it. As long as etcd admits it, "
+                                "it can be a member, and is root on the cluster: revoke its "
+                                "certificate or password there");
 }
 
 /* Nothing but stopping its daemon takes it out. */
 static int report_member(Remove *self) {
         report_access(self);
-        maintenance_print(stdout,
-                          "Machine %s is drained, but still a member, and runs its global and "
-                          "pinned units. Run there: systemctl disable --now fleet",
-                          self->name);
-        maintenance_print(stdout, "Then repeat this command, which deletes its drain and metadata");
+        text_print_line(stdout,
+                        "Machine %s is drained, but still a member, and runs its global and "
+                        "pinned units. Run there: systemctl disable --now fleet",
+                        self->name);
+        text_print_line(stdout, "Then repeat this command, which deletes its drain and metadata");
         return self->n_keys > 0 ? 0
                                 : diag_set(&self->maintenance.diag, -EBUSY,
                                            "it has no key to revoke, and its fleetd still runs");
@@ -431,8 +431,8 @@ static int report_member(Remove *self) {
 
 /* Stopping fleet there is not enough: without the store, it touches no unit. */
 static void report_removed(const Remove *self) {
-        maintenance_print(stdout, "Machine %s is removed", self->name);
-        maintenance_print(
+        text_print_line(stdout, "Machine %s is removed", self->name);
+        text_print_line(
                 stdout, "%s",
                 self->has_left
                         ? "It stops its units and disables fleet by itself, unless it was cut off "
@@ -443,8 +443,8 @@ static void report_removed(const Remove *self) {
                           "and "
                           "reboot it");
         if (self->removal.n_data > 0)
-                maintenance_print(stdout, "Units whose data is there run nowhere until you destroy "
-                                          "them and start them again, without the data");
+                text_print_line(stdout, "Units whose data is there run nowhere until you destroy "
+                                        "them and start them again, without the data");
         report_access(self);
 }
 
@@ -471,8 +471,8 @@ static int carry_out(Remove *self) {
         if (self->removal.n_awaited == 0)
                 return await_units(self);
         /* The wait would keep the admin from the command that ends it. */
-        maintenance_print(stdout, "Exclusive units still wait for other machines to follow the "
-                                  "restore, or to be removed. 'fleetctl doctor' names them");
+        text_print_line(stdout, "Exclusive units still wait for other machines to follow the "
+                                "restore, or to be removed. 'fleetctl doctor' names them");
         return 0;
 }
 

@@ -2,15 +2,16 @@
 
 #include "fleetctl/folder/faults.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 
+#include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
 
 int faults_add(StrList *faults, const char *path, const char *format, ...) {
         _cleanup_(freep) char *fault = NULL, *what = NULL;
+        _cleanup_(buf_done) Buf safe = buf_make(SIZE_MAX / 2);
         va_list args;
 
         va_start(args, format);
@@ -21,11 +22,7 @@ int faults_add(StrList *faults, const char *path, const char *format, ...) {
         fault = text_format("%s: %s", path, what);
         if (!fault)
                 return -ENOMEM;
-
-        for (char *c = fault; *c; c++)
-                if (iscntrl((unsigned char)*c))
-                        *c = '?';
-        return strlist_add(faults, fault);
+        return text_append(&safe, fault, strlen(fault), "") ?: strlist_add(faults, safe.data);
 }
 
 void faults_sort(StrList *faults) {

@@ -7,12 +7,10 @@
 
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
-#include "fleetctl/print/text.h"
 
 enum {
         ANSWER_FACTOR = 10, /* times --request-timeout: enough for a restart, or an election */
-        LINE_MAX_BYTES = 4096,
-        PROBE_MS = 2000, /* between two checks for a full store */
+        PROBE_MS = 2000,    /* between two checks for a full store */
 };
 
 void maintenance_done(Maintenance *maintenance) {
@@ -95,19 +93,6 @@ MachineName maintenance_name(const Maintenance *maintenance, const char *id) {
                                   id);
 }
 
-void maintenance_print(FILE *stream, const char *format, ...) {
-        _cleanup_(buf_done) Buf safe = buf_make(sizeof("\\x00") * LINE_MAX_BYTES);
-        char line[LINE_MAX_BYTES];
-        va_list arguments;
-
-        va_start(arguments, format);
-        (void)vsnprintf(line, sizeof(line), format, arguments);
-        va_end(arguments);
-        if (text_append_flat(&safe, line) == 0)
-                (void)fprintf(stream, "%s\n", safe.data);
-        (void)fflush(stream);
-}
-
 /* Reads the mark with which every reply of GET events begins. */
 typedef struct Probe {
         ClientListener listener;
@@ -132,9 +117,9 @@ static void probe_store(Maintenance *maintenance) {
         (void)client_read_events(maintenance->operations.client, &(EventsQuery){ 0 },
                                  &probe.listener, &(Diag){ 0 });
         if (probe.is_store_full && !maintenance->is_store_full)
-                maintenance_print(stderr,
-                                  "Waiting: the store is full, so nothing is moved or reported; "
-                                  "see: fleetctl doctor");
+                text_print_line(stderr,
+                                "Waiting: the store is full, so nothing is moved or reported; "
+                                "see: fleetctl doctor");
         maintenance->is_store_full = probe.is_store_full;
         maintenance->next_probe = deadline_begin(PROBE_MS);
 }
@@ -154,11 +139,11 @@ int maintenance_unanswered(Maintenance *maintenance, const char *guess) {
 }
 
 int maintenance_fail(const Maintenance *maintenance, const char *doing, const char *id, int error) {
-        maintenance_print(stderr, "Error %s%s%s: %s%s", doing, id ? " " : "",
-                          id ? maintenance_name(maintenance, id).text : "",
-                          error != -ENOMEM && *maintenance->diag.message ? maintenance->diag.message
-                                                                         : strerror(-error),
-                          error == -ETIMEDOUT && maintenance->is_store_full ? "; the store is full"
-                                                                            : "");
+        text_print_line(stderr, "Error %s%s%s: %s%s", doing, id ? " " : "",
+                        id ? maintenance_name(maintenance, id).text : "",
+                        error != -ENOMEM && *maintenance->diag.message ? maintenance->diag.message
+                                                                       : strerror(-error),
+                        error == -ETIMEDOUT && maintenance->is_store_full ? "; the store is full"
+                                                                          : "");
         return EXIT_FAILED;
 }

@@ -9,6 +9,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/operations.h"
+#include "fleetctl/print/text.h"
 #include "lib/model/machine-name.h"
 
 /* The row of --parallel. */
@@ -37,9 +38,6 @@ int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route);
 
 /* What messages call the machine. */
 MachineName maintenance_name(const Maintenance *maintenance, const char *id);
-
-/* Print a line at once; control characters are escaped. */
-void maintenance_print(FILE *stream, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* As deadline_pause(), for every wait on the cluster. Reports on stderr when the store has become
  * full. */

@@ -49,13 +49,13 @@ static void print_unit(const Maintenance *maintenance, const ProgressUnit *unit)
         const char *colon = unit->why ? ": " : "";
 
         if (verbs[unit->state])
-                maintenance_print(stdout, "Unit %s %s from %s%s%s%s%s", unit->unit,
-                                  verbs[unit->state], from.text, unit->to ? " to " : "",
-                                  unit->to ? maintenance_name(maintenance, unit->to).text : "",
-                                  colon, unit->why ?: "");
+                text_print_line(stdout, "Unit %s %s from %s%s%s%s%s", unit->unit,
+                                verbs[unit->state], from.text, unit->to ? " to " : "",
+                                unit->to ? maintenance_name(maintenance, unit->to).text : "", colon,
+                                unit->why ?: "");
         else
-                maintenance_print(stdout, "Unit %s stays on %s%s%s%s", unit->unit, from.text,
-                                  reasons[unit->state] ?: "", colon, unit->why ?: "");
+                text_print_line(stdout, "Unit %s stays on %s%s%s%s", unit->unit, from.text,
+                                reasons[unit->state] ?: "", colon, unit->why ?: "");
 }
 
 /* Moves are printed as they happen; the rest may still change, and is printed at the end. */
@@ -82,9 +82,9 @@ static void sum_up(const ProgressRecord *progress, MoveTally *moves) {
         if (moves->n_pinned == units->n_items)
                 moves->n_troubled += units->n_more;
         if (units->n_more > 0)
-                maintenance_print(stdout, "... and %" PRIu64 " more", units->n_more);
+                text_print_line(stdout, "... and %" PRIu64 " more", units->n_more);
         if (progress->is_partial)
-                maintenance_print(stdout, "More moves may follow these");
+                text_print_line(stdout, "More moves may follow these");
 }
 
 /* The leader sees only its own moves: not a unit that was unloaded and is still stopping, nor a copy
@@ -99,10 +99,10 @@ static int add_remnants(Maintenance *maintenance, const char *machine, Deadline 
         if (r < 0)
                 return r;
         for (size_t i = 0; i < left.surplus.n_items; i++)
-                maintenance_print(stdout, "Unit %s stays on %s until its successor runs",
-                                  left.surplus.items[i], name);
+                text_print_line(stdout, "Unit %s stays on %s until its successor runs",
+                                left.surplus.items[i], name);
         for (size_t i = 0; i < left.unwanted.n_items; i++)
-                maintenance_print(
+                text_print_line(
                         stdout,
                         "Unit %s still runs on %s, which has not stopped it; see: fleetctl doctor",
                         left.unwanted.items[i], name);

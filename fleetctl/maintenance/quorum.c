@@ -40,9 +40,9 @@ int quorum_await_safe(Maintenance *maintenance, const char *id, QuorumAction act
                         break;
                 case QUORUM_LATER:
                         if (!streq(why.message, told.message))
-                                maintenance_print(stdout, "Machine %s waits: %s",
-                                                  maintenance_name(maintenance, id).text,
-                                                  why.message);
+                                text_print_line(stdout, "Machine %s waits: %s",
+                                                maintenance_name(maintenance, id).text,
+                                                why.message);
                         told = why;
                         down_deadline = deadline_begin(down_ms);
                         break;
@@ -69,9 +69,8 @@ int quorum_await_caught_up(Maintenance *maintenance, const char *id) {
                 if (r < 0 || has_caught_up(quorum_find(&quorum, id)))
                         return r;
                 if (!has_told)
-                        maintenance_print(stdout,
-                                          "Waiting for the store's member on %s to catch up",
-                                          maintenance_name(maintenance, id).text);
+                        text_print_line(stdout, "Waiting for the store's member on %s to catch up",
+                                        maintenance_name(maintenance, id).text);
                 has_told = true;
         } while (pause_until(maintenance, &deadline));
         return diag_set(&maintenance->diag, -ETIMEDOUT,

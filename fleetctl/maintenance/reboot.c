@@ -77,7 +77,7 @@ static int await_membership(Maintenance *maintenance, RebootTurn *turn) {
         int r = read_record(maintenance, turn);
 
         if (r == 0 && turn->record.stage == REBOOT_DOWN)
-                maintenance_print(stdout, "Machine %s is away; waiting for it", turn->name.text);
+                text_print_line(stdout, "Machine %s is away; waiting for it", turn->name.text);
         while (r == 0 && turn->record.stage == REBOOT_DOWN)
                 r = maintenance_pause(maintenance, &deadline) ? read_record(maintenance, turn)
                                                               : fail_as_overdue(maintenance, turn);
@@ -103,7 +103,7 @@ static int drain_machine(Maintenance *maintenance, const RebootTurn *turn) {
         r = operations_request(&maintenance->operations, &drain, &maintenance->diag);
         if (r < 0)
                 return r;
-        maintenance_print(stdout, "Machine %s is being drained", turn->name.text);
+        text_print_line(stdout, "Machine %s is being drained", turn->name.text);
         r = moves_follow(maintenance, &drain, moves_deadline(maintenance), &moves);
         if (r == 0 && moves.n_troubled > 0 && !maintenance->options->force)
                 return diag_set(&maintenance->diag, -EBUSY,
@@ -128,10 +128,10 @@ static int make_due(Maintenance *maintenance, const RebootTurn *turn, const Rebo
 
 static void print_due(const RebootTurn *turn) {
         if (turn->record.stage == REBOOT_DUE)
-                maintenance_print(stdout, "Machine %s was already told to reboot; waiting for it",
-                                  turn->name.text);
+                text_print_line(stdout, "Machine %s was already told to reboot; waiting for it",
+                                turn->name.text);
         else
-                maintenance_print(
+                text_print_line(
                         stdout, "Machine %s reboots%s", turn->name.text,
                         turn->is_here
                                 ? ", and this command ends with it. Run it again afterwards: until "
@@ -169,8 +169,8 @@ static int end_boot(Maintenance *maintenance, RebootTurn *turn) {
 static void print_done_before(const RebootTurn *turn) {
         char date[DATE_BYTES];
 
-        maintenance_print(stdout, "Machine %s has rebooted since the request of %s",
-                          turn->name.text, date_format_exact(turn->record.asked_s, date));
+        text_print_line(stdout, "Machine %s has rebooted since the request of %s", turn->name.text,
+                        date_format_exact(turn->record.asked_s, date));
 }
 
 static int undrain_when_healthy(Maintenance *maintenance, const RebootTurn *turn) {
@@ -186,9 +186,8 @@ static int undrain_when_healthy(Maintenance *maintenance, const RebootTurn *turn
                                         &maintenance->diag);
         if (r < 0)
                 return r;
-        maintenance_print(stdout, "Machine %s is back%s", turn->name.text,
-                          r == OPERATIONS_E_NONE ? ""
-                                                 : ", and stays drained until fleetctl undrain");
+        text_print_line(stdout, "Machine %s is back%s", turn->name.text,
+                        r == OPERATIONS_E_NONE ? "" : ", and stays drained until fleetctl undrain");
         return 0;
 }
 
@@ -203,7 +202,7 @@ int reboot_carry_out(Maintenance *maintenance, RebootTurn *turn) {
         else if (r < 0)
                 return r;
         if (why) {
-                maintenance_print(stdout, "Machine %s is left out: %s", turn->name.text, why);
+                text_print_line(stdout, "Machine %s is left out: %s", turn->name.text, why);
                 return 0;
         }
         if (turn->record.stage == REBOOT_BACK) {

@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <wchar.h>
 
+#include "lib/base/text.h"
 #include "lib/unit/utf8.h"
 
 /* The character of a valid UTF-8 sequence. */
@@ -57,6 +58,19 @@ int text_append_flat(Buf *out, const char *text) {
                 text += n > 0 ? n : 1;
         }
         return r;
+}
+
+void text_print_line(FILE *stream, const char *format, ...) {
+        _cleanup_(buf_done) Buf safe = buf_make(SIZE_MAX / 2);
+        _cleanup_(freep) char *line = NULL;
+        va_list arguments;
+
+        va_start(arguments, format);
+        line = text_vformat(format, arguments);
+        va_end(arguments);
+        (void)fprintf(stream, "%s\n",
+                      !line || text_append_flat(&safe, line) < 0 ? "Out of memory" : safe.data ?: "");
+        (void)fflush(stream);
 }
 
 int text_append_cell(Buf *out, const char *text, size_t n_columns) {

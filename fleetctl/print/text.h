@@ -4,6 +4,7 @@
 /* Text from units and machines, made safe to show. */
 
 #include <stddef.h>
+#include <stdio.h>
 
 #include "lib/base/buf.h"
 
@@ -14,6 +15,9 @@ int text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept);
 
 /* Append a string likewise, but with a space for each control character of ASCII, as in tables. */
 int text_append_flat(Buf *out, const char *text);
+
+/* Print a line at once, as text_append_flat() makes it. */
+void text_print_line(FILE *stream, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Append a string as text_append() does, padded or cut to exactly `n_columns` of a terminal; "~" marks
  * a cut. What the locale's LC_CTYPE cannot show appears as "?". Errors as buf_append(). */

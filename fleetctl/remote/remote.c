@@ -10,6 +10,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/options/time.h"
 #include "fleetctl/print/label.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/journals.h"
 #include "fleetctl/remote/way.h"
@@ -42,7 +43,7 @@ static int fail_not_there(const Cli *cli, const LogsRequest *logs, const Unit *u
         (void)cli_fail("Unit %s does not appear to be %s.", unit->name,
                        logs->kind == LOGS_JOURNAL ? "running" : "loaded");
         if (unit->why)
-                (void)cli_fail("%s", unit->why);
+                text_print_line(stderr, "%s", unit->why);
         return EXIT_FAILED;
 }
 
@@ -95,7 +96,7 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
                 code = code ? code : r;
         }
         if (unit->why)
-                (void)printf("fleet: %s\n", unit->why);
+                text_print_line(stdout, "fleet: %s", unit->why);
         return code;
 }
 

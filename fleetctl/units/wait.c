@@ -20,6 +20,7 @@
 
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/progress.h"
+#include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 #include "lib/base/hash-map.h"
 #include "lib/model/machine-name.h"
@@ -125,9 +126,9 @@ static void print_reached(const Wait *wait, const WaitResult *result) {
 }
 
 static void print_timeout(const Wait *wait, const WaitResult *result) {
-        (void)fprintf(
+        text_print_line(
                 stderr,
-                "Error waiting for units: timed out waiting for unit %s to report state %s%s%s\n",
+                "Error waiting for units: timed out waiting for unit %s to report state %s%s%s",
                 result->name, wait->goal->state, result->why ? ": " : "",
                 result->why ? result->why : "");
 }
@@ -135,8 +136,8 @@ static void print_timeout(const Wait *wait, const WaitResult *result) {
 void wait_print_failed(const WaitResult *result) {
         _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
 
-        (void)fprintf(stderr, "Unit %s failed%s: %s\n", result->name, where(result, &place),
-                      result->why ?: "its machine gave no reason");
+        text_print_line(stderr, "Unit %s failed%s: %s", result->name, where(result, &place),
+                        result->why ?: "its machine gave no reason");
 }
 
 /* Every wait for the item receives the same reason again. */
@@ -153,9 +154,9 @@ static void print_unplaced(WaitItem *item, const WaitResult *result) {
         const char *why = result->why ? result->why : "no machine fits";
 
         if (item->voice != WAIT_SAYS_TIMEOUTS && is_news(item, why))
-                (void)fprintf(stderr, "Unit %s%s: %s\n", result->name,
-                              result->machine_id ? where(result, &place) : " cannot be placed",
-                              why);
+                text_print_line(stderr, "Unit %s%s: %s", result->name,
+                                result->machine_id ? where(result, &place) : " cannot be placed",
+                                why);
 }
 
 static void print_waiting(WaitItem *item, const WaitResult *result) {
@@ -163,7 +164,7 @@ static void print_waiting(WaitItem *item, const WaitResult *result) {
         const char *why = result->why ? result->why : "waits";
 
         if (is_news(item, why))
-                (void)fprintf(stderr, "Unit %s%s %s\n", result->name, where(result, &place), why);
+                text_print_line(stderr, "Unit %s%s %s", result->name, where(result, &place), why);
 }
 
 /* --- outcomes --- */

@@ -224,7 +224,7 @@ static const Case cases[] = {
         { "text from others cannot control the terminal",
           { { "in/\033[2J.service", SERVICE } },
           "",
-          "in/?[2J.service: invalid character '\\x1b' in unit name\n" },
+          "in/\\x1b[2J.service: invalid character '\\x1b' in unit name\n" },
 };
 
 static char *units_of(const Folder *folder) {

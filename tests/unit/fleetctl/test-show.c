@@ -122,7 +122,7 @@ END_TEST
 /* What a unit file says cannot control the terminal. */
 START_TEST(test_terminal) {
         static const Wanted new[] = {
-                RUN("a.service", "[Service]\nExecStart=/bin/\033[2Ja \\\n  b"), { 0 }
+                RUN("a.service", "[Service]\nExecStart=/bin/\033[2J\342\200\256a \\\n  b"), { 0 }
         };
         static const Present old[] = { UP("a.service", "1"), { 0 } };
         _cleanup_(world_done) World world = { 0 };
@@ -131,9 +131,10 @@ START_TEST(test_terminal) {
         world_make(&world, new, old);
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
         ck_assert_int_eq(show_changes(&world.changes, &(ShowOptions){ ".", NULL, true }, &text), 0);
-        ck_assert_str_eq(text.data, "~ a.service  changed, restarted\n"
-                                    "      - [Service] ExecStart=/bin/app 1\n"
-                                    "      + [Service] ExecStart=/bin/ [2Ja     b\n");
+        ck_assert_str_eq(text.data,
+                         "~ a.service  changed, restarted\n"
+                         "      - [Service] ExecStart=/bin/app 1\n"
+                         "      + [Service] ExecStart=/bin/ [2J\\xe2\\x80\\xaea     b\n");
 }
 END_TEST
 
