@@ -436,12 +436,14 @@ static void slot_finish(Slot *slot, CURLcode code, bool has_retry_after) {
 }
 
 /* Ends a request after too much silence. If the API answered 503 earlier, that reply says more than
- * a timeout does. */
+ * a timeout does, unless it says that nothing was done and the change has been sent again since. */
 static void slot_give_up(Slot *slot, uint64_t limit_us) {
         HttpFailure failure = slot_failure(slot, CURLE_OPERATION_TIMEDOUT);
+        const bool is_outdated = failure.is_change && failure.is_sent &&
+                                 slot->request->was_turned_away;
 
         easy_transfer_abort(&slot->easy);
-        if (slot_fail_over(slot, &failure) || slot_settle_as_refused(slot))
+        if (slot_fail_over(slot, &failure) || (!is_outdated && slot_settle_as_refused(slot)))
                 return;
 
         failure.waited_ms = limit_us / US_PER_MS;

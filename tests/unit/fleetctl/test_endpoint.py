@@ -459,6 +459,12 @@ class Retries(CommandTest):
         self.check("start a", out="Unit a.service launched on %s\n" % M1)
         self.assertEqual(len(self.sent("POST", "/fleet/v1/units")), 3)
 
+    def test_a_retry_that_times_out_is_in_doubt(self):
+        self.cluster.add("a.service", PLAIN)
+        self.cluster.trouble[("DELETE", "/fleet/v1/units/a.service")] = ["later", "hang"]
+        done = self.run_raw("destroy", "--request-timeout=2", "a")
+        self.assertEqual((done.returncode, IN_DOUBT in done.stderr), (1, True), done.stderr)
+
     def test_a_slow_change_is_waited_for(self):
         """A daemon may have to wait for its store before it can report the outcome. fleetctl tells the user about the wait."""
         self.cluster.add("a.service", PLAIN)
