@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "fleetctl/client/login-refresh.h"
+#include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/macro.h"
 
@@ -27,16 +28,25 @@ void cli_done(Cli *cli) {
         cli->login = login_free(cli->login);
 }
 
+/* Is `typed` the name with two neighbouring letters in the wrong order? */
+static bool has_swapped_letters(const char *typed, const char *name) {
+        for (; *name && *typed == *name; name++)
+                typed++;
+        return name[0] && name[1] && typed[0] == name[1] && typed[1] == name[0] &&
+               streq(typed + 2, name + 2);
+}
+
 int cli_unknown_command(const char *name, Diag *diag) {
         Suggestions near = { .typed = name, .n_typed = strlen(name) };
 
-        if (streq(name, "logs") || streq(name, "log"))
-                near = (Suggestions){ .names = { cmd_journal.name }, .n_names = 1 };
-        else
-                for (size_t i = 0; i < n_commands; i++)
-                        suggestions_offer(&near, commands[i]->name);
-
         (void)diag_set(diag, -EINVAL, "unknown command \"%s\" for \"fleetctl\"", name);
+        if (habit_append(NULL, name, near.n_typed, diag))
+                return -EINVAL;
+
+        /* A similar word may mean something else, as "shop" or "upload" do. */
+        for (size_t i = 0; i < n_commands; i++)
+                if (!command_does_harm(commands[i]) || has_swapped_letters(name, commands[i]->name))
+                        suggestions_offer(&near, commands[i]->name);
         return suggestions_append(&near, "", diag, -EINVAL);
 }
 
@@ -110,7 +120,9 @@ int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag) {
         r = take_default_fields(cli, diag);
         if (r < 0)
                 return r;
-        parse = (FlagParse){ tables, 2, words + n_taken + 1, n_words - n_taken - 1, false };
+        parse = (FlagParse){
+                tables, 2, words + n_taken + 1, n_words - n_taken - 1, false, cli->command->name
+        };
         r = flags_parse(&parse, &cli->options, &cli->args, &n_taken, diag);
         note_origins(cli, &before, ORIGIN_COMMAND_LINE);
         return r;

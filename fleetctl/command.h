@@ -61,6 +61,9 @@ extern const size_t n_commands;
 /* Find a command by name. Returns NULL if there is none. */
 const Command *command_find(const char *name);
 
+/* Can it stop or delete something, without a flag or a subcommand that says so? */
+bool command_does_harm(const Command *command);
+
 /* The rows, defined in commands/. */
 extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_restart, cmd_scale,
         cmd_destroy, cmd_cat, cmd_list_units, cmd_list_unit_files, cmd_list_timers,

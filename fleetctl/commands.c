@@ -28,6 +28,20 @@ const Command *const commands[] = {
 };
 const size_t n_commands = ELEMENTSOF(commands);
 
+bool command_does_harm(const Command *command) {
+        static const Command *const harmful[] = {
+                &cmd_load,   &cmd_stop,      &cmd_unload,       &cmd_restart,
+                &cmd_scale,  &cmd_destroy,   &cmd_apply,        &cmd_rollback,
+                &cmd_drain,  &cmd_rebalance, &cmd_reboot,       &cmd_evict,
+                &cmd_remove, &cmd_revoke,    &cmd_revoke_token, &cmd_logout,
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(harmful); i++)
+                if (harmful[i] == command)
+                        return true;
+        return false;
+}
+
 const Command *command_find(const char *name) {
         for (size_t i = 0; i < n_commands; i++)
                 if (streq(commands[i]->name, name))

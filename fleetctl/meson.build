@@ -11,7 +11,7 @@ generation = static_library('generation', '../fleetd/quadlet/adapt.c', '../fleet
 # Everything but main(), so that unit tests link what the program links.
 fleetctl_parts = static_library('fleetctl-parts',
   'cli.c', 'commands.c', 'help.c',
-  'options/flags.c', 'options/settings.c', 'options/suggest.c',
+  'options/flags.c', 'options/habits.c', 'options/settings.c', 'options/suggest.c',
   'print/label.c', 'print/progress.c', 'print/table.c', 'print/text.c',
   'client/api.c', 'client/attached.c', 'client/endpoint.c', 'client/http.c', 'client/http-curl.c', 'client/http-explain.c', 'client/http-tls.c',
   'client/events.c', 'client/lists.c', 'client/local.c', 'client/machines.c', 'client/sort.c', 'client/operations.c', 'client/deadline.c', 'client/logs.c', 'client/wait.c',

@@ -20,6 +20,7 @@
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
 #include "lib/base/log.h"
+#include "lib/unit/unit-name.h"
 
 enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };
 
@@ -188,22 +189,37 @@ static int pin_secrets(Client *client, Folder *folder, bool is_saved, Diag *diag
         return r;
 }
 
+/* A habit from kubectl. Returns whether the path is a unit file, after saying what to do with one. */
+static bool report_unit_file(const char *path) {
+        const char *dot = strrchr(path, '.');
+
+        if (!dot || !unit_suffix_is_valid(dot + 1))
+                return false;
+        (void)cli_fail("%s is a unit file: name the folder that it is in. For this file alone: "
+                       "fleetctl %s --replace %s",
+                       path, dot > path && dot[-1] == '@' ? "submit" : "start", path);
+        return true;
+}
+
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         struct stat status;
         Diag diag = { 0 };
-        bool is_saved;
+        bool is_file, is_saved;
         int r;
 
         assert(cli->args.n_items == 1);
 
         ret_intent->name = cli->args.items[0];
-        is_saved = may_be_saved && stat(ret_intent->name, &status) == 0 && S_ISREG(status.st_mode);
+        is_file = stat(ret_intent->name, &status) == 0 && S_ISREG(status.st_mode);
+        is_saved = may_be_saved && is_file;
+        if (is_file && !is_saved && report_unit_file(ret_intent->name))
+                return -EINVAL;
         r = check_flags(cli, is_saved);
         if (r < 0)
                 return r;
 
         r = is_saved ? plan_file_read(ret_intent, &diag) : read_folder(cli, ret_intent);
-        if (r < 0 && is_saved)
+        if (r < 0 && is_saved && !report_unit_file(ret_intent->name))
                 (void)cli_fail_because(ret_intent->name, r, &diag);
         if (r == 0)
                 r = cli_connect(cli);

@@ -28,6 +28,11 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
+        { .name = "unit",
+          .metavar = "UNIT",
+          .help = "The same as the argument UNIT",
+          .kind = FLAG_ARGUMENT,
+          .letter = 'u' },
         { .name = "lines",
           .metavar = "N",
           .help = "Number of lines from each machine; by default 10, or all with --since",
@@ -36,7 +41,8 @@ static const Flag rows[] = {
         { .name = "since",
           .metavar = "TIME",
           .help = "Begin at this time of the machines, such as -10m, today or 12:30",
-          FLAG_SETS(since) },
+          FLAG_SETS(since),
+          .letter = 'S' },
         { .name = "follow",
           .help = "Keep showing new lines as they arrive",
           FLAG_SETS(follow),
@@ -60,13 +66,13 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_journal = {
         .name = "journal",
         .usage = "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] "
-                 "[--previous] [--local] [--ssh-port=PORT] UNIT",
+                 "[--previous] [--local] [--ssh-port=PORT] UNIT...",
         .summary = "Show the journal of a unit, wherever it runs",
         .description = "Runs 'journalctl' on the machine of the unit: through that\n"
                        "machine's API if it has api_listen and you have a certificate, and\n"
                        "otherwise locally or over SSH. --sudo and --tunnel never use that API.\n"
                        "\n"
-                       "If UNIT stands for several, as 'web@*' and '{web,db}' do, their\n"
+                       "If there are several units, as with 'web@*' or 'web db', their\n"
                        "journals are merged by time, and each line is headed by its unit.\n"
                        "This works with the formats short, short-precise, short-iso,\n"
                        "short-iso-precise, cat and json. The journals of one global unit\n"
@@ -85,7 +91,7 @@ const Command cmd_journal = {
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
         .min_args = 1,
-        .max_args = 1,
+        .max_args = COMMAND_ARGS_ANY,
         .args_message = "One unit file must be provided.",
         .args_exit = EXIT_FAILED,
         .run = run,

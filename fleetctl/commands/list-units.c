@@ -74,6 +74,7 @@ static const Flag rows[] = {
           .help = "Only units whose load, active or sub state is one of these, as in "
                   "failed,activating",
           FLAG_SETS(state) },
+        { .name = "failed", .help = "The same as --state=failed", FLAG_SETS(failed) },
         LISTING_MACHINE_FLAG,
         LOCAL_FLAG,
         OUTPUT_FLAG(OUTPUT_HELP),
@@ -82,8 +83,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_units = {
         .name = "list-units",
-        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--machine=LIST] "
-                 "[--local] [UNIT...]",
+        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--failed] "
+                 "[--machine=LIST] [--local] [UNIT...]",
         .summary = "List the units that are on machines, with their states",
         .description = "Shows a row for each unit on each machine, with the state that\n"
                        "systemd reports there. Units that are on no machine are shown by\n"

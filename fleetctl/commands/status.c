@@ -135,6 +135,9 @@ static int status_print_json(Cli *cli) {
 static int run(Cli *cli) {
         static const LogsRequest logs = { .kind = LOGS_STATUS };
 
+        if (cli->args.n_items == 0)
+                (void)cli_fail("No units given. For an overview, run 'fleetctl list-services' or "
+                               "'fleetctl doctor'.");
         return cli->options.is_json ? status_print_json(cli) : remote_run_all(cli, &logs);
 }
 

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/macro.h"
 
@@ -77,6 +78,7 @@ static const Flag global_rows[] = {
           FLAG_SETS(etcd_key_prefix),
           .has_environment = true },
         { .name = "experimental-api", FLAG_SETS(experimental_api), .has_environment = true },
+        { .name = "no-pager", FLAG_SETS(no_pager) },
         { .name = "debug",
           .help = "Log each request to stderr",
           FLAG_SETS(debug),
@@ -190,6 +192,8 @@ static int flag_set(const Flag *flag, const char *text, Options *options) {
         case FLAG_OPTIONAL:
                 *(const char **)field = text;
                 return 0;
+        case FLAG_ARGUMENT:
+                break;
         }
         return -EINVAL;
 }
@@ -252,6 +256,8 @@ static int flag_unknown(const FlagParse *parse, const char *word, size_t n_bytes
                                 suggestions_offer(&near, parse->tables[t]->flags[i].name);
 
         (void)diag_set(diag, -EINVAL, "unknown flag: %.*s", (int)n_bytes, word);
+        if (parse->command && habit_append(parse->command, word, n_bytes, diag))
+                return -EINVAL;
         return suggestions_append(&near, "--", diag, -EINVAL);
 }
 
@@ -278,7 +284,8 @@ int flag_assign(const Flag *flag, const char *value, Options *options, Diag *dia
 
 /* Parses the flag at parse->words[*at] and moves past it and past its value, if that is a separate
  * word. */
-static int flag_take(const FlagParse *parse, size_t *at, Options *options, Diag *diag) {
+static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrList *words,
+                     Diag *diag) {
         const char *word = parse->words[*at];
         bool is_short = word[1] != '-';
         const char *name = word + (is_short ? 1 : 2);
@@ -301,7 +308,8 @@ static int flag_take(const FlagParse *parse, size_t *at, Options *options, Diag 
         if (!value)
                 value = parse->words[(*at)++];
 
-        return flag_assign(flag, value, options, diag);
+        return flag->kind == FLAG_ARGUMENT ? strlist_add(words, value)
+                                           : flag_assign(flag, value, options, diag);
 }
 
 int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, size_t *ret_n_taken,
@@ -319,7 +327,7 @@ int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, si
                         flags_ended = true;
                         at++;
                 } else if (!flags_ended && word[0] == '-' && word[1] != '\0') {
-                        r = flag_take(parse, &at, options, diag);
+                        r = flag_take(parse, &at, options, ret_words, diag);
                         if (r < 0)
                                 return r;
                 } else if (parse->until_word) {

@@ -18,6 +18,7 @@ typedef enum FlagKind {
         FLAG_FORMAT,   /* "table" or "json"; bool, true for json */
         FLAG_STRING,   /* any text; const char * */
         FLAG_OPTIONAL, /* no value, which counts as "", or =TEXT; const char * */
+        FLAG_ARGUMENT, /* its value is an argument of the command; no field */
 } FlagKind;
 
 /* One flag. */
@@ -100,6 +101,7 @@ typedef struct FlagParse {
         char *const *words; /* borrowed; string values of flags point into them */
         size_t n_words;
         bool until_word;
+        const char *command; /* whose flags these are, for hints; or NULL */
 } FlagParse;
 int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, size_t *ret_n_taken,
                 Diag *diag);

@@ -32,6 +32,7 @@ typedef struct Options {
         uint64_t request_timeout_ms;   /* longest silence of the API before giving up */
         bool debug;                    /* log each request */
         bool experimental_api;         /* accepted and ignored: there is no other API */
+        bool no_pager;                 /* accepted and ignored: there is no pager */
         const char *tunnel;            /* SSH host to go through, HOST[:PORT], or NULL */
         const char *ssh_username;      /* NULL = not given: use ssh's configuration, then "core" */
         uint64_t ssh_timeout_ms;       /* limit for establishing an SSH connection */
@@ -109,4 +110,5 @@ typedef struct Options {
         const char *dstate;   /* desired states */
         const char *machine;  /* names of machines; just one in status, journal and ssh */
         const char *metadata; /* KEY=VALUE */
+        bool failed;          /* adds "failed" to `state` */
 } Options;

@@ -68,6 +68,8 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
         r = read_names(filter, words, diag);
         if (r == 0)
                 r = filter_read_list("state", options->state, &filter->states, diag);
+        if (r == 0 && options->failed)
+                r = strlist_add(&filter->states, "failed");
         if (r == 0)
                 r = filter_read_list("dstate", options->dstate, &filter->desired, diag);
         return r < 0 ? r : filter_read_list("machine", options->machine, &filter->machines, diag);

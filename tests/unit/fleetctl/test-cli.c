@@ -3,6 +3,7 @@
 #include "fleetctl/cli.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/base/macro.h"
@@ -81,6 +82,8 @@ START_TEST(test_cli_unknown_command) {
                   "unknown command \"strat\" for \"fleetctl\"\nDid you mean this?\n\tstart" },
                 { "list-un", "unknown command \"list-un\" for \"fleetctl\"\nDid you mean "
                              "this?\n\tlist-units\n\tlist-unit-files" },
+                { "evcit",
+                  "unknown command \"evcit\" for \"fleetctl\"\nDid you mean this?\n\tevict" },
                 { "xyzzy", "unknown command \"xyzzy\" for \"fleetctl\"" },
                 { "", "unknown command \"\" for \"fleetctl\"" },
         };
@@ -92,6 +95,51 @@ START_TEST(test_cli_unknown_command) {
 
                 ck_assert_int_eq(parse(words, &cli, &diag), -EINVAL);
                 ck_assert_str_eq(diag.message, cases[i].message);
+        }
+}
+END_TEST
+
+static bool is_suggested(const char *word, const char *name) {
+        char line[64];
+        Diag diag = { 0 };
+
+        (void)cli_unknown_command(word, &diag);
+        (void)snprintf(line, sizeof(line), "\t%s", name);
+        for (const char *at = diag.message; (at = strstr(at, line)); at++)
+                if (at[strlen(line)] == '\n' || at[strlen(line)] == '\0')
+                        return true;
+        return false;
+}
+
+/* No beginning of a command, and no word with a letter more, less or different, leads to one that does
+ * harm. Those are all that this test does not know to be harmless, so a new command must be judged. */
+START_TEST(test_suggestions_do_no_harm) {
+        static const char harmless[] = " submit start cat plan export history diff secret "
+                                       "secrets-key verify why status journal ssh "
+                                       "events top ui doctor backup undrain invite set-role "
+                                       "create-token login whoami use-cluster "
+                                       "fd-forward version help ";
+        static const char *const words[] = { "reload", "edit",   "show",   "upload",
+                                             "spot",   "remote", "log-out" };
+
+        for (size_t i = 0; i < n_commands; i++) {
+                const char *name = commands[i]->name;
+                char word[64];
+
+                (void)snprintf(word, sizeof(word), " %s ", name);
+                if (begins_with(name, "list-") || strstr(harmless, word))
+                        continue;
+                for (size_t k = 0; k < ELEMENTSOF(words); k++)
+                        ck_assert_msg(!is_suggested(words[k], name), "%s: %s", words[k], name);
+                for (int at = 0; name[at]; at++)
+                        for (int edit = 0; edit < 4; edit++) {
+                                const char *rests[] = { "", name + at + 1, name + at + 1,
+                                                        name + at };
+
+                                (void)snprintf(word, sizeof(word), "%.*s%s%s", at, name,
+                                               edit < 2 ? "" : "q", rests[edit]);
+                                ck_assert_msg(!is_suggested(word, name), "%s: %s", word, name);
+                        }
         }
 }
 END_TEST
@@ -123,7 +171,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_place_of_flags,      test_arguments,         test_no_command,
-                test_cli_unknown_command, test_rows_are_complete,
+                test_cli_unknown_command, test_rows_are_complete, test_suggestions_do_no_harm,
         };
 
         return tests_run("cli", tests, ELEMENTSOF(tests));

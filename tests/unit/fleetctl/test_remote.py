@@ -6,6 +6,7 @@ called and does its work on this machine: it runs the command, keeps a master co
 import json
 import os
 import pty
+import re
 import select
 import signal
 import stat
@@ -139,7 +140,7 @@ class Status(RemoteTest):
                    out="systemctl [status] [-l] [--] [a.service]\n\nsystemctl [status] [-l] [--] [dead.service]\n")
 
     def test_status_nothing(self):
-        self.check("status")
+        self.check("status", err="No units given. For an overview, run 'fleetctl list-services' or 'fleetctl doctor'.\n")
 
     def test_status_unknown(self):
         self.place("a.service", M1)
@@ -269,6 +270,7 @@ class Journal(RemoteTest):
             ("-n 3 -o json", "[--no-pager] [--lines=3] [--output=json]"),
             ("-f", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
             ("--f", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
+            ("--no-pager -u", "[--no-pager] [--lines=10] [--output=short]"),
             ("--follow", "[--no-pager] [--lines=10] [--output=short] [--follow]"),
             ("--output=$(id)", "[--no-pager] [--lines=10] [--output=$(id)]"),
         ):
@@ -277,9 +279,13 @@ class Journal(RemoteTest):
     def test_journal_sudo(self):
         self.check("journal --sudo a", out="sudo journalctl [--unit=a.service] [--namespace=*] [--no-pager] [--lines=10] [--output=short]\n")
 
+    def test_journal_of_several_words(self):
+        self.place("b.service", M1)
+        for words in ("a b", "-u a --unit=b"):
+            self.assertEqual(re.findall(r"--unit=(\w)", self.run_raw("journal", "-o", "verbose", *words.split()).stdout), ["a", "b"])
+
     def test_journal_one_unit(self):
-        for words in ("journal", "journal a b"):
-            self.check(words, err="One unit file must be provided.\n", code=1)
+        self.check("journal", err="One unit file must be provided.\n", code=1)
 
     def test_journal_errors(self):
         self.cluster.add("b.service", test_commands.outcome("unplaced"), "launched")

@@ -41,7 +41,7 @@ class Scripts(CommandTest):
         self.check("destroy --strict a", out="Destroyed a.service\n")
 
     def test_logs_suggests_journal(self):
-        self.assertIn("Did you mean this?\n\tjournal\nRun", self.run_raw("logs", "a").stderr)
+        self.assertIn("Use 'fleetctl journal UNIT'.\nRun", self.run_raw("logs", "a").stderr)
 
     def test_a_proxy_is_told_as_such(self):
         """Its 404 does not mean that the unit is gone, nor its 200 that a change was made."""
