@@ -15,6 +15,7 @@
 #include "fleetctl/help.h"
 #include "fleetctl/ssh/ask.h"
 #include "fleetctl/units/former.h"
+#include "fleetctl/units/service-name.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
@@ -89,5 +90,8 @@ int main(int argc, char **argv) {
                 return cli_fail_usage(&cli, r, &diag);
 
         log_set_max_priority(cli.options.debug ? LOG_DEBUG : LOG_INFO);
-        return flush_output(run(&cli));
+        r = flush_output(run(&cli));
+        if (cli.client)
+                service_name_suggest(cli.client);
+        return r;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/units/service-name.h"
 #include "lib/unit/unit-name.h"
 
 int versions_read(Client *client, const char *word, UnitVersions *ret_versions, Diag *diag) {
@@ -12,7 +13,11 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
 
         if (r == 0)
                 r = unit_name_check(name, diag);
-        return r < 0 ? r : client_get_versions(client, name, ret_versions, diag);
+        if (r == 0)
+                r = client_get_versions(client, name, ret_versions, diag);
+        if (r == -ENOENT)
+                service_name_note_miss(client, word);
+        return r;
 }
 
 UnitFile *versions_get(const UnitVersions *versions, size_t number, Diag *diag) {

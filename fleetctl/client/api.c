@@ -502,6 +502,7 @@ Client *client_free(Client *client) {
         http_free(client->http);
         free(client->author);
         page_done(&client->local);
+        strlist_done(&client->missed);
         free(client);
         return NULL;
 }

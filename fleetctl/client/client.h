@@ -77,6 +77,7 @@ struct Client {
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
         char *author;               /* owned: the `by` of contents */
         Page local;                 /* empty unless the client is local (local.h) */
+        StrList missed;             /* see fleetctl/units/service-name.h */
         bool wants_facts;           /* see client_want_facts() */
 };
 

@@ -11,6 +11,7 @@
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/offer.h"
 #include "fleetctl/units/plan.h"
+#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/log.h"
 
@@ -194,6 +195,8 @@ static int bring_up(Cli *cli, const BringUp *how) {
                 return EXIT_FAILED;
 
         r = plan_make(cli->client, &cli->args, &options, &work.plan, &diag);
+        for (size_t i = 0; r == -ENOENT && i < cli->args.n_items; i++)
+                service_name_note_miss(cli->client, cli->args.items[i]);
         return r < 0 ? cli_fail_because("Error creating units", r, &diag)
                      : bring_up_planned(&work, &diag);
 }

@@ -16,6 +16,7 @@
 #include "fleetctl/options/time.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/filter.h"
+#include "fleetctl/units/service-name.h"
 #include "lib/base/env.h"
 
 enum {
@@ -300,6 +301,15 @@ static int run(Cli *cli) {
                 return cli_fail_usage(cli, r, &diag);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
+
+        r = service_name_expand(cli->client, SERVICE_NAME_PAST, &cli->args);
+        if (r > 0) {
+                printer_done(&printer);
+                printer = (Printer){ 0 };
+                r = printer_init(&printer, cli, &diag);
+        }
+        if (r < 0)
+                return cli_fail_because("Error reading events", r, &diag);
 
         r = printer.has_history ? run_history(&printer, cli) : feed_run(&printer.feed, cli->client);
         return r < 0 ? cli_fail_because("Error reading events", r, &printer.feed.trouble) : EXIT_OK;

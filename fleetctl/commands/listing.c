@@ -19,6 +19,7 @@
 #include "fleetctl/client/sort.h"
 #include "fleetctl/commands/listing-facts.h"
 #include "fleetctl/print/label.h"
+#include "fleetctl/units/service-name.h"
 #include "lib/unit/unit-file.h"
 
 enum {
@@ -315,6 +316,9 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
         if (r < 0)
                 return r;
 
+        if (table->n_cells == 0 && run->listing->kind != LIST_MACHINES &&
+            run->cli->args.n_items == 1)
+                service_name_note_miss(run->cli->client, run->cli->args.items[0]);
         table_print(table, legend, stdout);
         if (run->has_reasons && !table_has_column(table, "why"))
                 print_reasons(run, &page);

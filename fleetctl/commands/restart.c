@@ -12,8 +12,10 @@
 #include "fleetctl/rollout/run.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/unit-name.h"
 
 static const Flag restart_rows[] = {
         NO_BLOCK_FLAG("Return at once, without waiting; the units restart in no particular order"),
@@ -61,6 +63,8 @@ static void refuse(Work *work, size_t i, const char *why) {
         if (work->found.is_match[i])
                 return;
         work->n_refused++;
+        if (unit_name_is_template(work->found.units[i].name))
+                service_name_note_miss(work->cli->client, work->found.units[i].name);
         (void)cli_fail("Unable to restart unit %s %s", work->found.units[i].name, why);
 }
 

@@ -11,9 +11,11 @@
 
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/remove.h"
+#include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"
 #include "lib/model/job-state.h"
+#include "lib/unit/unit-name.h"
 
 enum {
         NAMES_MAX_BYTES = 64 * 1024 * 1024,
@@ -187,6 +189,10 @@ static int take_down(Cli *cli, const TakeDown *how) {
 
         if (found_look_up(cli, &found) < 0)
                 return EXIT_FAILED;
+        /* A template never runs, so there is nothing to take down. */
+        for (size_t i = 0; i < found.n_units; i++)
+                if (!found.is_match[i] && unit_name_is_template(found.units[i].name))
+                        service_name_note_miss(cli->client, found.units[i].name);
         return found.n_units > 0 ? take_down_found(cli, &found, how) : found_fail_empty();
 }
 

@@ -3,6 +3,7 @@
 /* why: explains the state of a unit or a machine (docs/history.md). */
 
 #include "fleetctl/why/why.h"
+#include "fleetctl/units/service-name.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -63,7 +64,13 @@ static int explain_copy(Cli *cli, const char *name, Why *why, Diag *diag) {
         return why_unit(cli, name, place.id, why, diag);
 }
 
-/* A unit goes before a machine with the same name. */
+static int explain_service(Cli *cli, const char *word, Why *why, Diag *diag) {
+        _cleanup_(freep) char *template = service_name_template(cli->client, word, NULL);
+
+        return template ? why_unit(cli, template, NULL, why, diag) : -ENOENT;
+}
+
+/* A unit goes before a machine with the same name, and that before a service with instances. */
 static int explain(Cli *cli, Why *why, Diag *diag) {
         const char *machine = cli->options.machine, *word;
         _cleanup_(freep) char *name = NULL;
@@ -81,6 +88,8 @@ static int explain(Cli *cli, Why *why, Diag *diag) {
         r = unit_name_check(name, NULL) < 0 ? -ENOENT : why_unit(cli, name, NULL, why, diag);
         if (r == -ENOENT && !strchr(word, '@'))
                 r = why_machine(cli, word, why, diag);
+        if (r == -ENOENT)
+                r = explain_service(cli, word, why, diag);
         if (r == -ENOENT && strpbrk(word, "*?[{"))
                 return diag_set(
                         diag, r,
@@ -129,9 +138,9 @@ const Command cmd_why = {
         .summary = "Explain the state of a unit or a machine",
         .description = "Shows the state and since when, who asked for it, why the unit is on\n"
                        "its machine or on none, what it waits for, its last failures, what to\n"
-                       "try, and the last lines of its journal. A template stands for its\n"
-                       "instances. A destroyed unit or a missing machine is explained as long\n"
-                       "as the history has it.\n"
+                       "try, and the last lines of its journal. A template, web@ or just web,\n"
+                       "stands for its instances. A destroyed unit or a missing machine is\n"
+                       "explained as long as the history has it.\n"
                        "\n"
                        "The journal comes last, and is waited for no longer than\n"
                        "--request-timeout. The output is for people, and may change.\n",

@@ -16,6 +16,7 @@
 #include "fleetctl/remote/way.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/found.h"
+#include "fleetctl/units/service-name.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
@@ -29,11 +30,14 @@ static void print_heading(const Place *place, bool is_first) {
 }
 
 int remote_fail_unknown(const Cli *cli, const char *name) {
+        service_name_note_miss(cli->client, name);
         return cli_fail("Unit %s %s.", name,
                         cli->options.local ? "is not on that machine" : "does not exist");
 }
 
 static int fail_not_there(const Cli *cli, const LogsRequest *logs, const Unit *unit) {
+        if (unit_name_is_template(unit->name))
+                service_name_note_miss(cli->client, unit->name);
         if (cli->options.machine && machine_word_id_bytes(cli->options.machine) > 0)
                 return cli_fail("Unit %s is on no machine whose ID begins with %s.", unit->name,
                                 cli->options.machine);
@@ -221,7 +225,9 @@ static int run_previous(Cli *cli, const LogsRequest *logs) {
         }
         if (places_read(cli, &places) < 0)
                 return EXIT_FAILED;
-        r = read_formers(cli, &places, &diag);
+        r = service_name_expand(cli->client, SERVICE_NAME_PAST, &cli->args);
+        if (r >= 0)
+                r = read_formers(cli, &places, &diag);
         if (r < 0)
                 return cli_fail_because("Error finding the former machines", r, &diag);
         if (places.formers.n_items == 0)
@@ -297,13 +303,33 @@ int remote_resolve(Cli *cli, bool wants_templates, Resolved *ret_resolved) {
         return r;
 }
 
+/* Only a word that has found nothing with a journal is looked up again. Returns as remote_resolve(). */
+static int resolve_services(Cli *cli, Resolved *resolved) {
+        bool has_miss = false;
+        Diag diag = { 0 };
+        int r;
+
+        for (size_t i = 0; i < resolved->names.n_items; i++)
+                has_miss |= !resolved->units[i].name ||
+                            unit_name_is_template(resolved->names.items[i]);
+        r = has_miss ? service_name_expand(cli->client, SERVICE_NAME_PRESENT, &cli->args) : 0;
+        if (r > 0) {
+                resolved_done(resolved);
+                r = read_units(cli, false, resolved, &diag);
+        }
+        if (r < 0)
+                (void)cli_fail_because("Error retrieving units", r, &diag);
+        return r;
+}
+
 int remote_run_all(Cli *cli, const LogsRequest *logs) {
         _cleanup_(resolved_done) Resolved resolved = { 0 };
         int r, code;
 
         if (cli->options.previous)
                 return run_previous(cli, logs);
-        if (remote_resolve(cli, false, &resolved) < 0)
+        if (remote_resolve(cli, false, &resolved) < 0 ||
+            (logs->kind == LOGS_JOURNAL && resolve_services(cli, &resolved) < 0))
                 return EXIT_FAILED;
         if (logs->kind == LOGS_JOURNAL && cli->options.machine && *cli->options.machine &&
             !cli->options.local) {

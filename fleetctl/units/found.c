@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #include "fleetctl/units/resolve.h"
+#include "fleetctl/units/service-name.h"
 #include "lib/unit/requirements.h"
 
 void found_done(Found *found) {
@@ -68,6 +69,9 @@ static int look_up(Client *client, const Cli *cli, bool takes_damaged, Found *re
                 *diag = (Diag){ 0 };
                 r = 0;
         }
+        for (size_t i = 0; r == 0 && i < ret_found->n_units; i++)
+                if (!ret_found->units[i].name)
+                        service_name_note_miss(client, resolved.names.items[i]);
         if (r == 0 && cli->options.strict)
                 r = check_known(&resolved, ret_found, diag);
         if (r == 0)

@@ -28,6 +28,33 @@ class Habits(RequestTest):
         self.check("list-units --failed --no-pager --no-legend --fields=unit", out="failed.service\n")
 
 
+class ServiceNames(RequestTest):
+    HINT = "To name all instances of app@.service, write 'app@*'.\n"
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.add("app@.service", PLAIN)
+        for name in ("app@1.service", "app@2.service", "box@1.container", "one.service", "one@1.service"):
+            self.cluster.add(name, PLAIN, "launched")
+
+    def test_other_commands_suggest_the_pattern(self):
+        for line, code in (("restart app", 1), ("restart app@", 1), ("start app", 1), ("stop app", 0), ("stop app@", 1), ("destroy app", 0),
+                           ("status app", 1), ("status app@", 1), ("cat app", 1), ("history app", 1), ("list-units app", 0)):
+            self.refused(line, self.HINT, code)
+        self.refused("stop box", "box@.container, write 'box@*'", 0)
+        for line in ("cat app@", "stop other", "destroy one"):
+            self.assertNotIn("@*", self.do(line).stderr)
+
+    def test_why_takes_the_name_for_the_instances(self):
+        for word, unit in (("app", "app@.service"), ("box", "box@.container"), ("box@", "box@.container"), ("one", "one.service")):
+            self.assertEqual(self.do("why -n 0 " + word).stdout.partition(":")[0], unit)
+
+    def test_events_take_the_name_for_the_instances(self):
+        self.cluster.history = lambda query: [{"event": "destroyed", "revision": 1, "atMs": 5000, "name": name} for name in self.cluster.units]
+        for word, units in (("app", ["app@.service", "app@1.service", "app@2.service"]), ("box@", ["box@1.container"]), ("one", ["one.service"])):
+            self.assertEqual(sorted(line.split()[4] for line in self.do("events --since=@1 " + word).stdout.splitlines()), units)
+
+
 if __name__ == "__main__":
     test_commands.FLEETCTL = os.path.abspath(sys.argv.pop(1))
     unittest.main()

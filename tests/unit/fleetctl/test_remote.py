@@ -284,6 +284,13 @@ class Journal(RemoteTest):
         for words in ("a b", "-u a --unit=b"):
             self.assertEqual(re.findall(r"--unit=(\w)", self.run_raw("journal", "-o", "verbose", *words.split()).stdout), ["a", "b"])
 
+    def test_journal_of_a_service(self):
+        self.cluster.add("app@.service", PLAIN)
+        for name in ("app@1.service", "app@2.service", "a@1.service"):
+            self.place(name, M1)
+        for word, units in (("app", ["app@1", "app@2"]), ("app@", ["app@1", "app@2"]), ("a", ["a"])):
+            self.assertEqual(re.findall(r"--unit=([\w@]+)", self.run_raw("journal", "-o", "verbose", word).stdout), units)
+
     def test_journal_one_unit(self):
         self.check("journal", err="One unit file must be provided.\n", code=1)
 

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "fleetctl/units/service-name.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "lib/base/text.h"
+#include "lib/unit/unit-name.h"
+
+enum { MISSES_MAX = 8 }; /* each costs requests */
+
+static bool has_service(const Page *page, const char *prefix, const char *suffix) {
+        for (size_t i = 0; i < page->n_units; i++)
+                if (page->units[i].name && begins_with(page->units[i].name, prefix) &&
+                    streq_optional(strrchr(page->units[i].name, '.'), suffix))
+                        return true;
+        return false;
+}
+
+/* `name` is valid, and no instance. */
+static char *find_template(Client *client, const char *name, bool *ret_exists) {
+        static const char *const suffixes[] = { ".service", ".container", ".pod" };
+        const char *dot = strrchr(name, '.');
+        _cleanup_(freep) char *prefix = text_format("%.*s@",
+                                                    (int)((strchr(name, '@') ?: dot) - name), name);
+        _cleanup_(unit_done) Unit unit = { 0 };
+        _cleanup_(page_done) Page page = { 0 };
+
+        if (!unit_name_is_template(name) &&
+            (client_get_unit(client, name, &unit, &(Diag){ 0 }) < 0 || unit.name))
+                return NULL;
+        if (!prefix ||
+            client_list(client, LIST_UNITS, (ListScope){ .units = &(StrList){ &prefix, 1 } }, &page,
+                        &(Diag){ 0 }) < 0)
+                return NULL;
+
+        *ret_exists = has_service(&page, prefix, dot);
+        for (size_t i = 0; !*ret_exists && i < ELEMENTSOF(suffixes); i++)
+                if (has_service(&page, prefix, suffixes[i])) {
+                        *ret_exists = true;
+                        dot = suffixes[i];
+                }
+        return text_format("%s%s", prefix, dot);
+}
+
+/* The unit that a word names, unless it is a path, a pattern or an instance. The caller frees it. */
+static char *plain_name(const char *word) {
+        _cleanup_(freep) char *name = NULL;
+
+        if (strchr(word, '/') || unit_name_mangle(word, &name) < 0 ||
+            unit_name_check(name, NULL) < 0 || unit_name_is_instance(name))
+                return NULL;
+        return TAKE(name);
+}
+
+char *service_name_template(Client *client, const char *word, bool *ret_exists) {
+        _cleanup_(freep) char *name = plain_name(word);
+
+        /* Whoever writes the type means that very unit. */
+        if (!name || streq(name, word))
+                return NULL;
+        return find_template(client, name, ret_exists ?: &(bool){ false });
+}
+
+int service_name_expand(Client *client, ServiceNameUse use, StrList *words) {
+        const size_t n_words = words->n_items;
+        int n_patterns = 0;
+
+        for (size_t i = 0; i < n_words; i++) {
+                bool exists = false;
+                _cleanup_(freep) char *template = service_name_template(client, words->items[i],
+                                                                        &exists);
+                const char *dot = template ? strrchr(template, '.') : NULL;
+
+                if (!dot || (use == SERVICE_NAME_PRESENT && !exists))
+                        continue;
+                if (strlist_addf(words, "%.*s*%s", (int)(dot - template), template, dot) < 0)
+                        return -ENOMEM;
+                if (use == SERVICE_NAME_PRESENT) {
+                        free(words->items[i]);
+                        words->items[i] = words->items[--words->n_items];
+                }
+                n_patterns++;
+        }
+        return n_patterns;
+}
+
+void service_name_note_miss(Client *client, const char *word) {
+        _cleanup_(freep) char *name = plain_name(word);
+
+        if (name && client->missed.n_items < MISSES_MAX)
+                (void)strlist_add_once(&client->missed, name);
+}
+
+void service_name_suggest(Client *client) {
+        for (size_t i = 0; i < client->missed.n_items; i++) {
+                bool exists = false;
+                _cleanup_(freep) char *template = find_template(client, client->missed.items[i],
+                                                                &exists);
+
+                if (template && exists)
+                        (void)fprintf(stderr, "To name all instances of %s, write '%.*s@*'.\n",
+                                      template, (int)strcspn(template, "@"), template);
+        }
+}
