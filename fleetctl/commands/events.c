@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* events: prints what has happened in the cluster, and what happens. The past comes from the store's
- * latest revisions or, with a filter by time, machine or author, from the history that the leader
- * writes. */
+/* events: prints what has happened in the cluster, and what happens. The past comes from the history that
+ * the leader writes. The store's latest revisions add what it has not recorded yet, and take its place
+ * where there is none. */
 
 #include <errno.h>
 #include <inttypes.h>
@@ -22,6 +22,8 @@
 enum {
         LINE_MAX_BYTES = 16 * 1024 * 1024,
         LOOK_BACK_EVENTS = 100,
+        REVISIONS_PER_EVENT =
+                20,        /* a guess: many revisions have no event, or none that is wanted */
         OUTPUT_FAILED = 1, /* ends the feed; main() reports it */
 };
 
@@ -31,6 +33,8 @@ typedef struct Printer {
         Picture picture;
         HistoryQuery query; /* borrows the lists */
         StrList globs, machines, authors;
+        StrList held;     /* lines of the past, until it is known which are the last */
+        size_t n_last;    /* how many of them to print; 0 = none are held */
         bool has_history; /* `query` takes the place of `filter` */
         bool is_json;
         bool has_reported_lost;
@@ -42,6 +46,7 @@ static void printer_done(Printer *printer) {
         strlist_done(&printer->globs);
         strlist_done(&printer->machines);
         strlist_done(&printer->authors);
+        strlist_done(&printer->held);
 }
 
 /* `picture` is NULL for an event of the history. */
@@ -57,13 +62,25 @@ static int append_words(Buf *line, const Picture *picture, const Event *event) {
         return r < 0 ? r : text_append(line, raw.data, raw.n_bytes, "");
 }
 
-static int print_event(const Printer *printer, const Picture *picture, const Event *event) {
+static int print_event(Printer *printer, const Picture *picture, const Event *event) {
         _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
         int r = printer->is_json ? event_encode(event, &line) : append_words(&line, picture, event);
 
-        if (r == 0 && line.n_bytes > 0)
-                (void)puts(line.data);
-        return r;
+        if (r < 0 || line.n_bytes == 0)
+                return r;
+        if (printer->n_last > 0)
+                return strlist_add(&printer->held, line.data);
+        (void)puts(line.data);
+        return 0;
+}
+
+static void print_held(Printer *printer) {
+        for (size_t i = 0; i < printer->held.n_items; i++)
+                if (printer->held.n_items - i <= printer->n_last)
+                        (void)puts(printer->held.items[i]);
+        strlist_done(&printer->held);
+        printer->n_last = 0;
+        (void)fflush(stdout);
 }
 
 static uint64_t now_ms(void) {
@@ -94,8 +111,11 @@ static bool is_wanted(const Printer *printer, const Event *event) {
 
 static int on_event(Feed *feed, Event *event) {
         Printer *printer = container_of(feed, Printer, feed);
-        int r = is_wanted(printer, event) ? print_event(printer, &printer->picture, event) : 0;
+        int r;
 
+        if (feed->state != FEED_STARTING && printer->n_last > 0)
+                print_held(printer);
+        r = is_wanted(printer, event) ? print_event(printer, &printer->picture, event) : 0;
         return r < 0 || !feed->query.lists ? r : picture_apply(&printer->picture, event);
 }
 
@@ -103,7 +123,9 @@ static int on_tick(Feed *feed) {
         Printer *printer = container_of(feed, Printer, feed);
         bool is_lost = feed->state == FEED_LOST;
 
-        if (fflush(stdout) != 0)
+        if (feed->state != FEED_STARTING)
+                print_held(printer);
+        if (fflush(stdout) != 0 || ferror(stdout))
                 return OUTPUT_FAILED;
         if (is_lost && !printer->has_reported_lost)
                 (void)fprintf(stderr, "Interrupted, trying again: %s\n", feed->trouble.message);
@@ -155,7 +177,7 @@ static int query_init(Printer *printer, const Options *options, Diag *diag) {
                 .units = &printer->globs,
                 .machines = &printer->machines,
                 .authors = &printer->authors,
-                .limit = options->back.is_given ? (size_t)options->back.value : 0,
+                .limit = printer->n_last,
         };
         r = read_times(&printer->query, options, diag);
         r = r ?: filter_read_list("by", options->by, &printer->authors, diag);
@@ -180,10 +202,18 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
                                 options->after);
 
         printer->has_history = options->since || options->until || options->machine || options->by;
+        /* Without -n, scripts get the API's lines as they always did. */
+        if (!options->after &&
+            (options->back.is_given || !(printer->has_history || printer->is_json)))
+                printer->n_last = options->back.value;
+        if (options->back.is_given)
+                query.back *= REVISIONS_PER_EVENT;
         query.lists = !printer->is_json || options->machine;
         printer->feed = (Feed){ .query = query, .on_event = on_event, .on_tick = on_tick };
         r = filter_init_units(&printer->filter, options, &cli->args, diag);
-        return r < 0 || !printer->has_history ? r : query_init(printer, options, diag);
+        return r < 0 || (!printer->has_history && printer->n_last == 0)
+                       ? r
+                       : query_init(printer, options, diag);
 }
 
 /* The history knows a machine by ID and host name, even if it is gone. Only the list of machines knows
@@ -224,23 +254,27 @@ static bool is_further_step(const Event *events, size_t i) {
         return false;
 }
 
-static int print_history(const Printer *printer, HistoryPage *page, const Page *known) {
-        int r = printer->is_json ? 0 : history_name_machines(page, known);
-        char when[NEWS_TIME_BYTES];
+/* Some events make no line, so more are read until there are enough lines. */
+static int read_history(Printer *printer, Client *client, const Page *known, HistoryPage *page) {
+        for (HistoryQuery query = printer->query;; query.limit *= 2) {
+                int r = client_history(client, &query, page, &printer->feed.trouble);
+                char when[NEWS_TIME_BYTES];
 
-        if (!printer->is_json && page->first_ms > printer->query.since_ms)
-                (void)fprintf(stderr, "-- The history begins at %s --\n",
-                              news_time(page->first_ms, when));
-        for (size_t i = 0; r == 0 && i < page->n_events; i++)
-                if (printer->is_json || !is_further_step(page->events, i))
-                        r = print_event(printer, NULL, &page->events[i]);
-        (void)fflush(stdout);
-        if (!printer->is_json && page->n_events == 0 && !printer->feed.query.follows)
-                (void)fputs(page->recorded > 0 || page->warning
-                                    ? "-- No events --\n"
-                                    : "-- No history: does the leader have disable_history? --\n",
-                            stderr);
-        return r;
+                if (r == 0 && !printer->is_json)
+                        r = history_name_machines(page, known);
+                if (r == 0 && printer->has_history && !printer->is_json &&
+                    page->first_ms > query.since_ms && query.limit == printer->query.limit)
+                        (void)fprintf(stderr, "-- The history begins at %s --\n",
+                                      news_time(page->first_ms, when));
+                for (size_t i = 0; r == 0 && i < page->n_events; i++)
+                        if (printer->is_json || !is_further_step(page->events, i))
+                                r = print_event(printer, NULL, &page->events[i]);
+                if (r < 0 || printer->held.n_items >= printer->n_last ||
+                    page->n_events < query.limit)
+                        return r;
+                strlist_done(&printer->held);
+                history_page_done(page);
+        }
 }
 
 static int print_warning(const char *warning) {
@@ -253,21 +287,45 @@ static int print_warning(const char *warning) {
 }
 
 /* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster has
- * been quiet since, or the history has said that it lacks something. */
-static int follow_history(Printer *printer, Client *client, uint64_t after, uint64_t revision) {
+ * been quiet since, or the history lacks something; `instead` says where to begin then. */
+static int continue_history(Printer *printer, Client *client, uint64_t recorded,
+                            EventsQuery instead) {
         Feed *feed = &printer->feed;
         int r;
 
-        feed->query.back = 0;
-        feed->query.after = (int64_t)(after ?: revision);
-        r = feed_run(feed, client);
-        if (r != -ESTALE || feed->state != FEED_STARTING || after == 0)
-                return r;
-
+        if (recorded > 0) {
+                feed->query.back = 0;
+                feed->query.after = (int64_t)recorded;
+                r = feed_run(feed, client);
+                if (r != -ESTALE || feed->state != FEED_STARTING)
+                        return r;
+        }
         picture_done(&printer->picture);
-        *feed = (Feed){ .query = feed->query, .on_event = on_event, .on_tick = on_tick };
-        feed->query.after = (int64_t)revision;
+        *feed = (Feed){ .query = instead, .on_event = on_event, .on_tick = on_tick };
         return feed_run(feed, client);
+}
+
+/* The last events, up to this moment. An old or disabled leader has not recorded them. */
+static int run_latest(Printer *printer, Client *client) {
+        _cleanup_(history_page_done) HistoryPage page = { 0 };
+        _cleanup_(page_done) Page known = { 0 };
+        int r = 0;
+
+        if (printer->n_last > 0) {
+                r = machines_read_all(client, &known, &printer->feed.trouble);
+                r = r ?: read_history(printer, client, &known, &page);
+        }
+        if (r < 0 && r != -EOPNOTSUPP)
+                return r;
+        if (page.warning)
+                page.recorded = 0;
+        if (page.recorded == 0)
+                strlist_done(&printer->held);
+        r = continue_history(printer, client, page.recorded, printer->feed.query);
+        if (r == 0 && printer->n_last > 0 && printer->held.n_items == 0 && !printer->is_json)
+                (void)fputs("-- No events --\n", stderr);
+        print_held(printer);
+        return r;
 }
 
 static int run_history(Printer *printer, const Cli *cli) {
@@ -280,15 +338,22 @@ static int run_history(Printer *printer, const Cli *cli) {
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = add_machine(&known, words->items[i], &printer->machines);
-        if (r == 0 && wants_past) {
-                r = client_history(cli->client, &printer->query, &page, diag);
-                r = r ?: print_history(printer, &page, &known);
-        }
+        if (r == 0 && wants_past)
+                r = read_history(printer, cli->client, &known, &page);
+        print_held(printer);
+        if (r == 0 && wants_past && page.n_events == 0 && !printer->is_json && !cli->options.follow)
+                (void)fputs(page.recorded > 0 || page.warning
+                                    ? "-- No events --\n"
+                                    : "-- No history: does the leader have disable_history? --\n",
+                            stderr);
         if (r == 0 && page.warning)
                 r = print_warning(page.warning);
         if (r < 0 || !cli->options.follow)
                 return r;
-        return follow_history(printer, cli->client, page.recorded, page.revision);
+        return continue_history(printer, cli->client, page.recorded,
+                                (EventsQuery){ .after = (int64_t)page.revision,
+                                               .lists = printer->feed.query.lists,
+                                               .follows = true });
 }
 
 static int run(Cli *cli) {
@@ -311,7 +376,7 @@ static int run(Cli *cli) {
         if (r < 0)
                 return cli_fail_because("Error reading events", r, &diag);
 
-        r = printer.has_history ? run_history(&printer, cli) : feed_run(&printer.feed, cli->client);
+        r = printer.has_history ? run_history(&printer, cli) : run_latest(&printer, cli->client);
         return r < 0 ? cli_fail_because("Error reading events", r, &printer.feed.trouble) : EXIT_OK;
 }
 
@@ -336,7 +401,7 @@ static const Flag rows[] = {
         { .name = "back",
           .metavar = "N",
           .fallback = "100",
-          .help = "Begin this many revisions ago; 0 is now. In the history: only the last N events",
+          .help = "Show the last N events of the past",
           FLAG_SETS(back),
           .letter = 'n' },
         { .name = "after",
@@ -357,13 +422,15 @@ const Command cmd_events = {
                        "events of these units. A line has the store's revision, the time,\n"
                        "the unit or machine, and what happened.\n"
                        "\n"
-                       "With --since, --until, --machine or --by, past events come from the\n"
-                       "history that the leader keeps for seven days, and all that match are\n"
-                       "shown. Times are as in journalctl. A crash loop is one line.\n"
+                       "Past events come from the history that the leader keeps for seven\n"
+                       "days. With --since, --until, --machine or --by, all that match are\n"
+                       "shown. Times are as in journalctl. A crash loop is one line. Unless\n"
+                       "there is a web.service, 'web' stands for the instances of web@.service.\n"
                        "\n"
-                       "Otherwise they come from the store's latest revisions, and have no\n"
-                       "time. The built-in store keeps those for 10 to 20 minutes, etcd until\n"
-                       "it is compacted.\n"
+                       "With --after, with -o json alone, and where the history lacks them,\n"
+                       "they come from the store's latest revisions, and have no time. The\n"
+                       "built-in store keeps those for 10 to 20 minutes, etcd until it is\n"
+                       "compacted.\n"
                        "\n"
                        "With -f, a broken connection loses and repeats nothing. If the store\n"
                        "was restored meanwhile, the command fails.\n",

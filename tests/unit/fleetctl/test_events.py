@@ -99,6 +99,23 @@ class History(CommandTest):
         self.assertEqual([line.split()[4] for line in lines], ["a.service", "c.service"])
         self.assertEqual(self.queries(EVENTS[1])[0]["after"], ["7"])
 
+    def serve_revisions(self, *events):
+        self.cluster.replies[EVENTS] = "".join(json.dumps({**line, "atMs": 0}) + "\n" for line in events).encode()
+
+    def test_n_counts_events(self):
+        """The steps of a start are one line, and the last event is not in the history yet."""
+        past = [event(1, "destroyed", name="a.service"), event(2, "destroyed", name="b.service"),
+                *(event(i, "state", name="c.service", systemdActiveState="activating", systemdSubState="start", **ON_OLD) for i in range(3, 8))]
+        self.serve_revisions(event(7, "mark"), event(9, "destroyed", name="d.service"), event(9, "present"))
+        self.serve(*past, recorded=7)
+        lines = [line.split() for line in self.run_raw("events", "-n", "3", TZ="UTC").stdout.splitlines()]
+        self.assertEqual([line[:4] for line in lines], [["2", "Mar", "01", "03:12:02"], ["3", "Mar", "01", "03:12:03"], ["9", "-", "d.service", "destroyed"]])
+        self.assertEqual(self.queries(EVENTS[1])[0]["after"], ["7"])
+
+    def test_n_counts_events_without_a_history(self):
+        self.serve_revisions(event(1, "mark"), *(event(i, "destroyed", name="a.service") for i in (2, 5, 8)), event(9, "present"))
+        self.assertEqual([line[0] for line in self.run_raw("events", "-n", "2").stdout.splitlines()], ["5", "8"])
+
     def test_old_daemons_are_named(self):
         self.check("events --since=-2h", code=1, err="Error reading events: the server is too old for the history of events: it needs fleet 2.1.0\n")
         self.serve(warning="the leader is too old")
