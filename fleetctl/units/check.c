@@ -14,6 +14,7 @@
 
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/options/suggest.h"
+#include "lib/base/boolean.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
@@ -343,6 +344,31 @@ static int check_labels(const char *name, const UnitFile *file, StrList *ret_war
         return r;
 }
 
+/* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
+static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
+        const char *user = unit_file_get_last(file, "Service", "User");
+        const char *dynamic = unit_file_get_last(file, "Service", "DynamicUser");
+        Diag warning = { 0 };
+
+        if (user && *user ? streq(user, "root") || streq(user, "0")
+                          : boolean_parse(dynamic ?: "") <= 0)
+                return 0;
+        for (const UnitOption *option = file->options; option < file->options + file->n_options;
+             option++) {
+                if (!streq(option->section, "Service") || !begins_with(option->name, "Exec") ||
+                    strspn(option->value, "-@:+!") > strspn(option->value, "-@:") ||
+                    !strstr(option->value, "/run/fleet/files/"))
+                        continue;
+                (void)diag_set(
+                        &warning, 0,
+                        "%.100s= names a file in /run/fleet/files, which only root can read: add "
+                        "LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
+                        option->name);
+                return add(ret_warnings, &warning);
+        }
+        return 0;
+}
+
 int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
@@ -352,6 +378,8 @@ int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_war
 
         if (r == 0)
                 r = check_labels(name, file, ret_warnings);
+        if (r == 0 && kind == QUADLET_NONE)
+                r = check_file_access(file, ret_warnings);
         if (r == 0 && names_are_missed(file, &warning))
                 r = add(ret_warnings, &warning);
         if (r < 0 || kind == QUADLET_NONE)

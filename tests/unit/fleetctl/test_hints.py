@@ -217,6 +217,12 @@ class Files(HintTest):
             if parts and parts[0].startswith("add"):
                 self.expect({**files, "a.container": files["a.container"] + parts[0].split()[1] + "\n"})
 
+    def test_attached_file_that_only_root_can_read(self):
+        run = "ExecStart=%s/bin/sh /run/fleet/files/%%n/a.sh\n"
+        for lines, *parts in (("DynamicUser=yes\n" + run % "", "write %d/NAME"), ("User=a\n" + run % "-", "only root can read"), (run % "",),
+                              ("User=a\n" + run % "-+",), ("User=a\nLoadCredential=a:/run/fleet/files/%n/a.sh\nExecStart=/bin/sh %d/a\n",)):
+            self.expect({"a.service": "[Service]\n" + lines + fleet("File=a.sh"), "a.sh": ""}, *parts)
+
     def test_secrets_of_podman(self):
         text = BOX + "Secret=a\nSecret=b,type=env,target=B\n"
         for command in ("verify", "plan"):
