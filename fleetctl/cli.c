@@ -232,6 +232,16 @@ int cli_fail(const char *format, ...) {
         return EXIT_FAILED;
 }
 
+void cli_warn(const char *format, ...) {
+        va_list args;
+
+        (void)fputs("warning: ", stderr);
+        va_start(args, format);
+        (void)vfprintf(stderr, format, args);
+        va_end(args);
+        (void)fputc('\n', stderr);
+}
+
 int cli_fail_because(const char *context, int error, const Diag *diag) {
         bool has_cause = diag && diag->message[0] != '\0';
 

@@ -66,6 +66,9 @@ int cli_ssh(Cli *cli, Ssh **ret_ssh, Diag *diag);
 /* Print a line on stderr. Returns EXIT_FAILED. */
 int cli_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
+/* Print a line on stderr, after "warning: ". */
+void cli_warn(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /* cli_fail() with "<context>: <cause>". The cause is the message in `diag` or, if that is empty,
  * the description of `error` (a negative errno). */
 int cli_fail_because(const char *context, int error, const Diag *diag);

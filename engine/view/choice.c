@@ -43,7 +43,7 @@ static const char *rule_of(const Cluster *cluster, const ClusterUnit *unit) {
         if (machine && list_node_is_linked(&machine->unhealthy_node))
                 return "no healthy machine fitted";
         if (!list_is_empty(&unit->extra->companions) || !list_is_empty(&unit->extra->activators))
-                return "it fitted there with the units that follow it";
+                return "it fits there together with the units that must run beside it";
         if (requirements && unit->family && requirements->spread.n_items > 0)
                 return "fewest instances by Spread= of the machines that fit";
         return unit->family ? "fewest instances of the machines that fit"

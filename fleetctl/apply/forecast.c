@@ -9,7 +9,6 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/predict/predict.h"
-#include "lib/base/log.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/podman-version.h"
 #include "lib/unit/requirements.h"
@@ -50,8 +49,8 @@ static int warn_of_podman(const Page *machines, const Change *change, const Snap
                 version = metadata_get(&merged, "podman");
                 if (podman_is_too_old(&need, change->name, version) &&
                     !metadata_unmet_key(&merged, requirements))
-                        log_line(LOG_WARNING, "%s %s machine %s, whose podman is too old: %s",
-                                 change->name, is_there ? "is on" : "will not run on",
+                        cli_warn("%s %s machine %s, whose podman is too old: %s", change->name,
+                                 is_there ? "is on" : "will not run on",
                                  machine_name_among(machines->machines, machines->n_machines,
                                                     machine->id)
                                          .text,

@@ -19,7 +19,6 @@
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
-#include "lib/base/log.h"
 #include "lib/unit/unit-name.h"
 
 enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };
@@ -44,7 +43,7 @@ static int read_folder(Cli *cli, Intent *intent) {
         int r = folder_read(intent->name, &intent->folder, &faults);
 
         for (size_t i = 0; i < intent->folder.warnings.n_items; i++)
-                log_line(LOG_WARNING, "%s", intent->folder.warnings.items[i]);
+                cli_warn("%s", intent->folder.warnings.items[i]);
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("%s", faults.items[i]);
         if (r == 0 && intent->folder.n_units == 0 && !wants_all_gone(cli)) {
@@ -78,7 +77,7 @@ static int warn(const Changes *changes) {
                 if (r == 0)
                         r = unit_check_warnings(change->name, change->file, &findings);
                 for (size_t k = 0; k < findings.n_items; k++)
-                        log_line(LOG_WARNING, "%s: %s", path, findings.items[k]);
+                        cli_warn("%s: %s", path, findings.items[k]);
                 strlist_done(&findings);
         }
         return r;
@@ -93,7 +92,7 @@ static int warn_of_others(Intent *intent) {
                 r = wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);
         faults_sort(&warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
-                log_line(LOG_WARNING, "%s", warnings.items[i]);
+                cli_warn("%s", warnings.items[i]);
         return r;
 }
 

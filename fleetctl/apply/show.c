@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/apply/difference.h"
+#include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/base/array.h"
@@ -232,7 +233,7 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
                 break;
         case CHANGE_AWAIT:
                 words = change->is_stale ? "state not known: systemd on its machine does not answer"
-                                         : "requested before, but not up yet";
+                                         : "requested before, not confirmed healthy yet";
                 break;
         case CHANGE_STATE:
                 words = describe_state(change);
@@ -315,7 +316,7 @@ static int print_rest(const Changes *changes, const ShowOptions *options, Buf *o
                 return buf_append_string(out, "Nothing to do.\n");
         if (n == changes->n_items)
                 r = buf_printf(out, "Nothing to do: %zu unit%s as %s says.\n", n,
-                               n == 1 ? " is" : "s are", options->folder);
+                               n == 1 ? " is" : "s are", label_folder(options->folder));
         else if (n > 0)
                 r = buf_printf(out, "%zu unit%s as %s should be.\n", n, n == 1 ? " is" : "s are",
                                n == 1 ? "it" : "they");

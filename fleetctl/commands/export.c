@@ -18,7 +18,6 @@
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/set.h"
 #include "lib/base/array.h"
-#include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/unit/secret.h"
 #include "lib/unit/unit-name.h"
@@ -280,7 +279,7 @@ static int report(const Run *run) {
                 if (report_part(run, i) != EXIT_OK)
                         code = EXIT_FAILED;
         for (size_t i = 0; i < export->notes.n_items; i++)
-                log_line(LOG_WARNING, "%s", export->notes.items[i]);
+                cli_warn("%s", export->notes.items[i]);
         for (size_t i = 0; i < export->losses.n_items; i++)
                 code = cli_fail("%s", export->losses.items[i]);
         if (export->losses.n_items > 0)

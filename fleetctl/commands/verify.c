@@ -168,7 +168,7 @@ static void print_report(Outcome *outcome) {
         Report *report = &outcome->report;
 
         for (size_t i = 0; i < report->warnings.n_items; i++)
-                (void)cli_fail("warning: %s", report->warnings.items[i]);
+                cli_warn("%s", report->warnings.items[i]);
         for (size_t i = 0; i < report->findings.n_items; i++)
                 (void)cli_fail("%s", report->findings.items[i]);
         outcome->has_findings |= report->findings.n_items > 0;

@@ -4,6 +4,12 @@
 
 #include "fleetctl/print/label.h"
 
+#include <string.h>
+
+const char *label_folder(const char *path) {
+        return path[strspn(path, "./")] ? path : "the folder";
+}
+
 int label_append_id(Buf *out, const char *machine_id, bool full) {
         if (full)
                 return buf_append_string(out, machine_id);

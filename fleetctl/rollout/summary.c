@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/print/label.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/unit/unit-name.h"
@@ -201,7 +202,7 @@ static int append_total(const Rollout *rollout, Buf *out) {
                 counted = step->change->name;
         }
         r = policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
-                                        n_units - n_other, n_units, policy->source)
+                                        n_units - n_other, n_units, label_folder(policy->source))
                            : buf_printf(out, "%zu of %zu units are as they should be.\n",
                                         n_units - n_other, n_units);
         if (r < 0 || policy->n_canaries == 0 || n_other == 0 ||

@@ -53,7 +53,7 @@ class Units(ExportTest):
         self.add("web.service")
         [state] = self.cluster.unit_states()
         self.cluster.states = [state, {**state, "name": "late.service", "differs": True}]
-        self.assertRegex(self.do("export out").stderr, r"^.*WARN late.service runs, but the restored store lacks it.*\n$")
+        self.assertRegex(self.do("export out").stderr, r"^warning: late.service runs, but the restored store lacks it.*\n$")
 
     def test_every_kind_and_state(self):
         self.add("web.service", "[Unit]\nDescription=a $b; %c \"d\" ü\n" + PLAIN + "Environment=\n")

@@ -23,6 +23,12 @@ class Habits(RequestTest):
             self.file(name, PLAIN)
             self.refused(f"{command} {name}", f"name the folder that it is in. For this file alone: fleetctl {verb} --replace {name}\n")
 
+    def test_the_present_folder_is_named_in_words(self):
+        self.file("a.service", PLAIN + "[X-Flet]\nA=b\n")
+        done = self.do("apply .")
+        self.assertIn("1 of 1 units are as the folder says.", done.stdout)
+        self.assertRegex(done.stderr, "^warning: ")
+
     def test_failed_is_a_state(self):
         self.cluster.states = [{"name": active + ".service", "systemdActiveState": active} for active in ("active", "failed")]
         self.check("list-units --failed --no-pager --no-legend --fields=unit", out="failed.service\n")
