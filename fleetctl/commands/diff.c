@@ -6,10 +6,13 @@
 #include <stdio.h>
 
 #include "fleetctl/apply/difference.h"
+#include "fleetctl/apply/text-difference.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/beside.h"
+#include "lib/base/file.h"
+#include "lib/unit/attached.h"
 
 enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 
@@ -18,13 +21,64 @@ static const Flag rows[] = {
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
-static int print(const UnitFile *old_file, const UnitFile *new_file) {
+/* Reads an attached file from the disk if it was named there, or else from the cluster. */
+static int read_attached(Client *client, const UnitOption *option, const char *hash,
+                         char **ret_text, Diag *diag) {
+        _cleanup_(buf_done) Buf content = { 0 };
+        size_t n_bytes = 0;
+        int r;
+
+        if (option->source) {
+                r = file_read(option->source, ATTACHED_MAX_BYTES, ret_text, &n_bytes);
+        } else {
+                r = attached_fetch(client, hash, &content, diag);
+                n_bytes = content.n_bytes;
+                *ret_text = strndup(content.data ?: "", n_bytes);
+        }
+        if (r < 0 || !*ret_text)
+                return r ?: -ENOMEM;
+        return strlen(*ret_text) == n_bytes ? 0 : diag_set(diag, -EILSEQ, "it is not text");
+}
+
+/* If the two lines are File= of one name, appends what has changed in that file. Not every role may
+ * read it, so the hashes must do after an error. */
+static int append_attached(Client *client, const UnitOption *before, const UnitOption *after,
+                           Buf *out) {
+        _cleanup_(freep) char *name = NULL, *old_text = NULL, *new_text = NULL;
+        AttachedFile old_file, new_file;
+        Diag diag = { 0 };
+        int r;
+
+        if (!attached_is_option(before) || !attached_is_option(after) ||
+            attached_read(before, &old_file, NULL) < 0 ||
+            attached_read(after, &new_file, NULL) < 0 ||
+            old_file.n_name_bytes != new_file.n_name_bytes ||
+            memcmp(old_file.name, new_file.name, old_file.n_name_bytes) != 0)
+                return 0;
+        name = strndup(new_file.name, new_file.n_name_bytes);
+        if (!name)
+                return -ENOMEM;
+        r = read_attached(client, before, old_file.hash, &old_text, &diag);
+        r = r ?: read_attached(client, after, new_file.hash, &new_text, &diag);
+        if (r == 0)
+                return text_difference_print(name, old_text, new_text, out);
+        cli_warn("the change in %s is not shown: %s", name,
+                 *diag.message ? diag.message : strerror(-r));
+        return 0;
+}
+
+static int print(Client *client, const UnitFile *old_file, const UnitFile *new_file) {
         _cleanup_(difference_done) Difference difference = { 0 };
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
         int r = difference_find(old_file, new_file, &difference);
 
         if (r == 0)
                 r = difference_print(&difference, "", &text);
+        for (size_t i = 0; i < difference.n_lines; i++)
+                for (size_t k = i + 1; r == 0 && k < difference.n_lines; k++)
+                        if (!difference.lines[i].is_new && difference.lines[k].is_new)
+                                r = append_attached(client, difference.lines[i].option,
+                                                    difference.lines[k].option, &text);
         if (r < 0)
                 return r;
         if (text.n_bytes > 0)
@@ -49,14 +103,15 @@ static int compare_file(Client *client, const char *path, const UnitVersions *ve
                 return diag_set(diag, -ENOENT, "there is no file %s", path);
         if (r == 0)
                 r = pins_set(&pins, file, diag);
-        return r < 0 ? r : print(present, file);
+        return r < 0 ? r : print(client, present, file);
 }
 
-static int compare_versions(const UnitVersions *versions, size_t number, Diag *diag) {
+static int compare_versions(Client *client, const UnitVersions *versions, size_t number,
+                            Diag *diag) {
         UnitFile *present = versions_get(versions, 0, diag);
         UnitFile *former = present ? versions_get(versions, number, diag) : NULL;
 
-        return former ? print(former, present) : -ENOENT;
+        return former ? print(client, former, present) : -ENOENT;
 }
 
 static int run(Cli *cli) {
@@ -71,7 +126,8 @@ static int run(Cli *cli) {
         if (r == 0)
                 r = cli->args.n_items > 1
                             ? compare_file(cli->client, cli->args.items[1], &versions, &diag)
-                            : compare_versions(&versions, cli->options.to.value, &diag);
+                            : compare_versions(cli->client, &versions, cli->options.to.value,
+                                               &diag);
         return r < 0 ? cli_fail_because("Error comparing", r, &diag) : EXIT_OK;
 }
 
@@ -81,7 +137,8 @@ const Command cmd_diff = {
         .summary = "Show what differs between two contents of a unit",
         .description = "Shows what the present content changed of the former one, or with FILE\n"
                        "what that file would change: removed lines (-), and added lines\n"
-                       "(+). Prints nothing if both are the same.\n",
+                       "(+). The changes within a File= follow, if you may read it. Prints\n"
+                       "nothing if both are the same.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_FILES,
         .min_args = 1,

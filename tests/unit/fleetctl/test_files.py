@@ -34,6 +34,20 @@ class Files(RequestTest):
         self.assertEqual(writes[:-1], [("PUT", "/fleet/v1/files/" + one, 1), ("PUT", "/fleet/v1/files/" + two, 2)])
         self.assertEqual([option["value"] for option in self.asked("options")[1][1:]], ["one " + one, "two " + two, "known " + "0" * 40])
 
+    def test_diff_shows_the_change_in_a_file(self):
+        old, new = "a\nb\nc\nd\n", "a\nB\x1b\nx\nc\n"
+        hashes = [self.attach("conf", text) for text in (old, new)]
+        for digest in hashes:
+            self.cluster.add("a.service", PLAIN + "[X-Fleet]\nFile=conf %s\n" % digest)
+        lines = "- [X-Fleet] File=conf %s\n+ [X-Fleet] File=conf %s\n" % tuple(hashes)
+        self.check("diff a", out=lines, err="warning: the change in conf is not shown: the server does not send the file\n")
+        for digest, text in zip(hashes, (old, new)):
+            self.cluster.replies[("GET", "/fleet/v1/files/" + digest)] = text.encode()
+        self.check("diff a", out=lines + "@@ conf, line 2\n- b\n+ B\\x1b\n+ x\n@@ conf, line 5\n- d\n")
+        self.unit("a.service", "conf")
+        self.file("conf", "first\n" + new)
+        self.assertTrue(self.do("diff a a.service").stdout.endswith("\n@@ conf, line 1\n+ first\n"))
+
     def test_no_unit_without_its_file(self):
         digest = self.attach("one", "1")
         self.attach("two", "2")
