@@ -8,7 +8,7 @@
 #include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
-enum { MISSES_MAX = 8 }; /* each costs requests */
+enum { MISSES_MAX = 8 }; /* each costs requests, and so many come from a script */
 
 static bool has_service(const Page *page, const char *prefix, const char *suffix) {
         for (size_t i = 0; i < page->n_units; i++)
@@ -94,6 +94,8 @@ void service_name_note_miss(Client *client, const char *word) {
 }
 
 void service_name_suggest(Client *client) {
+        if (client->missed.n_items == MISSES_MAX)
+                return;
         for (size_t i = 0; i < client->missed.n_items; i++) {
                 bool exists = false;
                 _cleanup_(freep) char *template = find_template(client, client->missed.items[i],
