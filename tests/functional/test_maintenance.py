@@ -50,7 +50,7 @@ class Reboots(MaintenanceTest):
         self.assertIsNot(self.assert_active_once("free.service"), m1)
         self.assertIn("is drained, but still has 3 units", self.desk.fleetctl("doctor").out)
         for line in ("free.service +moved to m.: m1 is drained", "frail.service +moved to m1: m. could not run it"):
-            self.assertRegex(self.fleetctl("events", "--after=1"), line)
+            self.assertRegex(self.fleetctl("events --after=1"), line)
         self.assertRegex(self.fleetctl("top"), "m1 .*drained")
 
         self.assertIn("--force", self.fleetctl("reboot m1", 1))
