@@ -72,6 +72,7 @@ typedef struct AgentTimer {
         uint64_t stamp_us;           /* as last seen on the host; 0 = none */
         uint64_t ended_us;    /* the stamp of the last run that has ended; 0 = not known yet */
         uint64_t recorded_us; /* what the record says of that, or is about to */
+        uint64_t first_us;    /* the stamp that stands for its first start, not for a run; or 0 */
         TimerPhase phase;
         TimerRun run;
         bool has_just_come; /* this daemon has loaded it, and not claimed it yet */
@@ -247,7 +248,11 @@ static void set_phase(AgentTimer *timer, TimerPhase phase) {
 static void record_write(AgentTimer *timer, bool is_claim) {
         set_phase(timer, TIMER_WRITING);
         timer->recorded_us = timer->ended_us;
-        job_runs_write(&timer->runs, &(JobRecord){ .last_us = timer->ended_us }, is_claim);
+        job_runs_write(&timer->runs,
+                       &(JobRecord){ .last_us = timer->ended_us,
+                                     .is_unfired = timer->first_us > 0 &&
+                                                   timer->ended_us == timer->first_us },
+                       is_claim);
 }
 
 static void on_written(JobRuns *runs) {
@@ -263,6 +268,8 @@ static void record_claim(AgentTimer *timer) {
                 timer->ended_us = last_us > 0
                                           ? last_us
                                           : env_wall_us(loop_env(timer->runs.unit->agent->loop));
+        if (!is_up(timer) && last_us == 0)
+                timer->first_us = timer->ended_us;
         if (!is_up(timer))
                 stamp_reset(timer);
         timer->has_just_come = false;
@@ -293,6 +300,7 @@ static void on_record(JobRuns *runs) {
         const bool is_here = streq_optional(runs->record.machine, unit->agent->machine);
         JobAway away = JOB_AWAY_GONE;
 
+        timer->first_us = runs->record.is_unfired ? runs->record.last_us : 0;
         if (is_here && knows_stamp(timer)) {
                 record_resume(timer);
                 return;
@@ -561,8 +569,16 @@ bool agent_timer_keeps(const AgentUnit *unit) {
 }
 
 static void timer_report(const AgentUnit *unit, StateRecord *state) {
-        if (!state->waits && timer_of(unit) && timer_of(unit)->phase == TIMER_AWAITING)
-                state->waits = job_runs_text(&timer_of(unit)->runs);
+        AgentTimer *timer = timer_of(unit);
+
+        if (!timer)
+                return;
+        if (!state->waits && timer->phase == TIMER_AWAITING)
+                state->waits = job_runs_text(&timer->runs);
+        /* systemd takes any stamp for a run. A real one may begin within the same second. */
+        if (state->facts.last_run_s == timer->first_us / US_PER_S && timer->run == RUN_OVER &&
+            timer->ended_us == timer->first_us)
+                state->facts.last_run_s = 0;
 }
 
 static unsigned timer_uses(const AgentUnit *unit) {

@@ -38,9 +38,15 @@ class PersistentTimers(ClusterTest):
     def wait_elapsed(self, machine, *names):
         wait_for(lambda: all(machine.show(f"{name}.timer", "SubState") == "elapsed" for name in names), 30, "no run is due any more")
 
+    def facts(self, machine, name, member):
+        """The timer's state, once it has this member."""
+        state = self.cluster.record(f"state/{machine.id}/{name}.timer") or {}
+        return member in state and state
+
     def test_runs_of_timers_around_a_power_cut(self):
         first, second = self.start("done", "cut", "missed")
         started = self.cluster.record("job/done.timer")["last"]
+        self.assertNotIn("lastRun", wait_for(lambda: self.facts(first, "done", "nextRun"), 30))
         (first.root / "run/slow-cut").touch()
         (first.root / "run/slow-missed").touch()  # in case the power cut comes late
         self.make_due(1, "done", "cut")
@@ -50,6 +56,7 @@ class PersistentTimers(ClusterTest):
         first.power_off()
         self.wait_elapsed(second, "done", "cut", "missed")
         self.assertEqual([runs(second, name) for name in ("done", "cut", "missed")], [[], ONCE, ONCE])
+        wait_for(lambda: self.facts(second, "done", "lastRun"), 30, "the run on the first machine is still the last")
 
     def test_a_run_ends_on_the_machine_that_hands_its_timer_over(self):
         first, second = self.start("long")

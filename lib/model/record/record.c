@@ -304,6 +304,7 @@ static const Field job_fields[] = {
         { "machine", MEMBER(JobRecord, machine), FIELD_REQUIRED },
         { "name", MEMBER(JobRecord, name) },
         { "timedOut", MEMBER(JobRecord, has_timed_out) },
+        { "unfired", MEMBER(JobRecord, is_unfired) },
 };
 const Schema job_record_schema = { SCHEMA(JobRecord, job_fields) };
 

@@ -164,6 +164,7 @@ typedef struct JobRecord {
         uint64_t last_us;
         bool has_ended;     /* it has succeeded, so the request is done */
         bool has_timed_out; /* it has exceeded its own time limit, so it is not repeated */
+        bool is_unfired; /* timers: no run has ended, and `last_us` is the time of the first start */
 } JobRecord;
 DECLARE_RECORD(JobRecord, job_record)
 
