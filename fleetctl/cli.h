@@ -33,6 +33,7 @@ struct Cli {
         Client *client;         /* owned; NULL until cli_connect() creates it */
         Ssh *ssh;               /* owned; NULL until cli_ssh() creates it */
         StrList unreached;      /* IDs of machines whose own API did not answer */
+        bool asks_nothing;      /* ssh fails rather than ask about a host key or for a password */
         Settings settings;      /* owned; load them before cli_parse() */
         Origins origins;
         Login *login; /* owned; NULL unless cli_connect() has read one */

@@ -39,9 +39,9 @@ static void print_journal(Cli *cli, const Why *why) {
         if (!why->journal_unit || n_lines == 0)
                 return;
         cli->options.machine = NULL;
-        if (tail_read_within(cli, why->journal_unit, why->journal_machine,
-                             n_lines < LINES_MAX ? (unsigned)n_lines : LINES_MAX,
-                             cli->options.request_timeout_ms, &text, &diag) < 0)
+        if (tail_read_own(cli, why->journal_unit, why->journal_machine,
+                          n_lines < LINES_MAX ? (unsigned)n_lines : LINES_MAX,
+                          cli->options.request_timeout_ms, &text, &diag) < 0)
                 print_block(diag.message);
         else
                 print_block(text.data ?: "");

@@ -5,29 +5,46 @@
 #include <errno.h>
 
 #include "fleetctl/client/selection.h"
+#include "fleetctl/print/text.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/way.h"
 #include "lib/base/env.h"
 #include "lib/unit/unit-name.h"
 
+enum {
+        /* Entries searched for the program's own: systemd writes several for each restart. */
+        SEARCHED_LINES = 200,
+        FAILURE_LINES = 10,
+        FAILURE_TIMEOUT_MS = 3000,
+        MEANWHILE_US = 500 * US_PER_MS, /* less than a failed unit stays, with TryElsewhere= */
+};
+
 typedef struct Tail {
         Fan fan;
         Cli *cli;
         const char *machine_id;
-        const Places *places;
+        Places places;
         LogsRequest logs;
         Ssh *ssh;
-        uint64_t timeout_us, deadline_us;
-        Buf *out;
-        StrList reversed; /* the entries of a former stay, newest first */
-        Diag errors;      /* the job's stderr */
+        uint64_t timeout_us, began_us;
+        void (*meanwhile)(void *userdata); /* or NULL */
+        void *userdata;
+        StrList all,
+                own; /* the entries as text, and those of the program; oldest first in the end */
+        Diag errors; /* the job's stderr */
         int code;
 } Tail;
 
+static void tail_done(Tail *tail) {
+        places_done(&tail->places);
+        strlist_done(&tail->all);
+        strlist_done(&tail->own);
+}
+
 static int run(Fan *fan, size_t job) {
         Tail *tail = container_of(fan, Tail, fan);
-        const Place place = places_get(tail->places, tail->machine_id);
+        const Place place = places_get(&tail->places, tail->machine_id);
 
         (void)job;
         return way_read(tail->cli, &place, &tail->logs);
@@ -40,14 +57,14 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
         int r;
 
         (void)job;
-        if (!logs_is_reversed(&tail->logs))
-                return buf_printf(tail->out, "%s\n", line->data);
-        r = journal_entry_decode(line->data, line->n_bytes, tail->logs.units, &entry, NULL);
-        if (r == 0)
-                r = entry_format_append_alone(entry_format_find("short"), &entry, &text);
-        if (r == 0)
-                r = strlist_add(&tail->reversed, text.data ?: "");
-        return r == -EBADMSG ? 0 : r;
+        r = tail->logs.fields ? journal_entry_decode(line->data, line->n_bytes, tail->logs.units,
+                                                     &entry, NULL)
+                              : -EBADMSG;
+        if (r == -EBADMSG)
+                return strlist_add(&tail->all, line->data);
+        r = r ?: entry_format_append_alone(entry_format_find("short"), &entry, &text);
+        r = r ?: strlist_add(&tail->all, text.data ?: "");
+        return r < 0 || entry.is_of_supervisor ? r : strlist_add(&tail->own, text.data ?: "");
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
@@ -68,9 +85,16 @@ static int on_tick(Fan *fan) {
         Tail *tail = container_of(fan, Tail, fan);
         const uint64_t now_us = env_now_us(env_system());
 
-        if (tail->deadline_us == 0 || ssh_ask(tail->ssh)->is_put)
-                tail->deadline_us = now_us + tail->timeout_us;
-        return now_us < tail->deadline_us ? 0 : -ETIMEDOUT;
+        if (tail->began_us == 0 || ssh_ask(tail->ssh)->is_put)
+                tail->began_us = now_us;
+        if (tail->meanwhile && now_us - tail->began_us >= MEANWHILE_US)
+                TAKE(tail->meanwhile)(tail->userdata);
+        return now_us - tail->began_us < tail->timeout_us ? 0 : -ETIMEDOUT;
+}
+
+static void want_entries(Tail *tail) {
+        tail->logs.output = "json";
+        tail->logs.fields = journal_entry_fields;
 }
 
 /* If the unit has left the machine, read its last stay there. If that cannot be found out, the machine
@@ -89,51 +113,102 @@ static void limit_if_left(Tail *tail) {
             formers.n_items == 0)
                 return;
         former_limit(&formers.items[formers.n_items - 1], &tail->logs);
-        tail->logs.output = "json";
-        tail->logs.fields = journal_entry_fields;
+        want_entries(tail);
+}
+
+static void reverse(StrList *list) {
+        for (size_t i = 0; i < list->n_items / 2; i++) {
+                char *first = list->items[i];
+
+                list->items[i] = list->items[list->n_items - 1 - i];
+                list->items[list->n_items - 1 - i] = first;
+        }
+}
+
+static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
+        const StrList units = { .items = &(char *){ (char *)unit }, .n_items = 1 };
+        char lines[16];
+        int r = unit_name_check(unit, diag) ?: cli_ssh(tail->cli, &tail->ssh, diag);
+
+        if (r != 0)
+                return r;
+        (void)snprintf(lines, sizeof(lines), "%u", n_lines);
+        tail->fan =
+                (Fan){ .n_jobs = 1, .n_parallel = 1, run, on_out, on_err, on_end, NULL, on_tick };
+        tail->logs.kind = LOGS_JOURNAL;
+        tail->logs.units = &units;
+        tail->logs.lines = lines;
+
+        r = places_read_one(tail->cli, tail->machine_id, &tail->places);
+        if (r == 0) {
+                limit_if_left(tail);
+                r = fan_run(&tail->fan, tail->ssh);
+        }
+        if (logs_is_reversed(&tail->logs)) {
+                reverse(&tail->all);
+                reverse(&tail->own);
+        }
+        if (r < 0)
+                return diag_set(diag, r, "unable to read the journal: %s%s", strerror(-r),
+                                tail->errors.message);
+        return tail->code == 0 ? 0
+                               : diag_set(diag, -EREMOTEIO, "unable to read the journal:%s",
+                                          tail->errors.message);
+}
+
+static int append_last(const StrList *entries, size_t n, Buf *out) {
+        int r = 0;
+
+        for (size_t i = entries->n_items > n ? entries->n_items - n : 0;
+             r == 0 && i < entries->n_items; i++)
+                r = buf_printf(out, "%s\n", entries->items[i]);
+        return r;
 }
 
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag) {
-        return tail_read_within(cli, unit, machine_id, n_lines, (uint64_t)TAIL_TIMEOUT_S * 1000,
-                                out, diag);
+        _cleanup_(tail_done) Tail tail = { .cli = cli,
+                                           .machine_id = machine_id,
+                                           .timeout_us = (uint64_t)TAIL_TIMEOUT_S * US_PER_S };
+
+        return fetch(&tail, unit, n_lines, diag) ?: append_last(&tail.all, SIZE_MAX, out);
 }
 
-int tail_read_within(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
-                     uint64_t timeout_ms, Buf *out, Diag *diag) {
-        const StrList units = { .items = &(char *){ (char *)unit }, .n_items = 1 };
-        _cleanup_(places_done) Places places = { 0 };
-        char lines[16];
-        Tail tail = {
-                .fan = { .n_jobs = 1, .n_parallel = 1, run, on_out, on_err, on_end, NULL, on_tick },
-                .cli = cli,
-                .machine_id = machine_id,
-                .places = &places,
-                .logs = { .kind = LOGS_JOURNAL, .units = &units, .lines = lines },
-                .timeout_us = timeout_ms * US_PER_MS,
-                .out = out,
-        };
+int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
+                  uint64_t timeout_ms, Buf *out, Diag *diag) {
+        _cleanup_(tail_done) Tail tail = { .cli = cli,
+                                           .machine_id = machine_id,
+                                           .timeout_us = timeout_ms * US_PER_MS };
+
+        want_entries(&tail);
+        return fetch(&tail, unit, n_lines + SEARCHED_LINES, diag)
+                       ?: append_last(tail.own.n_items > 0 ? &tail.own : &tail.all, n_lines, out);
+}
+
+bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id,
+                        void (*meanwhile)(void *userdata), void *userdata) {
+        Cli quiet = *cli;
+        _cleanup_(tail_done) Tail tail = { .cli = &quiet,
+                                           .machine_id = machine_id,
+                                           .timeout_us = FAILURE_TIMEOUT_MS * US_PER_MS,
+                                           .meanwhile = meanwhile,
+                                           .userdata = userdata };
+        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
         int r;
 
-        (void)snprintf(lines, sizeof(lines), "%u", n_lines);
-        r = unit_name_check(unit, diag);
-        if (r == 0)
-                r = cli_ssh(cli, &tail.ssh, diag);
-        if (r != 0)
-                return r;
+        quiet.options.machine = NULL;
+        quiet.asks_nothing = true;
+        want_entries(&tail);
+        r = fetch(&tail, unit, SEARCHED_LINES, &(Diag){ 0 })
+                    ?: append_last(&tail.own, FAILURE_LINES, &text);
+        if (!cli->ssh)
+                ssh_free(quiet.ssh);
+        if (r < 0 || text.n_bytes == 0)
+                return r == 0;
 
-        r = places_read_one(cli, machine_id, &places);
-        if (r == 0) {
-                limit_if_left(&tail);
-                r = fan_run(&tail.fan, tail.ssh);
-        }
-        for (size_t i = tail.reversed.n_items; r == 0 && i-- > 0;)
-                r = buf_printf(out, "%s\n", tail.reversed.items[i]);
-        strlist_done(&tail.reversed);
-        if (r < 0)
-                return diag_set(diag, r, "unable to read the journal: %s%s", strerror(-r),
-                                tail.errors.message);
-        return tail.code == 0 ? 0
-                              : diag_set(diag, -EREMOTEIO, "unable to read the journal:%s",
-                                         tail.errors.message);
+        text_print_line(stderr, "Last lines of %s on %s:", unit,
+                        places_get(&tail.places, machine_id).label.text);
+        for (char *rest = text.data, *line; (line = strsep(&rest, "\n")) && rest;)
+                text_print_line(stderr, "    %s", line);
+        return true;
 }

@@ -13,6 +13,13 @@ enum { TAIL_TIMEOUT_S = 20 }; /* enough to try the API and then SSH */
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
               Diag *diag);
 
-/* The same with another limit. The time that the user takes to answer ssh does not count. */
-int tail_read_within(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
-                     uint64_t timeout_ms, Buf *out, Diag *diag);
+/* The same for the lines that the unit's program has written, or for all if it has written none lately.
+ * The time that the user takes to answer ssh does not count for the limit. */
+int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
+                  uint64_t timeout_ms, Buf *out, Diag *diag);
+
+/* Print the last lines of a failed unit's program on stderr. Asks no question, and prints nothing if
+ * there are none or they cannot be had within a few seconds. If they do not come at once, `meanwhile`
+ * is called, for what cannot wait. Returns false if the journal could not be read. */
+bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id,
+                        void (*meanwhile)(void *userdata), void *userdata);

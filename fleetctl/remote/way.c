@@ -45,6 +45,7 @@ static int run_over_ssh(Cli *cli, const Place *place, const StrList *words, Esca
                 .has_terminal = has_terminal,
                 .leaves_stdin = !has_terminal,
                 .probes_host = true,
+                .is_batch = cli->asks_nothing,
         };
         Ssh *ssh;
         int r;

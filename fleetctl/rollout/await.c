@@ -53,6 +53,15 @@ static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
         return passed_ms < step->timeout_ms ? step->timeout_ms - passed_ms : 0;
 }
 
+/* The instances of a template tend to fail alike, so one stands for all. */
+static void note_failure(Run *run, const char *unit, const char *machine_id) {
+        for (size_t i = 0; i < run->n_failures; i++)
+                if (strncmp(run->failures[i].unit ?: "", unit, strcspn(unit, "@") + 1) == 0)
+                        return;
+        if (machine_id && run->n_failures < RUN_FAILURES_MAX)
+                run->failures[run->n_failures++] = (Failure){ strdup(unit), strdup(machine_id) };
+}
+
 /* --- states --- */
 
 static void on_failure(const UnitState *state, const char *why, void *userdata) {
@@ -66,6 +75,7 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
                                          .machine_id = state->machine_id,
                                          .machine_name = name.data,
                                          .why = why });
+        note_failure(run, state->name, state->machine_id);
         run->tally = (WaitTally){ .n_units = 1, .n_missed = 1 };
         FOREACH_STEP (step, &run->rollout)
                 if (!run->tally.missed || streq(step->change->name, state->name))
@@ -325,6 +335,10 @@ static bool on_tick(Progress *progress, void *userdata) {
         return group->has_news || (group->end_us > 0 && now_us() >= group->end_us);
 }
 
+static void on_failed(const char *unit, const char *machine_id, void *userdata) {
+        note_failure(((Group *)userdata)->run, unit, machine_id);
+}
+
 static WaitSpec wait_spec(const Run *run, JobState goal) {
         const RolloutPolicy *policy = run->rollout.policy;
         const char *state = job_state_to_string(goal);
@@ -385,6 +399,7 @@ static int await_goal(Run *run, JobState goal, bool is_alone, Diag *diag) {
         spec.timeout_ms = group_set_deadlines(&group);
         spec.gather_ms = run->snapshot->is_part ? GATHER_MS : 0;
         spec.on_tick = on_tick;
+        spec.on_failed = on_failed;
         spec.userdata = &group;
         group.end_us = is_alone ? 0 : now_us() + group_share_us(&group);
         r = wait_for_items(run->cli->client, &spec, group.items, group.n_copies, diag);

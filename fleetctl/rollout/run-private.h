@@ -7,6 +7,13 @@
 #include "fleetctl/rollout/rollout.h"
 #include "fleetctl/rollout/run.h"
 
+enum { RUN_FAILURES_MAX = 3 }; /* services whose last lines are shown */
+
+/* The first copy of a service that has failed. The strings are owned. */
+typedef struct Failure {
+        char *unit, *machine_id;
+} Failure;
+
 /* One invocation. */
 typedef struct Run {
         const Cli *cli;           /* borrowed */
@@ -18,6 +25,8 @@ typedef struct Run {
         bool is_tally_final;     /* a unit has failed outside of a wait, and is the one to name */
         uint64_t next_poll_us;   /* when a wait next polls the states... */
         uint64_t next_report_us; /* ...and reports what it is waiting for */
+        Failure failures[RUN_FAILURES_MAX];
+        size_t n_failures, n_failures_shown;
 } Run;
 
 /* send.c: send the requests in order, and print what they mean. `ret_n_sent` is how many were accepted.

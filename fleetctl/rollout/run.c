@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/rollout/summary.h"
@@ -135,12 +136,31 @@ static int act(Run *run, Diag *diag) {
         }
 }
 
+/* An error comes up again in the loop's own call. */
+static void act_meanwhile(void *userdata) {
+        (void)act(userdata, &(Diag){ 0 });
+}
+
+/* Before the revert, after which the last lines are those of the former version. But a slow machine
+ * must not hold that up, nor be waited for twice. */
+static void show_failures(Run *run) {
+        while (run->n_failures_shown < run->n_failures) {
+                const Failure *failure = &run->failures[run->n_failures_shown++];
+
+                if (failure->unit && failure->machine_id &&
+                    !tail_print_failure(run->cli, failure->unit, failure->machine_id, act_meanwhile,
+                                        run))
+                        run->n_failures_shown = RUN_FAILURES_MAX;
+        }
+}
+
 static void roll_out(Run *run) {
         const RolloutWords *words = run->rollout.policy->words;
         Diag diag = { 0 };
         int r;
 
         for (;;) {
+                show_failures(run);
                 r = act(run, &diag);
                 if (r < 0 || rollout_is_over(&run->rollout))
                         break;
@@ -271,6 +291,10 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         trace_export(cli, &start, &run.rollout, code != EXIT_OK);
         if (ret_result)
                 *ret_result = run.result;
+        for (size_t i = 0; i < run.n_failures; i++) {
+                free(run.failures[i].unit);
+                free(run.failures[i].machine_id);
+        }
         rollout_done(&run.rollout);
         return code;
 }

@@ -347,6 +347,9 @@ int ssh_argv(const SshCall *call, StrList *argv) {
         else
                 r = add_over_master(call, argv);
 
+        if (r == 0 && call->is_batch)
+                r = add_options(argv, (const char *const[]){ "BatchMode=yes", NULL });
+
         /* After "--", neither the host nor what follows it can be read as an option. */
         if (r == 0)
                 r = strlist_add(argv, "--");

@@ -56,6 +56,7 @@ typedef struct SshCall {
         bool forward_agent;           /* session */
         bool has_terminal;            /* session: request a terminal on the remote host */
         bool probes_host;             /* session, master: end after 45 s without an answer */
+        bool is_batch;                /* session: fail rather than ask the user */
         const char *command;          /* session, channel: for the remote shell; NULL = log in */
         const char *target;           /* forward: HOST:PORT, as seen from the remote host */
 } SshCall;

@@ -379,6 +379,7 @@ int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag) {
         call.forward_agent = job->forward_agent;
         call.has_terminal = job->has_terminal;
         call.probes_host = job->probes_host;
+        call.is_batch = job->is_batch;
         call.marker = scratch_path(SCRATCH_CONNECTED);
         (void)unlink(call.marker);
         return run_call(ssh, &call, job, diag);

@@ -50,6 +50,7 @@ typedef struct SshJob {
         bool has_terminal; /* request a terminal on the remote host */
         bool leaves_stdin; /* the command does not read our stdin */
         bool probes_host;  /* end with SSH_FAILED once the machine has not answered for 45 s */
+        bool is_batch;     /* fail rather than ask the user */
 } SshJob;
 
 /* Run the job and wait until it ends. Returns its exit code, 0 for a login that succeeded, 128 + N

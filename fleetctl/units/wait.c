@@ -188,9 +188,16 @@ static void on_reached(Wait *wait, Awaited *unit, const WaitResult *result) {
         settle(wait, unit, WAIT_END_REACHED);
 }
 
+static void pass_on_failure(const Wait *wait, const WaitResult *result) {
+        if (wait->spec->on_failed && result->machine_id && !result->is_silent)
+                wait->spec->on_failed(result->name, result->machine_id, wait->spec->userdata);
+}
+
 static void on_failed(Wait *wait, Awaited *unit, const WaitResult *result) {
-        if (unit->item->voice != WAIT_SAYS_TIMEOUTS)
+        if (unit->item->voice != WAIT_SAYS_TIMEOUTS) {
                 wait_print_failed(result);
+                pass_on_failure(wait, result);
+        }
         settle(wait, unit, result->is_silent ? WAIT_END_SILENT : WAIT_END_FAILED);
 }
 
@@ -211,6 +218,8 @@ static void on_timeout(Wait *wait, Awaited *unit, const WaitResult *result) {
                 return;
         }
         print_timeout(wait, result);
+        if (!waits)
+                pass_on_failure(wait, result);
         settle(wait, unit, waits ? WAIT_END_WAITING : WAIT_END_TIMEOUT);
 }
 

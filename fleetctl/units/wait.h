@@ -78,6 +78,9 @@ typedef struct WaitSpec {
         /* Called several times a second, or NULL. It may use the client, and must call `progress_clear`
          * before it prints. Returns whether to end the wait. */
         bool (*on_tick)(Progress *progress, void *userdata);
+        /* Called for a unit that has failed or timed out on a machine that answers, or NULL. It must not
+         * use the client. */
+        void (*on_failed)(const char *unit, const char *machine_id, void *userdata);
         void *userdata;
 } WaitSpec;
 

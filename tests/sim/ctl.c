@@ -28,6 +28,12 @@ int real_isatty(int fd) __asm__("__real_isatty");
 char *wrap_getenv(const char *name) __asm__("__wrap_getenv");
 char *real_getenv(const char *name) __asm__("__real_getenv");
 
+/* Simulated machines have no journal, and the real one would run ssh. */
+bool wrap_tail_print_failure(void) __asm__("__wrap_tail_print_failure");
+bool wrap_tail_print_failure(void) {
+        return false;
+}
+
 /* The real one needs lib/http, which exchange.c replaces. */
 const Command cmd_ui = { .name = "ui" };
 

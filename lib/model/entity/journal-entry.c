@@ -91,6 +91,19 @@ static const char *find_unit(const json_t *root, const StrList *units) {
         return NULL;
 }
 
+/* SyslogIdentifier= names all commands of a unit alike, so the process counts, too. The journal may
+ * remember that from before its exec, when systemd has put the end of its name in parentheses. */
+static bool is_of_supervisor(const json_t *root, const char *program) {
+        static const char *const names[] = { "systemd", "fleet-await", "(et-await)", "podman",
+                                             "(podman)" };
+        const char *process = json_string_value(json_object_get(root, "_COMM"));
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                if (streq_optional(program, names[i]) || streq_optional(process, names[i]))
+                        return true;
+        return false;
+}
+
 int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
                          JournalEntry *ret_entry, Diag *diag) {
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
@@ -109,6 +122,7 @@ int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
                 return diag_set(diag, -EBADMSG, "an entry must have a time and a cursor");
         entry.wall_us = strtoull(stamp, NULL, 10);
         entry.unit = find_unit(root, units);
+        entry.is_of_supervisor = is_of_supervisor(root, entry.program);
         *ret_entry = entry;
         entry = (JournalEntry){ 0 };
         return 0;

@@ -3,6 +3,7 @@
 
 /* An entry of systemd's journal, as `journalctl --output=json` prints it. */
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/diag.h"
@@ -20,6 +21,7 @@ typedef struct JournalEntry {
         const char *program;
         const char *pid;
         const char *message;
+        bool is_of_supervisor; /* written by systemd, podman or fleet, not by the unit's program */
 } JournalEntry;
 
 /* Free the members and zero them. */

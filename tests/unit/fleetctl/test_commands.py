@@ -48,10 +48,15 @@ class CommandTest(unittest.TestCase):
         self.stub = stub_api.Stub(self.directory, self.tcp)
         self.addCleanup(self.stub.stop)
         self.cluster = self.stub.cluster
+        # A command whose unit fails asks its machine for the journal, and the stub's addresses are not ours.
+        self.no_ssh = tempfile.mkdtemp(prefix="fleetctl-test-")
+        self.addCleanup(shutil.rmtree, self.no_ssh)
+        os.symlink("/bin/false", os.path.join(self.no_ssh, "ssh"))
 
     def environment(self, **extra):
         """The time-out is long, because a busy machine may keep the stub from answering."""
         env = {k: v for k, v in os.environ.items() if not k.startswith("FLEETCTL_")}
+        env.update(PATH=self.no_ssh + ":" + env["PATH"], HOME=self.no_ssh)
         return {**env, "XDG_CONFIG_HOME": self.directory, "FLEETCTL_ENDPOINT": self.stub.endpoint, "FLEETCTL_REQUEST_TIMEOUT": "30", **extra}
 
     def file(self, name, text):

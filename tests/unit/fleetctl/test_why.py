@@ -3,6 +3,7 @@
 
 import json
 import os
+import pathlib
 import re
 import sys
 import unittest
@@ -71,7 +72,7 @@ class Why(WhyTest):
         self.event(0, "state", "web@3.service", M2, systemdActiveState="activating", systemdSubState="auto-restart",
                    count=15, lastMs=(NIGHT + 120) * 1000, **CRASHES)
         self.state("web@3.service", M2, "activating", "auto-restart", **CRASHES)
-        self.assertEqual(self.why("web@3"), """\
+        self.assertEqual(self.why("web@3").partition(" [--output-fields")[0], """\
 web@3.service: restarting on m2 since Mar 01 03:14:00
     Cause: it exited with status 3, restarted 14 times in 2 min
  Requests: Mar 01 03:11:00 asked to start by anna@laptop
@@ -81,8 +82,7 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
  Failures: Mar 01 03:11:29 on m1: was killed by its watchdog
            Mar 01 03:12:00 on m2: exited with status 3 (15 times until Mar 01 03:14:00)
       Try: fleetctl journal -n 100 web@3.service
-  Journal: journalctl [--unit=web@3.service] [--namespace=*] [--no-pager] [--lines=5]
-""" % stub_api.digest(stub_api.parse(PLAIN)))
+  Journal: journalctl [--unit=web@3.service] [--namespace=*] [--no-pager] [--lines=205] [--output=json]""" % stub_api.digest(stub_api.parse(PLAIN)))
 
     def test_why_reads_no_whole_list(self):
         self.place("a.service", M2)
@@ -169,6 +169,40 @@ web@3.service: restarting on m2 since Mar 01 03:14:00
         self.says("m3", "m3 (2e3f4a5b): missing since Mar 01 03:12:00", "Moved: Mar 01 03:12:01 a.service to m1", "journalctl -u fleet")
         self.cluster.machines[1]["facts"] = {"hostname": "m1"}
         self.assertIn("several machines", self.run_raw("why", "m1").stderr)
+
+
+class LastLines(WhyTest):
+    LINES = "Mar 01 03:12:00 m1 web[7]: cannot open the settings\\xc2\\x9b\n"
+
+    def setUp(self):
+        super().setUp()
+        entries = [("web", "sh", "cannot open the settings\x9b"), ("web", "fleet-await", "The main process has ended"), ("web", "podman", "container died")]
+        self.file("journal", "".join(json.dumps({"__CURSOR": "c", "__REALTIME_TIMESTAMP": f"{NIGHT}000000", "_HOSTNAME": "m1", "_PID": "7",
+                                                 "SYSLOG_IDENTIFIER": name, "_COMM": process, "MESSAGE": text}) + "\n"
+                                     for name, process, text in entries + [("systemd", "systemd", "Failed")] * 20))
+        self.tool("journalctl", f"#!/bin/sh\ncat {self.directory}/journal\n")
+        self.file("web@.service", test_commands.outcome("failed"))
+
+    def test_why_shows_only_the_program(self):
+        self.place("a.service", M1)
+        self.state("a.service", M1, "failed", "failed")
+        self.assertEqual(self.why("a").partition("Journal: ")[2], self.LINES)
+
+    def test_a_failed_command_shows_them_once_and_asks_nothing(self):
+        done = self.run_raw("start", "web@1", "web@2", TZ="UTC")
+        self.assertIn("\nLast lines of web@1.service on m1:\n    " + self.LINES + "Error waiting", done.stderr)
+        self.assertEqual((done.returncode, self.call()["options"]["BatchMode"]), (1, "yes"))
+
+    def test_a_silent_machine_holds_up_neither_the_revert_nor_the_command(self):
+        self.file("in/a.service", PLAIN)
+        self.assertEqual(self.run_raw("apply", "--healthy-for=0", "in").returncode, 0)
+        self.file("in/a.service", test_commands.outcome("failed"))
+        self.tool("ssh", f'#!/bin/sh\ncase "$1" in -G) echo user core ;; *) echo $$ >{self.directory}/pid; exec sleep 600 ;; esac\n')
+        pid, was_reading = pathlib.Path(self.directory, "pid"), []
+        self.cluster.on_change["a.service"] = lambda: self.cluster.on_change.update(
+            {"a.service": lambda: was_reading.append(not pid.exists() or os.path.exists("/proc/" + pid.read_text().strip()))})
+        done = self.run_raw("apply", "in")
+        self.assertEqual((done.returncode, was_reading, "Last lines" in done.stderr), (1, [True], False), done.stderr)
 
 
 class Previous(WhyTest):
