@@ -100,7 +100,7 @@ static int history_print(const TriesRecord *record, const char *cause, Buf *out)
                 r = buf_append_string(out, "; it stays here until it is started again");
         return r < 0 ? r
                      : buf_printf(out, " (%.*s)", HOST_WHY_MAX_BYTES,
-                                  cause ? cause : "journalctl there says why");
+                                  cause ? cause : "fleetctl journal --previous says why");
 }
 
 static int tries_conclude(AgentUnit *unit, const TriesRecord *record) {

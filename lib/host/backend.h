@@ -174,6 +174,11 @@ void host_init(Host *host, Loop *loop, const HostVtable *vtable);
 /* Returns the unit name of an operation that has not ended. Borrowed from its queue. */
 const char *host_op_name(const HostOp *op);
 
+/* The same as fleetctl knows it: for a Quadlet unit web.container, not web.service. */
+static inline const char *host_op_user_name(const HostOp *op) {
+        return op->origin ?: host_op_name(op);
+}
+
 /* End an operation: its request's callback runs in the next turn, and the next operation of the
  * unit begins. `format` (printf(3)) gives the reason; NULL if status is 0. */
 void host_op_end(HostOp *op, int status, const char *format, ...)

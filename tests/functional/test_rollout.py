@@ -58,7 +58,7 @@ class Rollout(ClusterTest):
             with self.subTest(name):
                 rc, out, err = self.cluster.start({f"{name}.service": text})
                 self.assertEqual((rc, self.launched(out)), (1, []), err)
-                self.assertIn(f": it failed right after its start: {reason}; see: journalctl -u {name}.service\n", err)
+                self.assertIn(f": it failed right after its start: {reason}; see: fleetctl journal {name}.service\n", err)
 
     def test_a_start_waits_until_the_program_is_executed(self):
         """Before that, the process opens its standard input, which takes until the pipe has a writer."""

@@ -74,8 +74,8 @@ static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
                                            host_op_name(&op->base));
         lacks = is_unfound || systemd_error_is_lack(&SD_BUS_ERROR_MAKE_CONST(name, message));
         host_op_end(&op->base, lacks ? HOST_E_LACK : HOST_E_LOAD,
-                    "systemd cannot use the unit file (%s)%s%s; see: journalctl -u %s", load,
-                    *message ? ": " : "", message, host_op_name(&op->base));
+                    "systemd cannot use the unit file (%s)%s%s; see: fleetctl journal %s", load,
+                    *message ? ": " : "", message, host_op_user_name(&op->base));
 }
 
 /* If the file of a running unit had vanished, only a reload makes systemd read it again (systemd

@@ -74,8 +74,8 @@ static void prepare_end(SystemdOp *op, const char *result) {
                 host_op_end(&op->base, HOST_E_LACK, "%s", text);
         else
                 host_op_end(&op->base, HOST_E_LACK,
-                            "cannot prepare it (%s); see: journalctl -u %s%s", result,
-                            systemd_helper_prefix, host_op_name(&op->base));
+                            "cannot prepare it (%s); see on its machine: journalctl -u %s%s",
+                            result, systemd_helper_prefix, host_op_name(&op->base));
 }
 
 static void prepare_run(SystemdOp *op, const char *stop_result) {

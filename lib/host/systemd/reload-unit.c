@@ -56,8 +56,8 @@ static int name_files(SystemdOp *op, const char *text, size_t n_bytes) {
 /* Failing. SystemdOp.reload_why has the reason. */
 
 static void end_failed(SystemdOp *op, const char *outcome) {
-        host_op_end(&op->base, HOST_E_JOB, "the reload failed: %s; %s; see: journalctl -u %s",
-                    op->reload_why ?: "out of memory", outcome, host_op_name(&op->base));
+        host_op_end(&op->base, HOST_E_JOB, "the reload failed: %s; %s; see: fleetctl journal %s",
+                    op->reload_why ?: "out of memory", outcome, host_op_user_name(&op->base));
 }
 
 static void on_second_job(SystemdOp *op, const char *result) {

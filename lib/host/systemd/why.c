@@ -171,10 +171,10 @@ static bool end_by_check(SystemdOp *op) {
         if (last)
                 host_op_end(&op->base, HOST_E_JOB,
                             "the %s job failed: its health check did not pass%s: %s; see: "
-                            "journalctl -u %s",
+                            "fleetctl journal %s",
                             systemd_job_verb(op),
                             streq(result, "timeout") ? " in time (TimeoutStartSec=)" : "", last,
-                            name);
+                            host_op_user_name(&op->base));
         return last;
 }
 
@@ -190,7 +190,7 @@ static UnitFacts failed_run(SystemdOp *op) {
 
 /* `line` is podman's, or empty. */
 static void end_with_line(SystemdOp *op, const char *line) {
-        const char *name = host_op_name(&op->base), *colon = *line ? ": " : "";
+        const char *name = host_op_user_name(&op->base), *colon = *line ? ": " : "";
         char text[256] = "it did not become healthy in time (TimeoutStartSec=)";
         const UnitFacts run = failed_run(op);
         char words[UNIT_FACTS_TEXT_BYTES];
@@ -201,11 +201,11 @@ static void end_with_line(SystemdOp *op, const char *line) {
                 describe(&op->failure, text, sizeof(text));
         if (op->failure.is_after_job)
                 host_op_end(&op->base, HOST_E_JOB,
-                            "it failed right after its start: %s%s%s; see: journalctl -u %s", text,
-                            colon, line, name);
+                            "it failed right after its start: %s%s%s; see: fleetctl journal %s",
+                            text, colon, line, name);
         else
                 host_op_end(&op->base, HOST_E_JOB,
-                            "the %s job failed: %s%s%s; see: journalctl -u %s",
+                            "the %s job failed: %s%s%s; see: fleetctl journal %s",
                             systemd_job_verb(op), text, colon, line, name);
 }
 

@@ -35,7 +35,7 @@ START_TEST(test_failure_is_explained) {
         ask_start(harness, &ask, "f.service");
         ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
         ck_assert_str_eq(ask.why, "the start job failed: its main process exited with status "
-                                  "203/EXEC; see: journalctl -u f.service");
+                                  "203/EXEC; see: fleetctl journal f.service");
         harness_close(harness);
 }
 END_TEST
@@ -57,7 +57,7 @@ START_TEST(test_fall_is_explained) {
                 ck_assert_int_eq(harness_wait(harness, &ask), HOST_E_JOB);
                 ck_assert_str_eq(ask.why,
                                  "it failed right after its start: its main process exited with "
-                                 "status 203/EXEC; see: journalctl -u f.service");
+                                 "status 203/EXEC; see: fleetctl journal f.service");
                 harness_close(harness);
         }
 }
