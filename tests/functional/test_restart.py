@@ -81,7 +81,7 @@ class Restart(RestartTest):
         rc, out, err = self.cluster.fleetctl("restart", *names)
         self.assertEqual(rc, 1)
         self.assertEqual(re.findall(r"^Unit (\S+) launched on ", out, re.M), ["a.service"])
-        self.assertRegex(err, r"Unit b\.service failed on .*: the restart job failed: .*journalctl -u b\.service")
+        self.assertRegex(err, r"Unit b\.service failed on .*: the restart job failed: .*fleetctl journal b\.service")
         self.assertIn("Error restarting units: unit b.service did not reach state launched\n", err)
         self.assertIn("Not restarted, because of that: c.service, d.service\n", err)
         self.assertNotEqual(before["a.service"][0].main_pid("a.service"), before["a.service"][1])
