@@ -37,6 +37,14 @@ class Application:
         shutil.copytree(EXAMPLE, self.door.root / "root/units/app")
         installed = max((self.door.root / "usr/lib/postgresql").iterdir()).name
         self.edit("db.service", "/postgresql/15/", f"/postgresql/{installed}/")
+        self.door.exec("fleetd", "secrets-key", "create").ok()
+        key = self.door.exec("fleetd", "secrets-key", "export").ok()
+        for machine in cluster.machines[1:]:
+            machine.exec("fleetd", "secrets-key", "import", stdin=key).ok()
+        self.set_secret("db-password", "first")
+
+    def set_secret(self, name, value, *flags):
+        self.door.exec("fleetctl", "secret", "set", *flags, name, stdin=value, timeout_s=300).ok()
 
     def fleetctl(self, *words):
         return self.door.fleetctl(*words, timeout_s=300).ok()

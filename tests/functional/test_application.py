@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The application of docs/application.md: units/examples/app, with Debian's PostgreSQL and HAProxy."""
+"""The application of docs/application.md: units/examples/app, with Debian's PostgreSQL and HAProxy. Then docs/staging.md."""
+
+import shutil
 
 from application import EXAMPLE, WEBS, Application
 from harness import ClusterTest, needs_etcd, wait_for
@@ -13,7 +15,7 @@ class Notes(ClusterTest):
     ttl_s = 15  # the default: initdb and five balancers keep the processors busy
 
     def test_one_apply_brings_it_up_and_no_request_is_lost(self):
-        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 60)
+        self.assertLessEqual(sum(len(path.read_text().splitlines()) for path in EXAMPLE.iterdir() if path.suffix in (".service", ".timer")), 64)
         app = Application(self.cluster)
         app.apply()
         self.assertEqual(app.early_starts(with_job=True), [])
@@ -22,6 +24,30 @@ class Notes(ClusterTest):
         self.check_database(app)
         self.check_backup(app)
         self.check_changes(app)
+        self.check_new_password(app)
+        self.check_staging(app)
+        app.fleetctl("destroy", "*")
+        for name in ("db-password", "api-token", "staging-api-token"):
+            wait_for(lambda: app.door.fleetctl("secret", "remove", name).rc == 0, 60, f"{name} is removed")
+
+    def check_new_password(self, app):
+        app.set_secret("db-password", "second", "--healthy-for=0")
+        app.door.exec("env", "PGPASSWORD=second", "psql", "-w", "-h", app.home("db.service").address, "-c", "SELECT", "notes", "notes").ok()
+        app.wait_for_servers(2)
+        self.assertIn("buy milk", app.curl())
+
+    def check_staging(self, app):
+        shutil.copytree(EXAMPLE.parent / "stages", app.door.root / "root/units/stages", symlinks=True)
+        # Staging comes first, so its job succeeds only if it needs nothing of production's.
+        for stage, prefix in ("staging", "staging-"), ("production", ""):
+            app.set_secret(prefix + "api-token", stage)
+            app.fleetctl("apply", "--healthy-for=0", "--prune", "stages/" + stage)
+        endpoints = [line.split() for line in app.fleetctl("list-endpoints").splitlines() if "api" in line]
+        self.assertEqual([(name, ports) for name, _, _, ports in endpoints],
+                         [("api.fleet.internal", "http:8000")] * 2 + [("staging-api.fleet.internal", "http:9000")])
+        for unit, token in ("api@1.service", "production"), ("staging-api@1.service", "staging"):
+            machine = app.home(unit)
+            self.assertEqual(machine.exec("nsenter", "-m", "-t", str(machine.main_pid(unit)), "sh", "-c", f"cat /run/credentials/{unit}/*").ok(), token)
 
     def sql(self, app, *words):
         return app.home("db.service").exec("setpriv", "--reuid=postgres", "env", "-C", "/", *words).ok()

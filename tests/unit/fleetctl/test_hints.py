@@ -243,8 +243,8 @@ class Examples(HintTest):
         for path in glob.glob(EXAMPLES + "/*.service"):
             with open(path) as file:
                 self.file("single/" + os.path.basename(path), file.read())
-        for name in ("app", "balancer", "network", "pull", "shop", "site"):
-            os.symlink(os.path.join(EXAMPLES, name), os.path.join(self.directory, name))
+        for name in ("app", "balancer", "network", "pull", "shop", "site", "stages/production", "stages/staging"):
+            os.symlink(os.path.join(EXAMPLES, name), os.path.join(self.directory, os.path.basename(name)))
         for name in os.listdir(self.directory):
             if os.path.isdir(os.path.join(self.directory, name)):
                 self.assertEqual(self.hints("verify " + name + "/"), [])

@@ -1,4 +1,4 @@
--- Run by the superuser at each start of the database: the application's role and database, and the password from postgres.env.
+-- Run by the superuser at each start of the database: the application's role and database, and the password from the secret db-password.
 \set ON_ERROR_STOP on
 \getenv password PGPASSWORD
 SET log_min_error_statement = panic; -- keeps the password out of the journal if a statement fails
