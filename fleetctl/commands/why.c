@@ -138,7 +138,7 @@ const Command cmd_why = {
         .summary = "Explain the state of a unit or a machine",
         .description = "Shows the state and since when, who asked for it, why the unit is on\n"
                        "its machine or on none, what it waits for, its last failures, what to\n"
-                       "try, and the last lines of its journal. A template, web@ or just web,\n"
+                       "try, and the last lines of its program. A template, web@ or just web,\n"
                        "stands for its instances. A destroyed unit or a missing machine is\n"
                        "explained as long as the history has it.\n"
                        "\n"
