@@ -32,7 +32,9 @@ typedef struct Tail {
         void *userdata;
         StrList all,
                 own; /* the entries as text, and those of the program; oldest first in the end */
-        Diag errors; /* the job's stderr */
+        uint64_t own_us[SEARCHED_LINES],
+                newest_us; /* the times of these, and of the newest entry */
+        Diag errors;       /* the job's stderr */
         int code;
 } Tail;
 
@@ -64,7 +66,12 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
                 return strlist_add(&tail->all, line->data);
         r = r ?: entry_format_append_alone(entry_format_find("short"), &entry, &text);
         r = r ?: strlist_add(&tail->all, text.data ?: "");
-        return r < 0 || entry.is_of_supervisor ? r : strlist_add(&tail->own, text.data ?: "");
+        if (entry.wall_us > tail->newest_us)
+                tail->newest_us = entry.wall_us;
+        if (r < 0 || entry.is_of_supervisor)
+                return r;
+        tail->own_us[tail->own.n_items % SEARCHED_LINES] = entry.wall_us;
+        return strlist_add(&tail->own, text.data ?: "");
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
@@ -185,7 +192,16 @@ int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n
                        ?: append_last(tail.own.n_items > 0 ? &tail.own : &tail.all, n_lines, out);
 }
 
-bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id,
+/* The newest entry stands for the present, since the machine's clock may differ from ours. */
+static size_t count_recent(const Tail *tail, uint64_t age_us) {
+        size_t n = 0;
+
+        for (size_t i = 0; i < tail->own.n_items && i < SEARCHED_LINES && n < FAILURE_LINES; i++)
+                n += tail->newest_us - tail->own_us[i] <= age_us;
+        return n;
+}
+
+bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id, uint64_t since_us,
                         void (*meanwhile)(void *userdata), void *userdata) {
         Cli quiet = *cli;
         _cleanup_(tail_done) Tail tail = { .cli = &quiet,
@@ -200,7 +216,8 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
         quiet.asks_nothing = true;
         want_entries(&tail);
         r = fetch(&tail, unit, SEARCHED_LINES, &(Diag){ 0 })
-                    ?: append_last(&tail.own, FAILURE_LINES, &text);
+                    ?: append_last(&tail.own,
+                                   count_recent(&tail, env_now_us(env_system()) - since_us), &text);
         if (!cli->ssh)
                 ssh_free(quiet.ssh);
         if (r < 0 || text.n_bytes == 0)

@@ -18,8 +18,8 @@ int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lin
 int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
                   uint64_t timeout_ms, Buf *out, Diag *diag);
 
-/* Print the last lines of a failed unit's program on stderr. Asks no question, and prints nothing if
- * there are none or they cannot be had within a few seconds. If they do not come at once, `meanwhile`
- * is called, for what cannot wait. Returns false if the journal could not be read. */
-bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id,
+/* Print on stderr the last lines that a failed unit's program has written since that env_now_us(). Asks
+ * no question, and prints nothing if they cannot be had within a few seconds. If they do not come at
+ * once, `meanwhile` is called, for what cannot wait. Returns false if the journal could not be read. */
+bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id, uint64_t since_us,
                         void (*meanwhile)(void *userdata), void *userdata);

@@ -25,6 +25,7 @@ typedef struct Run {
         bool is_tally_final;     /* a unit has failed outside of a wait, and is the one to name */
         uint64_t next_poll_us;   /* when a wait next polls the states... */
         uint64_t next_report_us; /* ...and reports what it is waiting for */
+        uint64_t began_us;
         Failure failures[RUN_FAILURES_MAX];
         size_t n_failures, n_failures_shown;
 } Run;

@@ -11,6 +11,7 @@
 #include "fleetctl/rollout/summary.h"
 #include "fleetctl/rollout/trace.h"
 #include "fleetctl/units/remove.h"
+#include "lib/base/env.h"
 
 enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
 
@@ -148,8 +149,8 @@ static void show_failures(Run *run) {
                 const Failure *failure = &run->failures[run->n_failures_shown++];
 
                 if (failure->unit && failure->machine_id &&
-                    !tail_print_failure(run->cli, failure->unit, failure->machine_id, act_meanwhile,
-                                        run))
+                    !tail_print_failure(run->cli, failure->unit, failure->machine_id, run->began_us,
+                                        act_meanwhile, run))
                         run->n_failures_shown = RUN_FAILURES_MAX;
         }
 }
@@ -280,7 +281,7 @@ static int conclude(Run *run) {
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result) {
         const TraceStart start = trace_begin(cli);
-        Run run = { .cli = cli, .snapshot = snapshot };
+        Run run = { .cli = cli, .snapshot = snapshot, .began_us = env_now_us(env_system()) };
         int r = rollout_make(changes, policy, &run.rollout), code;
 
         if (r == 0) {

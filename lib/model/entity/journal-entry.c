@@ -9,7 +9,7 @@
 #include "lib/model/json/in.h"
 #include "lib/unit/quadlet.h"
 
-const char journal_entry_fields[] = "MESSAGE,SYSLOG_IDENTIFIER,_COMM,_HOSTNAME,_PID,"
+const char journal_entry_fields[] = "MESSAGE,SYSLOG_IDENTIFIER,_COMM,_HOSTNAME,_PID,_TRANSPORT,"
                                     "_SYSTEMD_UNIT,_SYSTEMD_USER_UNIT,UNIT,USER_UNIT,"
                                     "OBJECT_SYSTEMD_UNIT,COREDUMP_UNIT,"
                                     "OBJECT_SYSTEMD_USER_UNIT,COREDUMP_USER_UNIT,"
@@ -93,15 +93,17 @@ static const char *find_unit(const json_t *root, const StrList *units) {
 
 /* SyslogIdentifier= names all commands of a unit alike, so the process counts, too. The journal may
  * remember that from before its exec, when systemd has put the end of its name in parentheses. */
-static bool is_of_supervisor(const json_t *root, const char *program) {
-        static const char *const names[] = { "systemd", "fleet-await", "(et-await)", "podman",
-                                             "(podman)" };
+static bool is_of_supervisor(const json_t *root, const JournalEntry *entry) {
         const char *process = json_string_value(json_object_get(root, "_COMM"));
+        const char *transport = json_string_value(json_object_get(root, "_TRANSPORT"));
 
-        for (size_t i = 0; i < ELEMENTSOF(names); i++)
-                if (streq_optional(program, names[i]) || streq_optional(process, names[i]))
-                        return true;
-        return false;
+        /* The service's stdout is podman's, whose errors may quote an environment file. */
+        if (entry->unit && quadlet_kind(entry->unit) != QUADLET_NONE &&
+            (streq_optional(transport, "stdout") || streq_optional(entry->program, "podman")))
+                return true;
+        return streq_optional(entry->program, "systemd") ||
+               streq_optional(entry->program, "fleet-await") ||
+               streq_optional(process, "fleet-await") || streq_optional(process, "(et-await)");
 }
 
 int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
@@ -122,7 +124,7 @@ int journal_entry_decode(const char *json, size_t n_bytes, const StrList *units,
                 return diag_set(diag, -EBADMSG, "an entry must have a time and a cursor");
         entry.wall_us = strtoull(stamp, NULL, 10);
         entry.unit = find_unit(root, units);
-        entry.is_of_supervisor = is_of_supervisor(root, entry.program);
+        entry.is_of_supervisor = is_of_supervisor(root, &entry);
         *ret_entry = entry;
         entry = (JournalEntry){ 0 };
         return 0;

@@ -176,17 +176,17 @@ class LastLines(WhyTest):
 
     def setUp(self):
         super().setUp()
-        entries = [("web", "sh", "cannot open the settings\x9b"), ("web", "fleet-await", "The main process has ended"), ("web", "podman", "container died")]
-        self.file("journal", "".join(json.dumps({"__CURSOR": "c", "__REALTIME_TIMESTAMP": f"{NIGHT}000000", "_HOSTNAME": "m1", "_PID": "7",
+        entries = [(-3600, "web", "sh", "an earlier run"), (0, "web", "sh", "cannot open the settings\x9b"), (0, "web", "fleet-await", "It has ended")]
+        self.file("journal", "".join(json.dumps({"__CURSOR": "c", "__REALTIME_TIMESTAMP": f"{NIGHT + after_s}000000", "_HOSTNAME": "m1", "_PID": "7",
                                                  "SYSLOG_IDENTIFIER": name, "_COMM": process, "MESSAGE": text}) + "\n"
-                                     for name, process, text in entries + [("systemd", "systemd", "Failed")] * 20))
+                                     for after_s, name, process, text in entries + [(0, "systemd", "systemd", "Failed")] * 20))
         self.tool("journalctl", f"#!/bin/sh\ncat {self.directory}/journal\n")
         self.file("web@.service", test_commands.outcome("failed"))
 
     def test_why_shows_only_the_program(self):
         self.place("a.service", M1)
         self.state("a.service", M1, "failed", "failed")
-        self.assertEqual(self.why("a").partition("Journal: ")[2], self.LINES)
+        self.assertEqual(self.why("-n", "1", "a").partition("Journal: ")[2], self.LINES)
 
     def test_a_failed_command_shows_them_once_and_asks_nothing(self):
         done = self.run_raw("start", "web@1", "web@2", TZ="UTC")
