@@ -182,8 +182,9 @@ class QuadletLife(QuadletTest):
         self.assert_fails(start({"user.container": container(self.good, "Network=bad.network")}), "could not be started: Error: invalid CIDR")
 
         write(host, "/etc/bad.env", "=hunter2\n")
-        self.assert_fails(start({"env.container": container(self.good, "EnvironmentFile=/etc/bad.env")}),
-                          'status 125: Error: parsing file "/etc/bad.env"; see')
+        refused = start({"env.container": container(self.good, "EnvironmentFile=/etc/bad.env")})
+        self.assert_fails(refused, 'status 125: Error: parsing file "/etc/bad.env"; see')
+        self.assertNotIn("hunter2", refused.err)
         lost = container(self.good, "PodmanArgs=--volume=/no\\x1bsuch" + "/folder" * 99 + ":/data", "[Service]", "Restart=always")
         self.assert_fails(start({"lost.container": lost}), "Error: statfs /no such[/a-z]{300,400}; see")
 
@@ -201,7 +202,9 @@ class QuadletChanges(QuadletTest):
         self.assert_fails(self.apply(folder(f"{REGISTRY}/web:none")), "cannot pull .*web:none.*manifest unknown")
         self.assertEqual(self.all_containers(), before)
 
-        self.assert_fails(self.apply(folder(self.registry.push("web:sick"), "[Service]", "TimeoutStartSec=3")), "did not become healthy")
+        sick = self.registry.push("web:sick", script=f"echo no database; {WEB_SERVER}")
+        self.assert_fails(self.apply(folder(sick, "[Service]", "TimeoutStartSec=3")),
+                          r"did not become healthy.*; see: fleetctl journal web@1.container\nLast lines of web@1.container on m\d:\n    .*: no database\nUnit")
         after = self.all_containers()
         self.assertEqual(after["systemd-web_1"][0], self.good)
         self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])

@@ -99,7 +99,8 @@ static bool is_of_supervisor(const json_t *root, const JournalEntry *entry) {
 
         /* The service's stdout is podman's, whose errors may quote an environment file. */
         if (entry->unit && quadlet_kind(entry->unit) != QUADLET_NONE &&
-            (streq_optional(transport, "stdout") || streq_optional(entry->program, "podman")))
+            (streq_optional(transport, "stdout") || streq_optional(entry->program, "podman") ||
+             streq_optional(entry->program, "conmon")))
                 return true;
         return streq_optional(entry->program, "systemd") ||
                streq_optional(entry->program, "fleet-await") ||
