@@ -204,7 +204,7 @@ class QuadletChanges(QuadletTest):
 
         sick = self.registry.push("web:sick", script=f"echo no database; {WEB_SERVER}")
         self.assert_fails(self.apply(folder(sick, "[Service]", "TimeoutStartSec=3")),
-                          r"did not become healthy.*; see: fleetctl journal web@1.container\nLast lines of web@1.container on m\d:\n    .*: no database\nUnit")
+                          r"did not become healthy.*; see: fleetctl journal web@1.container\nLast lines of web@1.container on m\d:\n    .*: no database\nNot")
         after = self.all_containers()
         self.assertEqual(after["systemd-web_1"][0], self.good)
         self.assertEqual(after["systemd-web_2"], before["systemd-web_2"])

@@ -49,7 +49,7 @@ class Brake(harness.ClusterTest):
         # Neither a present machine nor an unknown one can be given up.
         refused = leader.fleetctl("evict", others[3].id)
         self.assertEqual(refused.rc, 1)
-        self.assertIn("is in the cluster, and not given up", refused.err)
+        self.assertIn("is in the cluster: stop fleet there", refused.err)
         self.assertEqual(leader.fleetctl("evict", "f" * 32).rc, 1)
         self.assertEqual(leader.fleetctl("evict", "0123").rc, 1)
 
