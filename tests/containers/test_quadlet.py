@@ -30,12 +30,13 @@ class QuadletTest(PodmanTest):
         super().setUpClass()
         cls.good = cls.registry.push("web:1", {"/healthy": ""}, script=f"echo hello $WHO; {WEB_SERVER}")
 
-    def apply(self, files):
+    def apply(self, files, machine=None):
         """Make the folder these files, and apply it."""
-        shutil.rmtree(self.machines[0].root / "srv/infra", ignore_errors=True)
+        machine = machine or self.machines[0]
+        shutil.rmtree(machine.root / "srv/infra", ignore_errors=True)
         for name, text in files.items():
-            write(self.machines[0], f"/srv/infra/{name}", text)
-        return self.machines[0].fleetctl("apply", "--healthy-for=0", "/srv/infra", timeout_s=120)
+            write(machine, f"/srv/infra/{name}", text)
+        return machine.fleetctl("apply", "--healthy-for=0", "/srv/infra", timeout_s=120)
 
     def assert_fails(self, result, pattern):
         self.assertEqual(result.rc, 1, result)
@@ -203,7 +204,8 @@ class QuadletChanges(QuadletTest):
         self.assertEqual(self.all_containers(), before)
 
         sick = self.registry.push("web:sick", script=f"echo no database; {WEB_SERVER}")
-        self.assert_fails(self.apply(folder(sick, "[Service]", "TimeoutStartSec=3")),
+        home = self.cluster.placed_on("web@1.container")  # no other machine can read its journal here
+        self.assert_fails(self.apply(folder(sick, "[Service]", "TimeoutStartSec=3"), home),
                           r"did not become healthy.*; see: fleetctl journal web@1.container\nLast lines of web@1.container on m\d:\n    .*: no database\nNot")
         after = self.all_containers()
         self.assertEqual(after["systemd-web_1"][0], self.good)
