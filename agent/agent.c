@@ -385,7 +385,7 @@ int agent_new(Agent **ret_agent, Registry *registry, Host *host, const AgentOpti
                 .loop = registry_loop(registry),
                 .units = { .seed = seed, .is_pooled = true },
                 .files = hash_map_make(seed),
-                .cipher.loop = registry_loop(registry),
+                .cipher = { registry_loop(registry), .engine = options->cipher },
                 .hook.prepare = on_turn,
                 .features = agent_features,
                 .unit_layout = agent_layout(agent_features, true),

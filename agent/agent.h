@@ -58,6 +58,7 @@ typedef struct AgentOptions {
         /* `extra` is that text for AGENT_COPY_USED, else empty; borrowed. Or NULL. */
         void (*on_copy)(AgentCopyEvent event, const char *extra, void *userdata);
         void *userdata;
+        const struct CipherEngine *cipher; /* for tests; NULL = the installed module, in a child */
 } AgentOptions;
 
 enum {

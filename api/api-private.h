@@ -276,6 +276,8 @@ bool api_type_is_json(const char *content_type);
 /* Check Content-Type (section 4.6 of docs/compatibility.md). If it is wrong, answers and returns
  * false. */
 bool api_check_content_type(Api *api, HttpExchange *exchange);
+/* The same for the name of a set. */
+bool api_check_set_name(Api *api, HttpExchange *exchange, const char *name);
 
 /* Handlers */
 void api_doctor(Api *api, HttpExchange *exchange, const char *name);
@@ -299,6 +301,9 @@ void api_unit_get(Api *api, HttpExchange *exchange, const char *name);
 void api_unit_put(Api *api, HttpExchange *exchange, const char *name);
 void api_unit_delete(Api *api, HttpExchange *exchange, const char *name);
 void api_selection(Api *api, HttpExchange *exchange, const char *name);
+void api_releases_get(Api *api, HttpExchange *exchange, const char *name);
+void api_releases_put(Api *api, HttpExchange *exchange, const char *name);
+void api_services(Api *api, HttpExchange *exchange, const char *name);
 void api_set(Api *api, HttpExchange *exchange, const char *name);
 void api_states_list(Api *api, HttpExchange *exchange, const char *name);
 void api_state_get(Api *api, HttpExchange *exchange, const char *name);

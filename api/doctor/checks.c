@@ -384,6 +384,8 @@ static void check_units(Findings *findings, const DoctorView *view, HashNode *co
                 (void)file_is_there(view, view->assignments[i].record.file);
                 check_assignment(findings, view, &view->assignments[i]);
         }
+        for (size_t i = 0; i < view->updates.n_items; i++)
+                findings_add(findings, NULL, NULL, "%s", view->updates.items[i]);
         findings_end(findings, "%zu unit%s, %zu of them to be loaded or launched",
                      PLURAL(view->units.n_nodes), n_wanted);
 }

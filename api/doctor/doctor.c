@@ -231,7 +231,8 @@ static void on_page(ApiCall *call, const RegistryPage *page) {
 static void doctor_read(DoctorCall *doctor) {
         const RecordKind kind = doctor_view_kind(doctor->i_kind);
         const RecordFormat *format = record_format(kind);
-        const bool is_content = (format->flags & RECORD_IS_FILE) || kind == RECORD_SECRET;
+        const bool is_content = (format->flags & RECORD_IS_FILE) || kind == RECORD_SECRET ||
+                                kind == RECORD_RELEASE;
         const int64_t n_least = is_content ? CONTENTS_PAGE_KEYS : STORE_PAGE_KEYS;
         const RegistryRange range = {
                 .key = { .kind = kind },

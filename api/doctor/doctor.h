@@ -121,6 +121,7 @@ typedef struct DoctorView {
         DoctorStray *strays;  /* owned */
         size_t n_strays;      /* stored ones, at most DOCTOR_FINDINGS_MAX */
         size_t n_more_strays; /* further ones, only counted */
+        StrList updates;      /* those that are unfinished, each with what to do */
         HashMap answers;
         const char *leader;  /* owned: machine ID, or NULL */
         int64_t asked;       /* revision of checkup/ask; 0 = it could not be written */

@@ -97,6 +97,7 @@ void doctor_view_done(DoctorView *view) {
         entries_free(&view->locks, lock_entry_done);
         free(view->assignments);
         free(view->strays);
+        strlist_done(&view->updates);
         free_text(view->leader);
         free(view->endpoint);
         free_text(view->status.version);
@@ -423,6 +424,20 @@ static int apply_awaited(DoctorView *view, const Record *record) {
         return why ? view_stray(view, record, why, false) : -ENOMEM;
 }
 
+/* Nothing is left to finish of services that have been destroyed. */
+static int apply_releases(DoctorView *view, const Record *record) {
+        ReleasesRecord update = record->releases; /* borrows */
+        UpdateAdvice advice;
+
+        update.outcome = releases_outcome(&update, view->asked_ms / 1000);
+        for (size_t i = 0; i < update.services.n_items; i++)
+                if (hash_map_get(&view->units, update.services.items[i]) &&
+                    view->updates.n_items < DOCTOR_FINDINGS_MAX &&
+                    releases_advise(&update, record->key.unit, &advice))
+                        return strlist_addf(&view->updates, "%s; %s", advice.what, advice.how);
+        return 0;
+}
+
 /* The kinds whose values are examined, each after those that it refers to. Records of all other kinds
  * only have to parse. */
 static const struct {
@@ -448,6 +463,7 @@ static const struct {
         { RECORD_METADATA, apply_metadata },
         { RECORD_ENDPOINT, apply_endpoint },
         { RECORD_AWAITED, apply_awaited },
+        { RECORD_RELEASES, apply_releases },
 };
 
 /* The index of a kind in `readers`, or their number if it has none. */

@@ -119,7 +119,8 @@ static void read_next(BackupCall *backup) {
         const RecordFormat *format = record_format(backup->kind);
         const char *rest = backup->after + strlen(format->word);
         const bool is_large = format->flags & RECORD_IS_FILE || backup->kind == RECORD_SECRET ||
-                              backup->kind == RECORD_SET || backup->kind == RECORD_BATCH;
+                              backup->kind == RECORD_SET || backup->kind == RECORD_RELEASE ||
+                              backup->kind == RECORD_BATCH;
 
         api_call_read(&backup->call,
                       &(RegistryRange){ .key.kind = backup->kind,

@@ -10,6 +10,7 @@
 #include "lib/model/entity/logs.h"
 #include "lib/model/entity/removal.h"
 #include "lib/model/entity/secret.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/entity/versions.h"
 #include "lib/model/quorum.h"
 #include "lib/model/record/record.h"
@@ -59,6 +60,7 @@ const OpenApiParameter openapi_parameters[] = {
         { "author", "string", "Only requests of this person" },
         { "back", "integer", "Begin this many revisions ago" },
         { "by", "string", "Who makes the change" },
+        { "contents", "integer", "Add the contents of the release with this number" },
         { "current", "boolean", "With order=machine: add currentState" },
         { "event", "string", "Only events of this kind" },
         { "facts", "boolean",
@@ -161,6 +163,10 @@ const OpenApiOperation openapi_operations[] = {
         { "DELETE", "/reboots/{machine}", "endReboot", "Delete the request to reboot", "204" },
         { "POST", "/redemptions", "redeemToken", "Record the key that has redeemed a token", "200",
           .request = { &key_request_schema }, .reply = { &key_entry_schema } },
+        { "GET", "/releases/{name}", "listReleases", "List the releases of a set", "200", "contents",
+          .reply = { &releases_record_schema } },
+        { "PUT", "/releases/{name}", "putReleases", "Replace that list, if it has the serial before", "204",
+          .request = { &releases_record_schema } },
         { "GET", "/removals/{machine}", "checkRemoval", "Show what the cluster would lose with a machine", "200",
           .reply = { &removal_schema } },
         { "DELETE", "/removals/{machine}", "forgetMachine", "Delete the records of a machine that is gone", "204" },
@@ -178,6 +184,8 @@ const OpenApiOperation openapi_operations[] = {
         { "DELETE", "/secrets/{name}", "removeSecret", "Remove all versions", "204" },
         { "GET", "/selection", "selectUnits", "Fetch some units of a large cluster, with their states", "200 204",
           "unitPrefix set globals machineID", .reply = { &page_schema } },
+        { "GET", "/services", "listServices", "List the services, with the numbers of their copies", "200",
+          .reply = { &service_list_schema } },
         { "GET", "/sets/{name}", "getSet", "Show what the last apply of a set changed", "200",
           .reply = { &set_record_schema } },
         { "PUT", "/sets/{name}", "putSet", "Store what an apply changes", "204", .request = { &set_record_schema } },

@@ -118,6 +118,16 @@ static void set_put(SetCall *set) {
                 require_level(call, set_start);
 }
 
+bool api_check_set_name(Api *api, HttpExchange *exchange, const char *name) {
+        if (unit_set_is_valid(name))
+                return true;
+        api_reply_error(
+                api, exchange, 400,
+                "invalid name of a set: it must have at most %d letters, digits and \"-_.\"",
+                UNIT_SET_MAX_BYTES);
+        return false;
+}
+
 void api_set(Api *api, HttpExchange *exchange, const char *name) {
         static const ApiCallVtable vtable = { .done = set_done, .audit = set_audit };
         HttpMethod method = http_exchange_method(exchange);
@@ -125,13 +135,8 @@ void api_set(Api *api, HttpExchange *exchange, const char *name) {
 
         if (method == HTTP_PUT && !api_check_content_type(api, exchange))
                 return;
-        if (!unit_set_is_valid(name)) {
-                api_reply_error(api, exchange, 400,
-                                "invalid name of a set: it must have at most %d letters, digits "
-                                "and \"-_.\"",
-                                UNIT_SET_MAX_BYTES);
+        if (!api_check_set_name(api, exchange, name))
                 return;
-        }
 
         set = api_call_new(sizeof(*set), api, exchange, &vtable);
         if (!set)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* A scan takes three steps: list the contents under kept/ with their revisions, exclude those
- * that a record in versions/ refers to, remove the rest.
+ * that a record in release/ or versions/ refers to, remove the rest.
  *
  * Whoever refers to a content writes it again in the same transaction. So a reference that appears
  * after its record was read changes the content's revision, which the removal compares. If a record
  * cannot be read, its references are unknown, and nothing is removed.
  *
- * A unit's attached files are written a moment before the unit. So only what was there at the
+ * A unit's attached files are written a moment before the unit, and so are the texts of a release. So only what was there at the
  * previous scan counts as unused.
  */
 
@@ -112,15 +112,10 @@ static void mark_used(UnusedBlobs *blobs, const char *hash) {
         }
 }
 
-/* Marks as used what a unit's versions refer to. */
-static void mark_all_used(UnusedBlobs *blobs, const VersionsRecord *versions) {
-        for (size_t i = 0; i < versions->n_versions; i++) {
-                const Version *version = &versions->versions[i];
-
-                mark_used(blobs, version->file);
-                for (size_t j = 0; j < version->files.n_items; j++)
-                        mark_used(blobs, version->files.items[j]);
-        }
+static void mark_content_used(UnusedBlobs *blobs, const char *file, const StrList *attached) {
+        mark_used(blobs, file);
+        for (size_t i = 0; i < attached->n_items; i++)
+                mark_used(blobs, attached->items[i]);
 }
 
 static int add(UnusedBlobs *blobs, const Record *record) {
@@ -146,11 +141,19 @@ static int add(UnusedBlobs *blobs, const Record *record) {
 
 static void on_versions(RegistryFollow *follow, const Record *record) {
         UnusedBlobs *blobs = long_list_owner(follow);
+        const VersionsRecord *versions = &record->versions;
+        const ReleaseRecord *release = &record->release;
 
         if (record->is_bad)
-                scan_ended(blobs, "a record of versions is damaged");
+                scan_ended(blobs, "a record of versions or of a release is damaged");
+        else if (record->key.kind == RECORD_RELEASE)
+                for (size_t i = 0; i < release->n_contents; i++)
+                        mark_content_used(blobs, release->contents[i].file,
+                                          &release->contents[i].files);
         else
-                mark_all_used(blobs, &record->versions);
+                for (size_t i = 0; i < versions->n_versions; i++)
+                        mark_content_used(blobs, versions->versions[i].file,
+                                          &versions->versions[i].files);
 }
 
 static void on_versions_listed(RegistryFollow *follow, int64_t revision) {
@@ -164,8 +167,8 @@ static void on_versions_listed(RegistryFollow *follow, int64_t revision) {
 static void list_versions(UnusedBlobs *blobs) {
         static const RegistryFollowFns fns = { .on_record = on_versions,
                                                .on_synced = on_versions_listed };
-        const int r = long_list_start(blobs->list, &(RecordKind){ RECORD_VERSIONS }, 1, &fns,
-                                      blobs);
+        static const RecordKind kinds[] = { RECORD_RELEASE, RECORD_VERSIONS };
+        const int r = long_list_start(blobs->list, kinds, ELEMENTSOF(kinds), &fns, blobs);
 
         if (r == -EBUSY)
                 timer_set_in(registry_loop(blobs->registry), &blobs->resume, US_PER_S);

@@ -12,10 +12,12 @@
 
 #include "fleetctl/apply/apart.h"
 #include "fleetctl/apply/plan-file.h"
+#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
+#include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
@@ -29,6 +31,7 @@ void intent_done(Intent *intent) {
         folder_done(&intent->folder);
         page_done(&intent->saved);
         strlist_done(&intent->gone);
+        free_text(intent->commit);
         *intent = (Intent){ 0 };
 }
 
@@ -200,6 +203,13 @@ static bool report_unit_file(const char *path) {
         return true;
 }
 
+static int adopt_scaled(Client *client, Intent *intent, Diag *diag) {
+        _cleanup_(strlist_done) StrList scaled = { 0 };
+
+        return contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag)
+                       ?: scaled_adopt(&intent->folder, &intent->cluster, intent->set, &scaled);
+}
+
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         struct stat status;
         Diag diag = { 0 };
@@ -232,12 +242,14 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         if (r == 0)
                 r = pin_secrets(cli->client, &ret_intent->folder, is_saved, &diag);
         if (r == 0 && !is_saved)
-                r = scaled_adopt(&ret_intent->folder, &ret_intent->cluster, ret_intent->set);
+                r = adopt_scaled(cli->client, ret_intent, &diag);
         if (r < 0) {
                 (void)cli_fail_because("Error reading the cluster", r, &diag);
                 return r;
         }
         r = compare(cli, ret_intent);
+        if (r == 0 && !is_saved && *ret_intent->set && !changes_are_none(&ret_intent->changes))
+                ret_intent->commit = checkout_commit(ret_intent->name);
         if (r == 0)
                 forecast_placement(cli->client, &ret_intent->changes, &ret_intent->cluster);
         return r == 0 && is_saved ? plan_file_check(ret_intent) : r;

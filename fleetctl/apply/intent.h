@@ -9,8 +9,9 @@
 
 /* A zeroed one is empty. */
 typedef struct Intent {
-        const char *name; /* borrowed; the folder or file, as typed */
-        const char *set;  /* borrowed; NULL = units keep their sets, empty = none */
+        const char *name;   /* borrowed; the folder or file, as typed */
+        const char *set;    /* borrowed; NULL = units keep their sets, empty = none */
+        const char *commit; /* owned: as in Release */
         Folder folder;
         Page saved;   /* the units of a saved plan */
         StrList gone; /* those that it destroys */

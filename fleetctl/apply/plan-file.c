@@ -2,7 +2,7 @@
 
 /* A saved plan is the body of a request to the API (POST /fleet/v1/units): the units that change, each
  * with its whole content, in `replaces` the content that it had, and in `former` the set that it had.
- * A unit to destroy has the desired state "gone". So a saved plan is a small folder, and is compared
+ * `by` has the commit of the folder. A unit to destroy has the desired state "gone". So a saved plan is a small folder, and is compared
  * with the cluster like one.
  *
  * It lists the paths of attached files in a separate section. Their hashes are in
@@ -95,6 +95,7 @@ static int save_unit(const Intent *intent, const Change *change, Unit *ret_unit,
                                      : NULL,
                 .desired_state = wanted ? job_state_to_string(wanted->desired) : gone,
                 .set = wanted && wanted->keeps_set ? NULL : intent->set,
+                .by = intent->commit,
                 .replaces = change->replaces,
                 .former = set_word(change->current ? change->current->set : NULL),
         };
@@ -195,6 +196,8 @@ int plan_file_read(Intent *intent, Diag *diag) {
                 r = take_saved(&saved->units[i], &intent->folder, &intent->gone, diag);
         for (size_t i = 0; !intent->set && i < saved->n_units; i++)
                 intent->set = saved->units[i].set;
+        if (saved->n_units > 0)
+                intent->commit = TAKE(saved->units->by);
         return r;
 }
 

@@ -30,7 +30,7 @@ static bool is_adopted(const Unit *instance, const Unit *template, const UnitFil
 /* Where the folder says how many instances there are, the others only follow the template. The first
  * `n_listed` units are sorted. */
 static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
-                           const Snapshot *cluster, const char *set) {
+                           const Snapshot *cluster, const char *set, const StrList *scaled) {
         const FolderUnit wanted = folder->units[i_template]; /* the array grows */
         const Unit *template = snapshot_unit(cluster, wanted.name);
         const bool has_number = strlist_has(&folder->counted, wanted.name) ||
@@ -44,7 +44,8 @@ static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
                 if (instances_number(wanted.name, unit->name) == 0 ||
                     (has_number &&
                      ((unit->set && unit->set[0]) || folder_find(&listed, unit->name))) ||
-                    !is_adopted(unit, template, wanted.file, set))
+                    (!is_adopted(unit, template, wanted.file, set) &&
+                     !strlist_has(scaled, unit->name)))
                         continue;
                 r = folder_add(folder, unit->name, wanted.path, wanted.file, unit_desired(unit));
                 if (r == 0)
@@ -53,12 +54,12 @@ static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
         return r;
 }
 
-int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set) {
+int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, const StrList *scaled) {
         int r = 0;
 
         for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++)
                 if (unit_name_is_template(folder->units[i].name))
-                        r = adopt_instances(folder, n, i, cluster, set);
+                        r = adopt_instances(folder, n, i, cluster, set, scaled);
         folder_sort(folder);
         return r;
 }

@@ -44,16 +44,6 @@ static int uses(const Unit *unit, const char *name) {
 
 /* --- before anything changes --- */
 
-static int differs_beyond_pins(const UnitFile *a, const UnitFile *b) {
-        _cleanup_(unit_file_freep) UnitFile *left = NULL, *right = NULL;
-
-        if (unit_file_copy(a, &left) < 0 || unit_file_copy(b, &right) < 0)
-                return -ENOMEM;
-        secret_unpin(left);
-        secret_unpin(right);
-        return !unit_file_equals(left, right);
-}
-
 /* A global unit has two contents at most. A third would take its canaries' content to all machines. */
 static int check_global(Client *client, const Unit *unit, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
@@ -61,7 +51,7 @@ static int check_global(Client *client, const Unit *unit, Diag *diag) {
 
         for (size_t i = 0; r == 0 && i < versions.n_versions; i++)
                 if (streq(versions.versions[i].hash, unit->former) && versions.versions[i].options)
-                        r = differs_beyond_pins(versions.versions[i].options, unit->options);
+                        r = !secret_equals_unpinned(versions.versions[i].options, unit->options);
         if (r <= 0)
                 return r;
         return diag_set(diag, -EBUSY,
@@ -166,6 +156,7 @@ static int roll(const Cli *cli, Target target, RolloutResult *ret_result) {
         if (target.replaces > 0)
                 policy.on_failure = FAILURE_STOPS_SERVICE;
         code = rollout_run(cli, &intent.changes, &intent.cluster, &policy, ret_result);
+        rollout_result_done(ret_result);
         if (target.replaces > 0)
                 mark_failed(cli->client, &intent.changes);
         return code;

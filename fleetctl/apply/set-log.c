@@ -2,7 +2,6 @@
 
 #include "fleetctl/apply/set-log.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 
@@ -95,15 +94,14 @@ static void warn(const char *set, int error, const Diag *diag) {
                                diag->message[0] ? diag->message : strerror(-error));
 }
 
-void set_log_begin(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {
+void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *changes) {
         Diag diag = { 0 };
         int r;
 
-        assert(!log->set);
-
         if (!set || !set[0] ||
             changes_count(changes, CHANGE_CONTENT) + changes_count(changes, CHANGE_CREATE) +
-                            changes_count(changes, CHANGE_PRUNE) ==
+                            changes_count(changes, CHANGE_PRUNE) +
+                            changes_count(changes, CHANGE_SET) ==
                     0)
                 return;
 
@@ -112,19 +110,36 @@ void set_log_begin(SetLog *log, const Cli *cli, const char *set, const Changes *
         log->has_former = r == 0;
         if (r == 0 || r == -ENOENT)
                 r = make_record(log, changes, cli->options.by);
-        if (r == 0)
-                r = sets_put(log->client, set, &log->record, &diag);
         log->set = r == 0 ? set : NULL;
         warn(set, r, &diag);
 }
 
-void set_log_end(SetLog *log, bool has_changed, bool is_complete) {
+void set_log_begin(SetLog *log, uint64_t release) {
+        const SetRecord *record = &log->record;
+        Diag diag = { 0 };
+        int r;
+
+        if (release == 0 &&
+            record->n_changed + record->created.n_items + record->pruned.n_items == 0)
+                log->set = NULL;
+        if (!log->set)
+                return;
+        log->record.release = release;
+        r = sets_put(log->client, log->set, record, &diag);
+        warn(log->set, r, &diag);
+        log->set = r == 0 ? log->set : NULL;
+}
+
+void set_log_end(SetLog *log, const RolloutResult *result, bool is_complete) {
         Diag diag = { 0 };
         int r = 0;
 
         if (!log->set)
                 return;
-        if (!has_changed)
+        /* A release that has failed is still the last one. */
+        if (result->has_asked && log->record.release > 0)
+                log->former.release = log->record.release;
+        if (!result->has_changed)
                 r = log->has_former ? sets_put(log->client, log->set, &log->former, &diag)
                                     : sets_delete(log->client, log->set, &diag);
         else if (is_complete) {
@@ -133,4 +148,34 @@ void set_log_end(SetLog *log, bool has_changed, bool is_complete) {
                 r = sets_put(log->client, log->set, &log->record, &diag);
         }
         warn(log->set, r, &diag);
+}
+
+static int add_former(Client *client, const Unit *unit, const char *hash, Folder *formers,
+                      Diag *diag) {
+        _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        const int r = client_get_versions(client, unit->name, &versions, diag);
+
+        for (size_t i = 0; r == 0 && i < versions.n_versions; i++)
+                if (streq(versions.versions[i].hash, hash) && versions.versions[i].options)
+                        return folder_add(formers, unit->name, unit->name,
+                                          versions.versions[i].options, unit_desired(unit));
+        return r
+                       ?: diag_set(diag, -ENOENT,
+                                   "the cluster no longer keeps version %.*s of %s; see: fleetctl "
+                                   "history %s",
+                                   UNIT_HASH_SHORT, hash, unit->name, unit->name);
+}
+
+int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,
+                    Folder *ret_formers, Diag *diag) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < record->n_changed; i++) {
+                const Unit *unit = snapshot_unit(cluster, record->changed[i].unit);
+
+                if (unit)
+                        r = add_former(client, unit, record->changed[i].former, ret_formers, diag);
+        }
+        folder_sort(ret_formers);
+        return r;
 }

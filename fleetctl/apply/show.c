@@ -13,6 +13,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/base/array.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -89,7 +90,8 @@ static int rows_add(Rows *rows, const Change *change) {
         Row *row;
         int r;
 
-        r = service_name(change->name, &family);
+        family = strdup(service_name(change->name).text);
+        r = family ? 0 : -ENOMEM;
         if (r == 0 && change->kind == CHANGE_CONTENT && change->current->options)
                 r = difference_find(change->current->options, change->file, &difference);
         if (r < 0)

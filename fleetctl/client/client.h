@@ -72,13 +72,15 @@ typedef struct ClientVtable {
 
 /* A client. The members are private to this folder; tests set only the vtable. */
 struct Client {
-        const ClientVtable *vtable; /* never NULL */
-        Http *http;                 /* owned */
-        uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
-        char *author;               /* owned: the `by` of contents */
-        Page local;                 /* empty unless the client is local (local.h) */
-        StrList missed;             /* see fleetctl/units/service-name.h */
-        bool wants_facts;           /* see client_want_facts() */
+        const ClientVtable *vtable;      /* never NULL */
+        Http *http;                      /* owned */
+        uint64_t resume_ms;              /* how long to retry a wait whose reply broke off */
+        char *author;                    /* owned: the `by` of contents */
+        Page local;                      /* empty unless the client is local (local.h) */
+        StrList missed;                  /* see fleetctl/units/service-name.h */
+        bool wants_facts;                /* see client_want_facts() */
+        void (*on_wait)(void *userdata); /* see client_set_on_wait() */
+        void *on_wait_userdata;
 };
 
 /* Create an API client from the global flags in `options`; it does not connect yet. `options` and
@@ -121,6 +123,24 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
 /* Wait as `request` describes (POST /fleet/v1/wait). Returns 0 once the server has reported all
  * outcomes. */
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
+
+/* Have every wait call this several times a second; it may use the client. NULL ends that. */
+static inline void client_set_on_wait(Client *client, void (*on_wait)(void *userdata),
+                                      void *userdata) {
+        client->on_wait = on_wait;
+        client->on_wait_userdata = userdata;
+}
+
+/* Call it, for a caller that waits by other means. */
+static inline void client_waits(const Client *client) {
+        if (client->on_wait)
+                client->on_wait(client->on_wait_userdata);
+}
+
+/* Who runs fleetctl: "anna@laptop". Borrowed; NULL = unknown. */
+static inline const char *client_author(const Client *client) {
+        return client->author;
+}
 
 /* Read one reply of GET /fleet/v1/events to its end. Also returns -ESTALE if the store does not have
  * the revision, and -EOPNOTSUPP if the server is the 2.0.0 preview. */

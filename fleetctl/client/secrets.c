@@ -113,16 +113,28 @@ static int pins_read(Pins *pins, const UnitFile *file, Diag *diag) {
         return diag_set(diag, r, "%s", *why.message ? why.message : strerror(-r));
 }
 
-static uint64_t find_current(const char *name, void *userdata) {
-        const SecretEntry *entry = secret_list_find(userdata, name);
+/* For find_present(). */
+typedef struct Present {
+        const SecretList *list;
+        const UnitFile *file; /* or NULL */
+} Present;
 
-        return entry ? entry->current.version : 0;
+static uint64_t find_present(const char *name, void *userdata) {
+        const Present *present = userdata;
+        const SecretEntry *entry = secret_list_find(present->list, name);
+
+        return (present->file ? secret_pinned(present->file, name) : 0)
+                       ?: entry ? entry->current.version
+                                : 0;
+}
+
+int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag) {
+        return pins_read(pins, file, diag)
+                       ?: secret_pin(file, find_present, &(Present){ &pins->list, present }, NULL);
 }
 
 int pins_set(Pins *pins, UnitFile *file, Diag *diag) {
-        int r = pins_read(pins, file, diag);
-
-        return r < 0 ? r : secret_pin(file, find_current, &pins->list, NULL);
+        return pins_keep(pins, file, NULL, diag);
 }
 
 /* For find_kept(). */

@@ -38,6 +38,9 @@ void pins_done(Pins *pins);
 /* Pin the current versions. A secret that the cluster lacks gets no pin. */
 int pins_set(Pins *pins, UnitFile *file, Diag *diag);
 
+/* The same, but what `present` pins, which may be NULL, takes precedence. */
+int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag);
+
 /* The same, but keep the pins of versions that the cluster still has. The names of the others are added
  * to `ret_gone`. */
 int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag);

@@ -3,8 +3,12 @@
 #include "fleetctl/client/sets.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 
 #include "fleetctl/client/api.h"
+
+enum { BODY_MAX_BYTES = 4 * 1024 * 1024 }; /* of one request (docs/api.md) */
 
 /* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Diag *diag) {
@@ -18,7 +22,7 @@ static int call_run(Client *client, ClientCall *call, Diag *diag) {
                 return api_reply_check(request, diag);
         message = api_error_message(request);
         if (!message)
-                return feature_unsupported(FEATURE_SET_RECORDS, diag);
+                return feature_unsupported(call->feature ?: FEATURE_SET_RECORDS, diag);
         return diag_set(diag, request->status == HTTP_STATUS_CONFLICT ? -EOPNOTSUPP : -ENOENT, "%s",
                         message);
 }
@@ -50,4 +54,41 @@ int sets_delete(Client *client, const char *set, Diag *diag) {
         _cleanup_(client_call_done) ClientCall call = { "DELETE", "sets", set };
 
         return call_run(client, &call, diag);
+}
+
+int releases_get(Client *client, const char *set, uint64_t number, ReleasesRecord *ret_record,
+                 Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", "releases", set, .feature = FEATURE_RELEASES };
+        char query[32];
+
+        (void)snprintf(query, sizeof(query), "?contents=%" PRIu64, number);
+        call.query = number > 0 ? query : NULL;
+        return call_run(client, &call, diag)
+                       ?: API_DECODE(releases_record_decode, &call.request, ret_record, diag);
+}
+
+int releases_put(Client *client, const char *set, const ReleasesRecord *record, Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "PUT", "releases", set, .feature = FEATURE_RELEASES };
+        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+        int r = schema_append(&releases_record_schema, record, &body);
+
+        if (r == -ENOBUFS)
+                return diag_set(diag, -E2BIG,
+                                "its unit files are more than one request can hold: split the set");
+        call.request = (HttpRequest){ .body = body.data, .n_body_bytes = body.n_bytes };
+        r = r ?: call_run(client, &call, diag);
+        if (call.request.status == HTTP_STATUS_FORBIDDEN)
+                return -EPERM;
+        return call.request.status == HTTP_STATUS_PRECONDITION_FAILED ? -ESTALE : r;
+}
+
+int client_services(Client *client, ServiceList *ret_list, Diag *diag) {
+        _cleanup_(client_call_done)
+                ClientCall call = { "GET", "services", .feature = FEATURE_SERVICE_LIST,
+                                    .request.is_slow = true };
+
+        return client_call_run(client, &call, diag)
+                       ?: API_DECODE(service_list_decode, &call.request, ret_list, diag);
 }

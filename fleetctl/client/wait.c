@@ -26,7 +26,7 @@ enum {
 /* A wait, across all its requests. */
 typedef struct ApiWait {
         HttpStream stream;
-        Http *http;                 /* borrowed */
+        Client *client;             /* borrowed */
         const WaitRequest *request; /* borrowed */
         ClientWaiter *waiter;       /* borrowed */
         Unit *open; /* owned array of units without a final outcome; the request borrows it */
@@ -105,6 +105,7 @@ static int wait_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) 
 static int wait_on_tick(HttpStream *stream) {
         ApiWait *wait = container_of(stream, ApiWait, stream);
 
+        client_waits(wait->client);
         return wait->waiter->on_tick(wait->waiter);
 }
 
@@ -137,7 +138,7 @@ static int wait_ask(ApiWait *wait) {
 
         http_request.body = body.data;
         http_request.n_body_bytes = body.n_bytes;
-        r = http_stream(wait->http, &http_request, &wait->stream, wait->diag);
+        r = http_stream(wait->client->http, &http_request, &wait->stream, wait->diag);
         if (r == 0)
                 r = api_reply_check(&http_request, wait->diag);
         if (r == 0)
@@ -174,7 +175,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
         Diag local = { 0 };
         ApiWait wait = {
                 .stream = { wait_on_bytes, wait_on_tick },
-                .http = client->http,
+                .client = client,
                 .request = request,
                 .waiter = waiter,
                 .n_open = request->n_units,
@@ -196,7 +197,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
                 if (r >= 0 || !wait_may_resume(&wait, r, client->resume_ms))
                         break;
                 sleep_ms(RESUME_PAUSE_MS);
-                r = waiter->on_tick(waiter);
+                r = wait_on_tick(&wait.stream);
                 if (r != 0)
                         break;
         }

@@ -4,10 +4,8 @@
 
 #include <errno.h>
 
-#include "fleetctl/apply/changes.h"
-#include "fleetctl/apply/intent.h"
+#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/set-log.h"
-#include "fleetctl/rollout/run.h"
 
 static const Flag rows[] = {
         PRUNE_FLAG,
@@ -28,18 +26,23 @@ static int check_flags(const Options *options, Diag *diag) {
 }
 
 static int carry_out(const Cli *cli, const Intent *intent) {
+        _cleanup_(release_log_done) ReleaseLog release = { cli, intent->set, intent };
+        _cleanup_(rollout_result_done) RolloutResult result = { .has_passed = true };
         _cleanup_(set_log_done) SetLog log = { 0 };
         RolloutPolicy policy = rollout_policy(&cli->options);
-        RolloutResult result;
-        int code;
+        int code = EXIT_OK;
 
         policy.source = intent->name;
         policy.set = intent->set;
         policy.n_canaries = cli->options.canary.value;
 
-        set_log_begin(&log, cli, intent->set, &intent->changes);
-        code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
-        set_log_end(&log, result.has_changed, code == EXIT_OK && policy.n_canaries == 0);
+        set_log_read(&log, cli, intent->set, &intent->changes);
+        release_log_apply(&release, &log.former);
+        set_log_begin(&log, release.number);
+        if (!changes_are_none(&intent->changes))
+                code = rollout_run(cli, &intent->changes, &intent->cluster, &policy, &result);
+        set_log_end(&log, &result, code == EXIT_OK && policy.n_canaries == 0);
+        release_log_end(&release, &result);
         return code;
 }
 
@@ -60,7 +63,7 @@ static int run(Cli *cli) {
                 r = intent_print(cli, &intent);
         if (r < 0)
                 return cli_fail_because("Error applying", r, NULL);
-        return changes_are_none(&intent.changes) ? EXIT_OK : carry_out(cli, &intent);
+        return carry_out(cli, &intent);
 }
 
 const Command cmd_apply = {
@@ -81,7 +84,8 @@ const Command cmd_apply = {
                        "are After= it. See docs/updates.md.\n"
                        "\n"
                        "The same command again finishes what was interrupted, and otherwise\n"
-                       "changes nothing.\n",
+                       "changes nothing. Each apply that changes a set is one of its releases:\n"
+                       "see 'fleetctl history --set' and 'fleetctl rollback --set'.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_PATHS,
         .min_args = 1,

@@ -158,7 +158,7 @@ static int bring_up_planned(Work *work, Diag *diag) {
                 .wait_error = "Error waiting for unit states, exit status",
         };
         RolloutPolicy policy = rollout_policy(options);
-        RolloutResult result;
+        _cleanup_(rollout_result_done) RolloutResult result = { 0 };
         bool takes_instances;
         int r, code;
 

@@ -231,7 +231,7 @@ static int show_plan(const Run *run, const char *set, const char *path, Diag *di
         for (size_t i = 0; r == 0 && i < folder.n_units; i++)
                 r = pins_set(&pins, folder.units[i].file, diag);
         if (r == 0)
-                r = scaled_adopt(&folder, &run->cluster, set);
+                r = scaled_adopt(&folder, &run->cluster, set, &(StrList){ 0 });
         if (r == 0)
                 r = changes_find(&folder, &run->cluster,
                                  &(ChangesOptions){ .set = set, .has_gates = true }, &changes,

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* history: lists the latest contents of a unit, and what each changed. */
+/* history: lists the latest contents of a unit, and what each changed; or the releases of a set. */
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "fleetctl/apply/difference.h"
+#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/cli.h"
+#include "fleetctl/client/sets.h"
+#include "fleetctl/folder/set.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
@@ -16,6 +20,8 @@ enum {
         TEXT_MAX_BYTES = 64 * 1024 * 1024,
         CHANGES_MAX_BYTES = 256, /* of the column that says what a version changed */
 };
+
+/* --- a unit --- */
 
 /* A row of the table. */
 typedef struct Row {
@@ -122,45 +128,117 @@ static int print_table(const UnitVersions *versions, Diag *diag) {
         return r < 0 ? r : print_request(versions);
 }
 
-static int print_json(const UnitVersions *versions) {
+static int print_json(const Schema *schema, const void *value) {
         _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
-        int r = unit_versions_encode(versions, &text);
+        int r = schema_append(schema, value, &text);
 
         if (r == 0)
                 (void)printf("%s\n", text.data);
         return r;
 }
 
-static int run(Cli *cli) {
+static int show_unit(const Cli *cli, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+
+        return versions_read(cli->client, cli->args.items[0], &versions, diag)
+                       ?: cli->options.is_json ? print_json(&unit_versions_schema, &versions)
+                                               : print_table(&versions, diag);
+}
+
+/* --- a set --- */
+
+static int append_release(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return buf_printf(cell, "%" PRIu64, ((const Release *)row)->number);
+}
+
+static int append_begin(Buf *cell, const void *row, const void *context) {
+        char text[DATE_BYTES];
+
+        (void)context;
+        return buf_append_string(cell, date_format_exact(((const Release *)row)->at_s, text));
+}
+
+static int append_commit(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return release_append_commit(row, cell);
+}
+
+static int append_outcome(Buf *cell, const void *row, const void *context) {
+        (void)context;
+        return buf_append_string(cell, release_outcome_to_string(((const Release *)row)->outcome));
+}
+
+static const Column release_columns[] = {
+        { "release", append_release },
+        { "when", append_begin },
+        { "by", .offset = offsetof(Release, by) },
+        { "commit", append_commit },
+        { "outcome", append_outcome },
+};
+
+static int show_set(const Cli *cli, Diag *diag) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(table_done) Table table = { 0 };
+        const char *set = cli->options.set;
+        int r = set_name_check(set, diag) ?: releases_get(cli->client, set, 0, &record, diag);
+
+        if (r == 0 && record.n_releases == 0)
+                return diag_set(diag, -ENOENT,
+                                "the set %s has no releases. An apply that changes it records one, "
+                                "once all machines have fleet %s; 'fleetctl list-services' shows "
+                                "the sets",
+                                set, feature_release(FEATURE_RELEASES));
+        if (r < 0 || cli->options.is_json)
+                return r ?: print_json(&releases_record_schema, &record);
+        r = table_init(&table, release_columns, ELEMENTSOF(release_columns),
+                       "release,when,by,commit,outcome", diag);
+        for (size_t i = 0; r == 0 && i < record.n_releases; i++)
+                r = table_add_row(&table, &record.releases[i], NULL);
+        if (r == 0)
+                table_print(&table, true, stdout);
+        if (r == 0)
+                release_note_unfinished(&record, set);
+        return r;
+}
+
+static int run(Cli *cli) {
         Diag diag = { 0 };
         int r;
 
+        if (cli->args.n_items != (cli->options.set ? 0 : 1))
+                return cli_fail("%s", cli->command->args_message);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
-        r = versions_read(cli->client, cli->args.items[0], &versions, &diag);
-        if (r == 0)
-                r = cli->options.is_json ? print_json(&versions) : print_table(&versions, &diag);
+        r = cli->options.set ? show_set(cli, &diag) : show_unit(cli, &diag);
         return r < 0 ? cli_fail_because("Error reading the history", r, &diag) : EXIT_OK;
 }
 
-static const Flag rows[] = { OUTPUT_FLAG(OUTPUT_HELP) };
+static const Flag rows[] = {
+        { .name = "set",
+          .metavar = "NAME",
+          .help = "Instead of a unit: list the releases of this set",
+          FLAG_SETS(set) },
+        OUTPUT_FLAG(OUTPUT_HELP),
+};
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_history = {
         .name = "history",
-        .usage = "[-o json] UNIT",
-        .summary = "List the latest contents of a unit, and their authors",
+        .usage = "[-o json] UNIT|--set=NAME",
+        .summary = "List the versions of a unit, or the releases of a set",
         .description = "Version 0 is the present content. The cluster keeps five former ones:\n"
                        "'fleetctl diff' compares them, and 'fleetctl rollback' returns to one.\n"
                        "A version whose update has failed is marked as failed.\n"
-                       "With access.conf, a last line says who made the latest request.\n",
+                       "With access.conf, a last line says who made the latest request.\n"
+                       "\n"
+                       "Of a set, the last ten releases are kept, and the newest complete one.\n"
+                       "'fleetctl rollback --set=NAME --release=N' returns to one.\n",
         .flags = &flags,
         .args = COMMAND_ARGS_UNITS,
-        .min_args = 1,
         .max_args = 1,
-        .args_message = "Name one unit: fleetctl history UNIT",
+        .args_message = "Name one unit: fleetctl history UNIT; or a set, with --set=NAME",
         .args_exit = EXIT_FAILED,
         .run = run,
 };

@@ -4,9 +4,10 @@
 
 #include <stdio.h>
 
-#include "fleetctl/apply/intent.h"
 #include "fleetctl/apply/plan-file.h"
+#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/show.h"
+#include "fleetctl/client/sets.h"
 
 enum {
         JSON_MAX_BYTES = 256 * 1024 * 1024,
@@ -41,6 +42,7 @@ static int print_json(const Cli *cli, const Intent *intent) {
 }
 
 static int run(Cli *cli) {
+        _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         _cleanup_(intent_done) Intent intent = { 0 };
         Diag diag = { 0 };
         int r;
@@ -53,6 +55,8 @@ static int run(Cli *cli) {
                 r = plan_file_write(&intent, cli->options.out, &diag);
         if (r < 0)
                 return cli_fail_because("Error planning", r, &diag);
+        if (*intent.set && releases_get(cli->client, intent.set, 0, &releases, &diag) == 0)
+                release_note_unfinished(&releases, intent.set);
         return cli->options.exit_code && !changes_are_none(&intent.changes) ? EXIT_CHANGES
                                                                             : EXIT_OK;
 }

@@ -9,9 +9,14 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/spawn.h"
+#include "lib/base/text.h"
 #include "lib/unit/unit-file.h"
+
+enum { STATUS_MAX_BYTES = 16 * 1024, STATUS_TIMEOUT_US = 3 * US_PER_S };
 
 enum {
         POINTER_MAX_BYTES = 1024, /* by the specification of Git LFS */
@@ -141,4 +146,40 @@ int checkout_check_empty(const char *path, Diag *diag) {
                                         "submodule update --init --recursive'");
         }
         return 0;
+}
+
+/* --- the commit --- */
+
+static bool is_in_checkout(const char *folder) {
+        char path[PATH_MAX + sizeof("/.git")];
+
+        if (!realpath(folder, path))
+                return false;
+        for (char *end = strchr(path, '\0'); end; end = strrchr(path, '/')) {
+                memcpy(end, "/.git", sizeof("/.git"));
+                if (access(path, F_OK) == 0)
+                        return true;
+                *end = '\0';
+        }
+        return false;
+}
+
+/* Headers begin with '#'; any other line is a change (git-status(1)). git's complaints, as about the owner of
+ * the checkout, are not fleet's to print. */
+char *checkout_commit(const char *folder) {
+        static const char script[] =
+                "exec git -C \"$1\" --no-optional-locks -c core.fsmonitor= status "
+                "--porcelain=v2 --branch --no-ahead-behind -- . 2>/dev/null";
+        const char *const words[] = { "sh", "-c", script, "sh", folder, NULL };
+        _cleanup_(buf_done) Buf out = buf_make(STATUS_MAX_BYTES);
+        const char *line;
+        char commit[65];
+
+        if (!is_in_checkout(folder) ||
+            spawn_run((char *const *)words, NULL, &out, STATUS_TIMEOUT_US) != 0 || !out.data ||
+            sscanf(out.data, "# branch.oid %64[0-9a-f]", commit) != 1)
+                return NULL;
+        for (line = out.data; *line == '#' && strchr(line, '\n');)
+                line = strchr(line, '\n') + 1;
+        return text_format("%s%s", commit, *line ? "-dirty" : "");
 }

@@ -25,3 +25,7 @@ int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *di
 
 /* Check a folder that is empty. */
 int checkout_check_empty(const char *path, Diag *diag);
+
+/* Ask git for the commit of the checkout that has this folder; "-dirty" follows if the folder differs from it.
+ * The caller frees it. NULL if there is no checkout, or git does not say. */
+char *checkout_commit(const char *folder);

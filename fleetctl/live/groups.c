@@ -60,12 +60,14 @@ static bool is_outdated(const Picture *picture, const OverviewUnit *unit, const 
                (unit->is_global ? request->generation : picture_update(request)->generation);
 }
 
-static void group_count(OverviewGroup *group, const OverviewUnit *unit) {
+static void group_count(OverviewGroup *group, const Picture *picture, const OverviewUnit *unit) {
         const Verdict *verdict = &unit->verdict;
+        const Event *state;
 
         group->n_all++;
-        group->n_up += verdict->health == GROUP_ACTIVE || streq(verdict->word, "running") ||
-                       streq(verdict->word, "active");
+        if (unit->machine &&
+            (state = picture_find(picture, PICTURE_STATES, unit->name, unit->machine)))
+                service_count(&group->count, state->active, verdict_health(picture, state).health);
         group->counts[verdict->health]++;
         group->n_restarts += unit->n_restarts;
         group->use.memory_mib += unit->use.memory_mib;
@@ -81,15 +83,13 @@ static int group_add(Overview *overview, const Picture *picture, OverviewUnit *u
 
         for (size_t i = 0; i < n; i++) {
                 units[i].group = overview->n_groups - 1;
-                group_count(group, &units[i]);
+                group_count(group, picture, &units[i]);
                 group->n_outdated += is_outdated(picture, &units[i], former);
         }
-        group->name = parts.instance ? text_format("%.*s@.%s", (int)parts.prefix_bytes,
-                                                   parts.prefix, parts.suffix)
-                                     : strdup(units->name);
+        group->name = strdup(service_name(units->name).text);
         group->label = text_format("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
                                    shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
-                                   group->n_up, group->n_all);
+                                   (size_t)group->count.n_healthy, group->n_all);
         return group->name && group->label ? 0 : -ENOMEM;
 }
 

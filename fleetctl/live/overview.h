@@ -4,6 +4,7 @@
 /* What top and ui show: machines, units and news, worst or latest first. Pure. */
 
 #include "fleetctl/live/live.h"
+#include "lib/model/entity/service.h"
 
 /* A unit on a machine, or on none. */
 typedef struct OverviewUnit {
@@ -22,11 +23,11 @@ typedef struct OverviewUnit {
  * sums are of all of them, whatever matches. */
 typedef struct OverviewGroup {
         char *name;                 /* "worker@.service", or the unit's; owned */
-        char *label;                /* "worker 17/18", with `n_up` and `n_all`; owned */
+        char *label;                /* "worker 17/18", with those that are up, and `n_all`; owned */
         const OverviewUnit **units; /* those that match, worst first; at least one */
         size_t n_units;
         size_t n_all; /* if 1, show the unit and not the group */
-        size_t n_up;  /* running or active */
+        ServiceCount count;
         size_t counts[_GROUP_MAX];
         /* How many a rollout has yet to reach; 0 = there is none. For instances, it is known once one of
          * them was seen to change. */

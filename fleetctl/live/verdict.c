@@ -53,14 +53,20 @@ static Verdict verdict_of_up(const Event *state, HealthVerdict health) {
                           streq(state->sub, "running") ? "running" : "active", health.why };
 }
 
-Verdict verdict_of_state(const Picture *picture, const Event *state) {
+HealthVerdict verdict_health(const Picture *picture, const Event *state) {
         const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
                                      .waits = state->waits,
                                      .why = state->why,
                                      .fell = state->fell };
-        HealthVerdict health = health_judge(&record, expectation_of(picture, request, state));
+
+        return health_judge(&record, expectation_of(picture, request, state));
+}
+
+Verdict verdict_of_state(const Picture *picture, const Event *state) {
+        const Event *request = picture_find(picture, PICTURE_UNITS, state->unit, NULL);
+        const HealthVerdict health = verdict_health(picture, state);
 
         if (state->is_differing && !health_is_failing(health.health))
                 return (Verdict){ GROUP_FAILING, "differs", health_why_differs };

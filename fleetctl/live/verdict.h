@@ -4,6 +4,7 @@
 /* The health of units and machines, as a word and a reason. Pure. */
 
 #include "fleetctl/live/picture.h"
+#include "lib/model/health.h"
 
 /* Worst first. */
 typedef enum HealthGroup {
@@ -24,7 +25,8 @@ typedef struct Verdict {
         const char *why; /* or NULL */
 } Verdict;
 
-/* Of a unit on a machine, by its EVENT_STATE. */
+/* Of a unit on a machine, by its EVENT_STATE: its health, and the words for it. */
+HealthVerdict verdict_health(const Picture *picture, const Event *state);
 Verdict verdict_of_state(const Picture *picture, const Event *state);
 
 /* Of a unit without a state, by its EVENT_REQUESTED. */

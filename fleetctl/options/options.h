@@ -59,6 +59,7 @@ typedef struct Options {
         const char *by;        /* author of new content; NULL = the user */
         Count canary;          /* how many instances of each service to update */
         Count to;              /* number of the version to return to */
+        Count release;         /* number of the release to return to */
         bool show_values;      /* show the values of directives, too */
         bool exit_code;        /* exit with 3 if there is something to do */
         bool no_revert;        /* leave a unit that failed as it is */

@@ -3,7 +3,11 @@
 #include "fleetctl/print/date.h"
 
 #include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
 #include <time.h>
+
+#include "lib/base/env.h"
 
 static const char *format(uint64_t at_s, bool has_seconds, char text[static DATE_BYTES]) {
         time_t at = (time_t)at_s;
@@ -21,4 +25,18 @@ const char *date_format(uint64_t at_s, char text[static DATE_BYTES]) {
 
 const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]) {
         return format(at_s, true, text);
+}
+
+const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
+        static const char *const days[] = { "today", "yesterday" };
+        const uint64_t now_s = env_wall_us(env_system()) / US_PER_S;
+        char at[DATE_BYTES], day[DATE_BYTES];
+        const size_t n = strcspn(date_format(at_s, at), " ");
+
+        for (uint64_t i = 0; n > 0 && i < sizeof(days) / sizeof(*days); i++)
+                if (strncmp(date_format(now_s - i * 24 * 60 * 60, day), at, n) == 0) {
+                        (void)snprintf(text, DATE_BYTES, "%s%.8s", days[i], at + n);
+                        return text;
+                }
+        return date_format(at_s, text);
 }

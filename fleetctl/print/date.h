@@ -12,3 +12,6 @@ const char *date_format(uint64_t at_s, char text[static DATE_BYTES]);
 
 /* The same with the seconds, "2026-03-01 14:05:09". */
 const char *date_format_exact(uint64_t at_s, char text[static DATE_BYTES]);
+
+/* As date_format(), but "today 14:05" and "yesterday 14:05". */
+const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]);

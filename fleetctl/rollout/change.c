@@ -12,13 +12,6 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
-int service_name(const char *unit, char **ret_name) {
-        if (unit_name_is_instance(unit))
-                return unit_name_template(unit, ret_name);
-        *ret_name = strdup(unit);
-        return *ret_name ? 0 : -ENOMEM;
-}
-
 /* --- the list --- */
 
 int changes_make(size_t n_max, Changes *ret_changes) {

@@ -150,7 +150,3 @@ Health change_pod_health(const Change *change, Health own, const Page *states);
 /* Can the unit take the new content without a run being ended, begun or repeated? A job is run if it
  * has failed or needs a restart, but only with `runs_jobs`. */
 bool change_keeps_running(const Change *change, bool runs_jobs);
-
-/* The name of the service that a unit is an instance or the template of, or else its own name. The
- * caller frees it. Returns 0 or -ENOMEM. */
-int service_name(const char *unit, char **ret_name);

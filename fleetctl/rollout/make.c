@@ -8,6 +8,7 @@
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/array.h"
+#include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/quadlet.h"
@@ -33,13 +34,12 @@ void rollout_done(Rollout *rollout) {
 
 /* Finds the service of a unit, or adds it. */
 static int find_service(Rollout *rollout, const char *unit, Service **ret_service) {
-        _cleanup_(freep) char *name = NULL;
+        _cleanup_(freep) char *name = strdup(service_name(unit).text);
         HashNode *node;
         Service *service;
-        int r = service_name(unit, &name);
 
-        if (r < 0)
-                return r;
+        if (!name)
+                return -ENOMEM;
         node = hash_map_get(&rollout->services_by_name, name);
         if (node) {
                 *ret_service = container_of(node, Service, node);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/run-private.h"
@@ -12,6 +13,8 @@
 #include "fleetctl/rollout/trace.h"
 #include "fleetctl/units/remove.h"
 #include "lib/base/env.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/secret.h"
 
 enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
 
@@ -26,8 +29,12 @@ static int answer_record(Run *run, Step *step, Diag *diag) {
         return r;
 }
 
-/* The content that the unit had before an earlier command changed it, or NULL. */
+/* The content that the unit had before an earlier command changed it, or NULL. It gets the present values
+ * of the secrets, unless their rotation is what was interrupted. */
 static UnitFile *read_former(const Run *run, Step *step) {
+        _cleanup_(pins_done) Pins pins = { .client = run->cli->client };
+        const UnitFile *present = step->change->current->options;
+        const bool may_rotate = step->change->is_unconfirmed && !run->rollout.policy->keeps_secrets;
         UnitVersions *versions = &step->versions;
         Diag diag = { 0 };
 
@@ -35,9 +42,15 @@ static UnitFile *read_former(const Run *run, Step *step) {
         *versions = (UnitVersions){ 0 };
         if (client_get_versions(run->cli->client, step->change->name, versions, &diag) < 0)
                 return NULL;
-        for (size_t i = 1; i < versions->n_versions; i++)
-                if (!versions->versions[i].has_failed)
-                        return versions->versions[i].options;
+        for (size_t i = 1; i < versions->n_versions; i++) {
+                UnitFile *file = versions->versions[i].options;
+                const bool is_alike = file && present && secret_equals_unpinned(file, present);
+
+                if (versions->versions[i].has_failed || (is_alike && (!may_rotate || i > 1)))
+                        continue;
+                return !file || is_alike || pins_keep(&pins, file, present, &diag) == 0 ? file
+                                                                                        : NULL;
+        }
         return NULL;
 }
 
@@ -123,6 +136,7 @@ static int act(Run *run, Diag *diag) {
                         run->tally = (WaitTally){ 0 };
                 if (r == 0)
                         r = run_send(run, &requests, &n_sent, diag);
+                run->result.was_refused |= r == -EREMOTEIO;
                 if (r < 0)
                         stop(run, words ? words->ask_error : "Stopped", r, diag,
                              requests.items ? requests.items + n_sent : NULL,
@@ -161,6 +175,7 @@ static void roll_out(Run *run) {
         int r;
 
         for (;;) {
+                client_waits(run->cli->client);
                 show_failures(run);
                 r = act(run, &diag);
                 if (r < 0 || rollout_is_over(&run->rollout))
@@ -217,6 +232,29 @@ static bool has_changed(const Step *step) {
                                                                    : !step->former);
 }
 
+/* Without memory, the list only lacks names. */
+static void make_result(Run *run, bool is_pruned) {
+        const Changes *changes = run->rollout.changes;
+        RolloutResult *result = &run->result;
+
+        result->has_passed = is_pruned && rollout_has_succeeded(&run->rollout, true);
+        FOREACH_STEP (step, &run->rollout) {
+                const bool is_paused = step->global.phase == GLOBAL_PAUSED;
+
+                result->has_changed |= has_changed(step);
+                result->has_failed |= step->service->has_failed;
+                result->has_more |= is_paused;
+                if (is_paused || step->state != STEP_DONE)
+                        (void)strlist_add_once(&result->unfinished, step->service->name);
+        }
+        for (const Change *item = changes->items; item < changes->items + changes->n_items;
+             item++) {
+                result->has_more |= item->kind == CHANGE_LATER;
+                if (item->kind == CHANGE_LATER || (item->kind == CHANGE_PRUNE && !is_pruned))
+                        (void)strlist_add_once(&result->unfinished, service_name(item->name).text);
+        }
+}
+
 /* The closing messages of start, load and restart, worded as in fleet 1.0. */
 static void print_failure(const Run *run) {
         _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
@@ -265,10 +303,7 @@ static int conclude(Run *run) {
             run_observe(run, &(Diag){ 0 }) == 0)
                 roll_out(run);
         run_send_verdicts(run, true);
-        FOREACH_STEP (step, rollout) {
-                run->result.has_changed |= has_changed(step);
-                run->result.has_failed |= step->service->has_failed;
-        }
+        make_result(run, prunes && code == EXIT_OK);
 
         is_ok = rollout_has_succeeded(rollout, false);
         if (rollout->policy->words && !is_ok)
@@ -292,6 +327,8 @@ int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot
         trace_export(cli, &start, &run.rollout, code != EXIT_OK);
         if (ret_result)
                 *ret_result = run.result;
+        else
+                rollout_result_done(&run.result);
         for (size_t i = 0; i < run.n_failures; i++) {
                 free(run.failures[i].unit);
                 free(run.failures[i].machine_id);

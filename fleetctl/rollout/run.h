@@ -12,10 +12,19 @@ typedef struct RolloutResult {
         bool has_asked;   /* the cluster has accepted a request */
         bool has_changed; /* a unit has other content than before, or was created or pruned */
         bool has_failed;  /* a unit has failed, as opposed to being left out or interrupted */
+        bool has_passed;  /* nothing was left undone, apart from copies that were down before... */
+        bool has_more;    /* ...and from what follows the canaries */
+        bool was_refused; /* the cluster has answered a request with an error */
+        StrList unfinished; /* owned: the services that are not as they should be */
 } RolloutResult;
+
+/* Free the list. */
+static inline void rollout_result_done(RolloutResult *result) {
+        strlist_done(&result->unfinished);
+}
 
 /* Carry out the changes with cli->client. `snapshot` is what they were examined with. A unit is written
  * only when its turn comes; so what is left undone, for whatever reason, is found by comparing again.
- * `ret_result` may be NULL. Returns the exit code. */
+ * `ret_result` may be NULL; else the caller calls rollout_result_done(). Returns the exit code. */
 int rollout_run(const Cli *cli, const Changes *changes, const Snapshot *snapshot,
                 const RolloutPolicy *policy, RolloutResult *ret_result);

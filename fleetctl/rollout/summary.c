@@ -193,7 +193,6 @@ static int append_total(const Rollout *rollout, Buf *out) {
         const size_t n_units = count_units(rollout->changes);
         const char *counted = NULL;
         size_t n_other = changes_count(rollout->changes, CHANGE_LATER);
-        int r;
 
         FOREACH_STEP (step, rollout) {
                 if (step->state == STEP_DONE && step->global.phase != GLOBAL_PAUSED)
@@ -201,16 +200,10 @@ static int append_total(const Rollout *rollout, Buf *out) {
                 n_other += !step->change->machine || !streq_optional(counted, step->change->name);
                 counted = step->change->name;
         }
-        r = policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
-                                        n_units - n_other, n_units, label_folder(policy->source))
-                           : buf_printf(out, "%zu of %zu units are as they should be.\n",
-                                        n_units - n_other, n_units);
-        if (r < 0 || policy->n_canaries == 0 || n_other == 0 ||
-            !rollout_has_succeeded(rollout, false))
-                return r;
-        return buf_append_string(out,
-                                 "The canaries run. 'fleetctl apply' without --canary finishes "
-                                 "the update; 'fleetctl rollback' takes them back.\n");
+        return policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
+                                           n_units - n_other, n_units, label_folder(policy->source))
+                              : buf_printf(out, "%zu of %zu units are as they should be.\n",
+                                           n_units - n_other, n_units);
 }
 
 int summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {

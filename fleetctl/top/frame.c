@@ -479,7 +479,8 @@ static void put_selection(Frame *frame) {
                        ->items[cursor->row];
         if (row->is_group && !is_troubled(row->unit)) {
                 put_words(frame, bold, "%s", row->group->name);
-                put_words(frame, plain, ": %zu of %zu are up", row->group->n_up, row->group->n_all);
+                put_words(frame, plain, ": %zu of %zu are up", (size_t)row->group->count.n_healthy,
+                          row->group->n_all);
                 return;
         }
         name = row->machine ? row->machine->name : row->unit->name;

@@ -10,6 +10,7 @@ void evidence_done(Evidence *evidence) {
         page_done(&evidence->states);
         unit_done(&evidence->unit);
         unit_versions_done(&evidence->versions);
+        releases_record_done(&evidence->releases);
         page_done(&evidence->instances);
         free(evidence->activator);
         free(evidence->activated);

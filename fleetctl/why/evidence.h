@@ -22,8 +22,9 @@ typedef struct Evidence {
         Unit unit; /* zeroed if it was destroyed; only the name if it is damaged */
         bool is_global, is_exclusive;
         UnitVersions versions;
-        Page instances;        /* of a template: the first ones */
-        char *activator;       /* the timer, socket or path that starts it */
+        ReleasesRecord releases; /* of its set */
+        Page instances;          /* of a template: the first ones */
+        char *activator;         /* the timer, socket or path that starts it */
         char *activated;       /* the unit that it starts, whose events are in `history`, too... */
         Page activated_states; /* ...and the state of that on the same machine */
 

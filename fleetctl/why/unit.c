@@ -6,6 +6,7 @@
 #include <errno.h>
 
 #include "fleetctl/why/lines.h"
+#include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/once.h"
 #include "lib/unit/unit-name.h"
@@ -306,6 +307,17 @@ static void add_content(Story *story) {
                   story->evidence->unit.former ? "; some machines have the former one" : "");
 }
 
+static void add_update(Story *story) {
+        const Evidence *evidence = story->evidence;
+        UpdateAdvice advice;
+
+        if (!strlist_has(&evidence->releases.services, service_name(story->name).text) ||
+            !releases_advise(&evidence->releases, evidence->versions.set, &advice))
+                return;
+        lines_add(&story->lines, "Update", "%s", advice.what);
+        lines_add(&story->lines, "Update", "%s", advice.how);
+}
+
 static const char *machine_trouble(Lines *lines, const Machine *machine) {
         if (!machine)
                 return "";
@@ -484,6 +496,7 @@ int why_describe_unit(const Evidence *evidence, Why *ret_why) {
         add_runs(&story);
         add_requests(&story);
         add_content(&story);
+        add_update(&story);
         add_placement(&story);
         story.failure = lines_add_failures(&story.lines);
         lines_add_gaps(&story.lines);

@@ -11,6 +11,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
 #include "fleetctl/client/selection.h"
+#include "fleetctl/client/sets.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/array.h"
@@ -133,6 +134,9 @@ static int read_file(Client *client, const char *machine, Evidence *evidence) {
         evidence->is_global = requirements->global;
         evidence->is_exclusive = requirements->exclusive;
         (void)client_get_versions(client, evidence->name, &evidence->versions, &(Diag){ 0 });
+        if (evidence->versions.set)
+                (void)releases_get(client, evidence->versions.set, 0, &evidence->releases,
+                                   &(Diag){ 0 });
         if (unit_name_is_template(evidence->name))
                 return 0;
         if (machine && evidence->is_global) {

@@ -29,6 +29,8 @@ static const struct {
         [FEATURE_BACKUPS] = { LEVEL_2_1, "backups" },
         [FEATURE_HISTORY] = { LEVEL_2_1, "the history of events" },
         [FEATURE_ACCESS] = { LEVEL_2_1, "tokens, roles and revocations" },
+        [FEATURE_RELEASES] = { LEVEL_2_2, "releases" },
+        [FEATURE_SERVICE_LIST] = { LEVEL_2_2, "list-services" },
 };
 
 FeatureLevel feature_level(Feature feature) {
@@ -44,6 +46,7 @@ const char *feature_release(Feature feature) {
         static const char *const releases[LEVEL_CURRENT + 1] = {
                 [LEVEL_2_0] = "2.0.0 (final)",
                 [LEVEL_2_1] = "2.1.0",
+                [LEVEL_2_2] = "2.2.0",
         };
 
         assert(feature != FEATURE_NONE);

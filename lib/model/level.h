@@ -24,6 +24,8 @@
  *   fleetctl/units/wait.c     its API reads one healthy period for a whole request
  * For early builds of 2.1.0:
  *   health_why_differs        they recognize a differing unit only by this text
+ * For 2.1.0:
+ *   fleetctl/apply/set-log.c  it records no releases, and rolls back by the record set/
  */
 
 #include <stdint.h>
@@ -39,7 +41,8 @@ enum {
         LEVEL_BASE, /* the preview: a record that names no level */
         LEVEL_2_0,
         LEVEL_2_1,
-        LEVEL_CURRENT = LEVEL_2_1,
+        LEVEL_2_2,
+        LEVEL_CURRENT = LEVEL_2_2,
 };
 
 /* What older daemons lack. The table in level.c has the level of each. */
@@ -60,6 +63,8 @@ typedef enum Feature {
         FEATURE_ACCESS,
         FEATURE_BACKUPS,
         FEATURE_HISTORY,
+        FEATURE_RELEASES,
+        FEATURE_SERVICE_LIST,
 } Feature;
 
 /* The lowest level that has the feature. */

@@ -176,6 +176,28 @@ void secret_unpin(UnitFile *file) {
         unit_file_remove(file, fleet_section, "SecretVersion");
 }
 
+bool secret_equals_unpinned(const UnitFile *a, const UnitFile *b) {
+        _cleanup_(unit_file_freep) UnitFile *left = NULL, *right = NULL;
+
+        if (!secret_is_used(a) && !secret_is_used(b))
+                return unit_file_equals(a, b);
+        if (unit_file_copy(a, &left) < 0 || unit_file_copy(b, &right) < 0)
+                return false;
+        secret_unpin(left);
+        secret_unpin(right);
+        return unit_file_equals(left, right);
+}
+
+bool secret_pins_differ(const UnitFile *a, const UnitFile *b) {
+        SecretPin pin;
+
+        for (size_t i = 0; i < a->n_options; i++)
+                if (secret_pin_read(&a->options[i], &pin) &&
+                    (secret_pinned(b, pin.name) ?: pin.version) != pin.version)
+                        return true;
+        return false;
+}
+
 int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret_missing) {
         _cleanup_(strlist_done) StrList names = { 0 };
         size_t n_needed, n_options;

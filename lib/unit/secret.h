@@ -90,6 +90,12 @@ int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret
 /* Remove the pins. */
 void secret_unpin(UnitFile *file);
 
+/* Are the files equal but for their pins? Without memory, they count as different. */
+bool secret_equals_unpinned(const UnitFile *a, const UnitFile *b);
+
+/* Is there a secret of which the files pin different versions? */
+bool secret_pins_differ(const UnitFile *a, const UnitFile *b);
+
 /* Append the valid names in the file's Secret=, pinned or not, unless the list has them. Returns 0 or
  * -ENOMEM. */
 int secret_names(const UnitFile *file, StrList *ret_names);

@@ -6,6 +6,7 @@
 
 #include "lib/unit/once.h"
 #include "lib/unit/requirements.h"
+#include "lib/unit/secret.h"
 #include "tests/fakes/host-fake-private.h"
 
 enum {
@@ -44,6 +45,7 @@ static FakeHabits habits_of(const UnitFile *file, const char *name) {
         return (FakeHabits){
                 .program = (unsigned)strtoul(unit_file_get(file, "X-Fake", "Program") ?: "0", NULL,
                                              10),
+                .secret = secret_pinned(file, "key"),
                 .role = role_of(name),
                 .queue_us = unit_file_get(file, "X-Fake", "QueueMs")
                                     ? habit_delay_us(file, "QueueMs")

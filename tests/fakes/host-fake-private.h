@@ -26,6 +26,7 @@ typedef struct FakeHabits {
         uint64_t stop_us;
         uint64_t period_us; /* of a persistent timer; 0 = it is none */
         unsigned program;   /* 0 = none */
+        uint64_t secret;    /* the version of the secret "key" that it pins, or 0 */
         FakeRole role;
         bool fails, times_out, is_oneshot, hangs, is_bad, is_exclusive, stays, dies, returns;
         bool has_check;

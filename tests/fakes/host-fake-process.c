@@ -124,6 +124,12 @@ unsigned fake_machine_unit_program(const FakeMachine *machine, const char *name)
         return unit && unit->has_file ? unit->habits.program : 0;
 }
 
+uint64_t fake_machine_unit_secret(const FakeMachine *machine, const char *name) {
+        const FakeUnit *unit = fake_machine_find(machine, name);
+
+        return unit ? unit->started.secret : 0;
+}
+
 bool fake_machine_trigger(FakeMachine *machine, const char *name) {
         const FakeUnit *unit = fake_machine_find(machine, name);
         FakeUnit *service = unit && host_fake_unit_is_active(unit) ? host_fake_unit_service(unit)

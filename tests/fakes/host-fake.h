@@ -165,6 +165,9 @@ void fake_machine_set_process_observer(FakeMachine *machine, FakeProcessObserver
 /* Program= in the unit's file on this machine; 0 if there is no file, or no such option. */
 unsigned fake_machine_unit_program(const FakeMachine *machine, const char *name);
 
+/* The version of the secret "key" that the unit was last started with; 0 if it had none. */
+uint64_t fake_machine_unit_secret(const FakeMachine *machine, const char *name);
+
 /* Let a socket get a connection, or a timer elapse. Returns whether that starts its service: the
  * unit must be active, and the service loaded and not running. */
 bool fake_machine_trigger(FakeMachine *machine, const char *name);

@@ -203,7 +203,7 @@ MUTATIONS = [
      "",
      "tests/unit/engine/test-leadership", "a former leader cannot depose its successor"),
     ("attached-files-are-swept", "engine/gc/unused-blobs.c",
-     "mark_used(blobs, version->files.items[j]);", "(void)j;",
+     "mark_used(blobs, attached->items[i]);", "(void)i;",
      "tests/unit/engine/test-unused-blobs", "a file that a unit brings along stays in the store"),
     ("ports-are-ignored", "engine/schedule/fit.c",
      "return MISFIT_PORT;", "return MISFIT_NONE;",

@@ -14,6 +14,7 @@
 #include "agent/restore/found.h"
 #include "lib/base/log.h"
 #include "lib/host/health.h"
+#include "lib/loop/cipher.h"
 
 static void on_up(int64_t lease, int64_t revision, void *userdata) {
         SimMachine *machine = userdata;
@@ -69,12 +70,12 @@ static void on_change(const char *name, bool is_active, void *userdata) {
         ((SimMachine *)userdata)->n_changes++;
 }
 
-static char version[] = "2.0.0";
+static char fleet_version[] = "2.0.0";
 
 static MachineRecord machine_record(SimMachine *machine) {
         MachineRecord record = { .address = machine->address,
                                  .hostname = machine->hostname,
-                                 .version = version,
+                                 .version = fleet_version,
                                  .level = LEVEL_CURRENT,
                                  .refused = *agent_refused(machine->agent),
                                  .found = *agent_found(machine->agent),
@@ -130,6 +131,45 @@ void sim_check_health(Sim *sim, size_t i) {
         machine_update(machine);
 }
 
+/* The latest that were decrypted. Values stay as they are, in hexadecimal. */
+static struct {
+        uint64_t version;
+        char value[16];
+} secrets[64];
+
+static size_t secret_find(uint64_t version) {
+        size_t i = 0;
+
+        while (i < ELEMENTSOF(secrets) - 1 && secrets[i].version != version)
+                i++;
+        return i;
+}
+
+const char *sim_secret(uint64_t version) {
+        return secrets[secret_find(version)].version == version
+                       ? secrets[secret_find(version)].value
+                       : "";
+}
+
+static int run_cipher(const CipherJob *job, const char *keyring, CipherResult *result) {
+        const size_t n_bytes = job->n_input_bytes / 2;
+
+        (void)keyring;
+        (void)snprintf(result->key, sizeof(result->key), "k1");
+        if (job->verb == CIPHER_ENCRYPT) {
+                keyring_hex_encode(job->input, job->n_input_bytes, result->data);
+                return 0;
+        }
+        ck_assert(job->verb == CIPHER_DECRYPT && n_bytes < sizeof(secrets->value));
+        memmove(secrets + 1, secrets, secret_find(job->version) * sizeof(*secrets));
+        memset(secrets, 0, sizeof(*secrets));
+        secrets->version = job->version;
+        ck_assert(keyring_hex_decode(job->input, n_bytes, (uint8_t *)secrets->value));
+        return job->use(secrets->value, n_bytes, job->userdata, &result->why);
+}
+
+static const CipherEngine cipher = { .run = run_cipher };
+
 void sim_start(Sim *sim, size_t i) {
         SimMachine *machine = &sim->machines[i];
         AgentOptions agent_options = { .machine = machine->id,
@@ -137,6 +177,7 @@ void sim_start(Sim *sim, size_t i) {
                                        .job_path = machine->job_path,
                                        .requests_path = machine->requests_path,
                                        .on_refused = on_refused,
+                                       .cipher = &cipher,
                                        .disk = machine->cluster ? &machine->disk.agent : NULL,
                                        .boot = { machine->cluster, machine->ttl_s * US_PER_S,
                                                  (uint64_t)SIM_MAX_AGE_S * US_PER_S },
@@ -148,7 +189,7 @@ void sim_start(Sim *sim, size_t i) {
                 .n_small = sim->n_small,
                 .ttl_us = machine->ttl_s * US_PER_S
         };
-        const ApiOptions api_options = { .token_limit = 100 };
+        const ApiOptions api_options = { .token_limit = 100, .cipher = &cipher };
         Registry *registry;
         EarlierRun run;
 

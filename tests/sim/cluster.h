@@ -127,6 +127,9 @@ void sim_set_row(Sim *sim, size_t machine, const char *unit, const char *text, J
                  uint64_t generation);
 void sim_remove_row(Sim *sim, size_t machine, const char *unit);
 
+/* The value that an agent has decrypted for this version of a secret; "" if none has, of late. */
+const char *sim_secret(uint64_t version);
+
 /* The unit's state record from this machine, or "". */
 const char *sim_state(Sim *sim, size_t machine, const char *unit);
 

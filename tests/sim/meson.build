@@ -69,7 +69,7 @@ endforeach
 fleetctl_main = static_library('fleetctl_main', '../../fleetctl/main.c',
   c_args: ['-Dmain=fleetctl_main', '-Wno-missing-prototypes'], include_directories: root)
 sim_ctl = declare_dependency(
-  link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'site.c', dependencies: check, include_directories: root),
+  link_whole: static_library('sim_ctl', 'ctl.c', 'ctl-http.c', 'fiber.c', 'seeds.c', 'site.c', dependencies: check, include_directories: root),
   link_with: [sim_cluster, fleetctl_main, fleetctl_parts],
   link_args: ['-Wl,--wrap=env_system,--wrap=poll,--wrap=isatty,--wrap=getenv,--wrap=tail_print_failure'],
   dependencies: check)
@@ -121,6 +121,10 @@ foreach fault, seed : {
 }
   test('sim update story, ' + fault, simulate_updates, args: ['--seed', seed], suite: 'sim')
 endforeach
+
+test('sim release stories',
+  executable('simulate-releases', 'simulate-releases.c', dependencies: sim_ctl, include_directories: root),
+  args: ['--seeds', (150 / slowness).to_string()], suite: 'sim', timeout: 240)
 
 # What a cluster writes in a few scenes, line by line.
 test('sim transcripts',

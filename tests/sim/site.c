@@ -32,6 +32,12 @@ const Process *site_process(const Site *site, Copy copy) {
         return &site->processes[copy.service][copy.replica][copy.machine];
 }
 
+const char *site_secret(const Site *site, Copy copy) {
+        return sim_secret(fake_machine_unit_secret(
+                site->sim.machines[copy.machine].fake,
+                site_unit(site, copy.service, copy.replica, "service").text));
+}
+
 bool site_is_alive(const Site *site, Copy copy) {
         const ServiceKind kind = site->services[copy.service].kind;
         const Process *process = site_process(site, copy);
@@ -195,6 +201,8 @@ static void write_service(const Site *site, size_t i) {
                               kind == SERVICE_SOCKET ? "socket" : "timer");
         else if (!is_activated && service_is_template(service))
                 (void)fprintf(file, "Instances=%u\n", service->n_instances);
+        if (service->has_secret)
+                (void)fprintf(file, "Secret=key\n");
         if (service->n_parallel > 0)
                 (void)fprintf(file, "UpdateParallel=%u\n", service->n_parallel);
         if (service->timeout_s > 0)

@@ -32,6 +32,7 @@ typedef struct Service {
         unsigned n_parallel;  /* UpdateParallel=; 0 = not set, as for the next */
         unsigned timeout_s;   /* UpdateTimeout= */
         bool is_after_a;      /* it has After=a.service */
+        bool has_secret;      /* it has Secret=key */
 } Service;
 
 /* The last process of a unit on one machine. */
@@ -100,6 +101,9 @@ void site_cut(Site *site, size_t machine, bool is_cut);
 
 /* The last process of a copy. */
 const Process *site_process(const Site *site, Copy copy);
+
+/* The value of the secret that it was started with, or "". */
+const char *site_secret(const Site *site, Copy copy);
 
 /* Does the copy do its work, on a machine that can be reached? A run does from its start on. */
 bool site_is_alive(const Site *site, Copy copy);

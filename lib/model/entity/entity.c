@@ -56,7 +56,14 @@ static void options_done(void *value) {
         unit_file_free(*(UnitFile **)value);
 }
 
-const FieldOps unit_options_ops = { options_read, options_write, options_done };
+static int options_copy(const void *value, void *ret_copy) {
+        const UnitFile *options = *(UnitFile *const *)value;
+
+        *(UnitFile **)ret_copy = NULL;
+        return options ? unit_file_copy(options, ret_copy) : 0;
+}
+
+const FieldOps unit_options_ops = { options_read, options_write, options_done, options_copy };
 
 static const Field unit_fields[] = {
         { "by", MEMBER(Unit, by) },

@@ -36,6 +36,7 @@ static const struct {
         { "options",
           "{\"options\":{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":"
           "{\"name\":" TEXT ",\"section\":" TEXT ",\"value\":" TEXT "}}}}" },
+        { "outcome", "{\"outcome\":" TEXT "}" },
         { "role", "{\"role\":" TEXT "}" },
         { "since", "{\"ended\":" NUMBER ",\"exitStatus\":" NUMBER ",\"lastRun\":" NUMBER
                    ",\"nextRun\":" NUMBER ",\"pullMs\":" NUMBER ",\"restarts\":" NUMBER

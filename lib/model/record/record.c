@@ -372,6 +372,7 @@ static const Field set_fields[] = {
         { "created", MEMBER(SetRecord, created) },
         { "folder", MEMBER(SetRecord, folder) },
         { "pruned", MEMBER(SetRecord, pruned) },
+        { "release", MEMBER(SetRecord, release) },
 };
 const Schema set_record_schema = { SCHEMA(SetRecord, set_fields), .finish = set_finish,
                                    LINKS({ "changed", .element = &change_schema }) };
@@ -563,6 +564,9 @@ static const RecordFormat formats[_RECORD_KIND_MAX] = {
         [RECORD_PROGRESS] = { "progress/", RECORD_HAS_MACHINE | RECORD_IS_LOCAL, is_verb,
                               &progress_record_schema },
         [RECORD_REBOOT] = { "reboot/", RECORD_HAS_MACHINE, NULL, &reboot_record_schema },
+        [RECORD_RELEASE] = { "release/", RECORD_HAS_MACHINE, secret_record_version_is_valid,
+                             &release_record_schema },
+        [RECORD_RELEASES] = { "releases/", 0, unit_set_is_valid, &releases_record_schema },
         [RECORD_REMOVED] = { "removed/", 0, is_slot, &removed_record_schema },
         [RECORD_REPORT] = { "report/", RECORD_HAS_MACHINE | RECORD_IS_LOCAL, is_hexadecimal,
                             &report_record_schema },

@@ -19,6 +19,7 @@
 #include "lib/model/record/history.h"
 #include "lib/model/record/machine.h"
 #include "lib/model/record/operation.h"
+#include "lib/model/record/release.h"
 #include "lib/model/record/secret.h"
 #include "lib/model/record/unit.h"
 #include "lib/model/record/versions.h"
@@ -201,7 +202,7 @@ typedef struct SetChange {
         char former[UNIT_HASH_BYTES]; /* hash of the content that it had before */
 } SetChange;
 
-/* set/<name>: what the last apply that changed the set did, so that it can be rolled back. Written by
+/* set/<name>: what the last apply that changed the set did, for rollbacks without releases. Written by
  * the API for fleetctl. All units have valid names. */
 typedef struct SetRecord {
         const char *by;               /* who applied it, at most VERSION_BY_MAX_BYTES; or NULL */
@@ -210,6 +211,7 @@ typedef struct SetRecord {
         SetChange *changed;           /* owned array */
         size_t n_changed;
         StrList created, pruned; /* names of units */
+        uint64_t release;        /* the newest one then; 0 = the apply has recorded none */
 } SetRecord;
 DECLARE_RECORD(SetRecord, set_record)
 
@@ -370,6 +372,8 @@ typedef enum RecordKind {
         RECORD_PLACEMENT, /* placement/<unit> */
         RECORD_PROGRESS,  /* progress/<machine>/<verb> */
         RECORD_REBOOT,    /* reboot/<machine> */
+        RECORD_RELEASE,   /* release/<set>/<number> */
+        RECORD_RELEASES,  /* releases/<set> */
         RECORD_REMOVED,   /* removed/<slot>: four hexadecimal digits, shared by several names */
         RECORD_REPORT,    /* report/<machine>/<lease> */
         RECORD_SCHEDULE,  /* schedule/<machine>/<unit> */
@@ -412,9 +416,10 @@ bool record_machine_id_is_valid(const char *text);
  * Strings are borrowed. */
 typedef struct RecordKey {
         RecordKind kind;
-        const char *machine; /* with RECORD_HAS_MACHINE; SECRET, IN_SET: their name; or NULL */
+        const char *
+                machine; /* with RECORD_HAS_MACHINE; SECRET, IN_SET, RELEASE: their name; or NULL */
         /* Unit name; FILE, BLOB: the hash; REMOVED: the slot; REPORT: the lease in hexadecimal;
-         * OPERATION, PROGRESS: the verb; SET: the set's name; or NULL. */
+         * OPERATION, PROGRESS: the verb; SET, RELEASES: the set's name; RELEASE: the number; or NULL. */
         const char *unit;
         /* ENDPOINT: alone, it stands for all records of this name; in a complete key it may be NULL,
          * since it follows from the unit. */
@@ -462,6 +467,8 @@ typedef struct Record {
                 AwaitedRecord awaited;
                 VersionsRecord versions;
                 SetRecord set;
+                ReleaseRecord release;
+                ReleasesRecord releases;
                 SecretRecord secret;
                 CurrentRecord current;
                 TokenRecord token;

@@ -40,6 +40,11 @@ static const struct {
         { "GET /fleet/v1/endpoints", "" },
         { "GET /fleet/v1/reboots/m1", "" },
         { "PUT /fleet/v1/sets/s", "{\"by\":\"a\",\"pruned\":[\"a.service\"]}" },
+        { "PUT /fleet/v1/releases/t",
+          "{\"contents\":[{" OPTIONS ",\"units\":[\"a.service\"]}],\"outcome\":\"canary\","
+          "\"releases\":[{\"number\":1,\"outcome\":\"canary\"}],\"serial\":1}" },
+        { "GET /fleet/v1/releases/t?contents=1", "" },
+        { "GET /fleet/v1/services", "" },
         { "GET /metrics", "" },
         { "PATCH /fleet/v1/machines",
           "[{\"op\":\"add\",\"path\":\"/m/metadata/a\",\"value\":\"b\"}]" },
@@ -54,8 +59,8 @@ static Fixture *start(void) {
         Fixture *f = fixture_new(1);
 
         put(f, "/fleet/machine/m1",
-            "{\"address\":\"10.0.0.1\",\"level\":2,\"metadata\":{\"disk\":\"ssd\"}}");
-        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":2}");
+            "{\"address\":\"10.0.0.1\",\"level\":3,\"metadata\":{\"disk\":\"ssd\"}}");
+        put(f, "/fleet/machine/m2", "{\"address\":\"10.0.0.2\",\"level\":3}");
         put(f, "/fleet/metadata/m1", "{\"rack\":\"2\"}");
         expect(f, "PUT", "/fleet/v1/units/a.service", "{\"desiredState\":\"launched\"," OPTIONS "}",
                201, "");

@@ -29,6 +29,11 @@ static const struct {
         { "PUT", "/fleet/v1/sets/shop", "{}", true },
         { "PUT", "/fleet/v1/versions/a.service",
           "{\"failed\":true,\"hash\":\"d1cf4bb8b344fe6153876c533ae54546b94527dd\"}", true },
+        { "PUT", "/fleet/v1/releases/shop",
+          "{\"contents\":[{" OPTIONS "}],\"outcome\":\"canary\","
+          "\"releases\":[{\"number\":1,\"outcome\":\"canary\"}],\"serial\":1}",
+          true },
+        { "GET", "/fleet/v1/services", "", false },
         { "GET", UNIT, "", false },
         { "GET", "/fleet/v1/versions/a.service", "", false },
         { "GET", "/fleet/v1/doctor", "", false },
@@ -39,7 +44,7 @@ static const struct {
 static Fixture *with_a_unit(void) {
         Fixture *f = fixture_new(100);
 
-        put(f, "/fleet/machine/m1", "{\"level\":2}");
+        put(f, "/fleet/machine/m1", "{\"level\":3}");
         put(f, "/fleet/schedule/m9/a.service", "{\"desired\":\"launched\",\"generation\":1}");
         expect(f, "PUT", UNIT, "{" OPTIONS "}", 201, "");
         return f;

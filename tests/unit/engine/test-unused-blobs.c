@@ -108,6 +108,24 @@ START_TEST(test_unused_contents_go) {
 }
 END_TEST
 
+START_TEST(test_a_release_keeps_its_contents) {
+        char text[256];
+        Fixture f;
+
+        set_up(&f);
+        (void)snprintf(text, sizeof(text), "{\"contents\":[{\"file\":\"%s\",",
+                       keep(&f, 0) + strlen("kept/"));
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "\"files\":[\"%s\"]}]}",
+                       keep(&f, 1) + strlen("kept/"));
+        keep(&f, 2);
+        rig_set(&f.rig, "release/shop/1", text);
+        rig_run_ms(&f.rig, 2 * HOUR_MS + 10000);
+        ck_assert_uint_eq(count_kept(&f, 2), 2);
+        ck_assert_uint_eq(f.kept.n_removed, 1);
+        tear_down(&f);
+}
+END_TEST
+
 static void on_record(RegistryFollow *follow, const Record *record) {
         (void)follow;
         (void)record;
@@ -265,10 +283,15 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_unused_contents_go,           test_scan_waits_for_another_list,
-                test_content_is_needed_again,      test_damaged_versions,
-                test_deposed_leader_keeps_all,     test_all_references_to_contents_count,
-                test_interrupted_look_at_contents, test_closed_store_keeps_contents,
+                test_a_release_keeps_its_contents,
+                test_unused_contents_go,
+                test_scan_waits_for_another_list,
+                test_content_is_needed_again,
+                test_damaged_versions,
+                test_deposed_leader_keeps_all,
+                test_all_references_to_contents_count,
+                test_interrupted_look_at_contents,
+                test_closed_store_keeps_contents,
         };
 
         return tests_run("engine unused-blobs", tests, ELEMENTSOF(tests));

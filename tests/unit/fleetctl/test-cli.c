@@ -146,7 +146,7 @@ END_TEST
 
 /* Every row is complete: the command can be found, has help, and reports too few arguments. */
 START_TEST(test_rows_are_complete) {
-        ck_assert_uint_eq(n_commands, 53);
+        ck_assert_uint_eq(n_commands, 54);
         for (size_t i = 0; i < n_commands; i++) {
                 const Command *command = commands[i];
 

@@ -122,7 +122,7 @@ class Pins(SecretTest):
         self.file("infra/db.service", USER % 2)
         self.say("apply infra")
         self.set(b"two")
-        self.say("rollback web@*")
+        self.assertIn("another value of a secret", self.say("rollback --to=1 web@*"))
         self.assertEqual(self.pins()["web@1.service"], "pw 1")
         del self.cluster.secrets["pw"]["values"][1]
         self.assertIn("the current one is used", self.say("rollback --to=2 db.service"))

@@ -50,7 +50,7 @@ class Versions(RequestTest):
         self.assertEqual(self.asked("desiredState"), ["launched", "loaded", "inactive"])
         for member, value in (("options", stub_api.parse(TEXTS[2])), ("replaces", hash_of(TEXTS[0])), ("by", "me"), ("set", None)):
             self.assertEqual(self.asked(member), [value] * 3)
-        self.check("rollback --to=0 a", out="Nothing to do.\n")
+        self.assertRegex(self.run_raw("rollback", "--to=0", "a").stdout, r"^Back to version 204f33c, .*, by me: a.service\nThe units are there already.\nNothing to do.\n$")
 
     def test_what_is_not_there(self):
         del self.cluster.versions["b.service"][1]["options"]

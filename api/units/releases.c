@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* GET and PUT releases/SET. fleetctl decides what the list says; this stores it, with the contents.
+ *
+ *   GET   the list ─> with contents=N, that release ─> its texts
+ *   PUT   the list ─> with contents: the feature level ─> the texts, in batches ─> list and release
+ *
+ * The texts come first, like attached files, so the leader does not take them for unused. */
+
+#include <errno.h>
+
+#include "api/gate.h"
+#include "api/level-check.h"
+#include "api/list.h"
+#include "lib/unit/attached.h"
+#include "lib/unit/secret.h"
+
+typedef struct ReleasesCall {
+        ApiCall call;
+        ReleasesRecord record; /* the request, or the answer */
+        ReleasesRecord stored; /* of a PUT: what it replaces */
+        int64_t mod_revision;  /* of that */
+        size_t n_texts;        /* how many are stored */
+        uint64_t wanted;       /* contents=, or 0 */
+        char set[UNIT_SET_MAX_BYTES + 1];
+} ReleasesCall;
+
+static ReleasesCall *releases_of(ApiCall *call) {
+        return container_of(call, ReleasesCall, call);
+}
+
+static void releases_done(ApiCall *call) {
+        releases_record_done(&releases_of(call)->record);
+        releases_record_done(&releases_of(call)->stored);
+}
+
+/* The other writes only say how far an update has come. */
+static void releases_audit(ApiCall *call) {
+        if (releases_of(call)->record.of_one.n_contents > 0)
+                api_call_log(call, (LogSubject){ .action = "release" }, releases_of(call)->set);
+}
+
+static RecordKey list_key(const ReleasesCall *self) {
+        return (RecordKey){ RECORD_RELEASES, .unit = self->set };
+}
+
+static RecordKey release_key(const ReleasesCall *self, uint64_t number,
+                             char room[SECRET_VERSION_BYTES]) {
+        return (RecordKey){ RECORD_RELEASE, self->set, secret_version_format(number, room) };
+}
+
+/* A damaged list counts as none, so that the next apply replaces it. doctor reports it. */
+static int take_list(const RegistryPage *page, ReleasesRecord *ret_record) {
+        releases_record_done(ret_record);
+        ret_record->outcome = RELEASE_COMPLETE;
+        return page->n_records == 0 || page->records->is_bad
+                       ? 0
+                       : releases_record_copy(&page->records->releases, ret_record);
+}
+
+static ReleasesCall *releases_new(Api *api, HttpExchange *exchange, const char *set) {
+        static const ApiCallVtable vtable = { .done = releases_done, .audit = releases_audit };
+        ReleasesCall *self = api_check_set_name(api, exchange, set)
+                                     ? api_call_new(sizeof(*self), api, exchange, &vtable)
+                                     : NULL;
+
+        if (self)
+                memcpy(self->set, set, strlen(set) + 1);
+        return self;
+}
+
+/* --- GET --- */
+
+static void reply(ApiCall *call) {
+        api_call_reply_value(call, &releases_record_schema, &releases_of(call)->record);
+}
+
+static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
+        range->key = (RecordKey){ RECORD_BLOB,
+                                  .unit = releases_of(call)->record.of_one.contents[i].file };
+}
+
+static int text_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        ReleaseContent *content = &releases_of(call)->record.of_one.contents[i];
+        const Record *record = page->records;
+
+        if (page->n_records == 0 || record->is_bad || content->options)
+                return 0;
+        return unit_file_parse(record->text, record->n_text_bytes, &content->options, NULL) ==
+                               -ENOMEM
+                       ? -ENOMEM
+                       : 0;
+}
+
+static void on_release(ApiCall *call, const RegistryPage *page) {
+        ReleaseRecord *release = &releases_of(call)->record.of_one;
+
+        if (page->n_records > 0 && !page->records->is_bad &&
+            release_record_copy(&page->records->release, release) < 0)
+                api_call_fail(call, -ENOMEM);
+        else
+                api_call_fetch(call, release->n_contents, text_range, text_take, reply);
+}
+
+static void on_list(ApiCall *call, const RegistryPage *page) {
+        ReleasesCall *self = releases_of(call);
+        char room[SECRET_VERSION_BYTES];
+
+        if (take_list(page, &self->record) < 0) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        releases_settle(&self->record, api_call_wall_us(call) / US_PER_S);
+        if (releases_find(&self->record, self->wanted))
+                api_call_read(call, &(RegistryRange){ release_key(self, self->wanted, room) },
+                              on_release);
+        else
+                reply(call);
+}
+
+void api_releases_get(Api *api, HttpExchange *exchange, const char *name) {
+        _cleanup_(freep) char *wanted = list_parameter(exchange, "contents");
+        ReleasesCall *self = releases_new(api, exchange, name);
+
+        if (!self)
+                return;
+        self->wanted = wanted ? secret_version_parse(wanted) : 0;
+        if (wanted && self->wanted == 0)
+                api_call_error(&self->call, 400, "contents must be the number of a release");
+        else
+                api_call_read(&self->call, &(RegistryRange){ list_key(self) }, on_list);
+}
+
+/* --- PUT --- */
+
+/* Without the contents. Borrows. */
+static ReleasesRecord list_of(const ReleasesCall *self) {
+        ReleasesRecord list = self->record;
+
+        list.of_one = (ReleaseRecord){ 0 };
+        return list;
+}
+
+static void write_list(ApiCall *call) {
+        const ReleasesCall *self = releases_of(call);
+        const ReleasesRecord *record = &self->record, *stored = &self->stored;
+        char room[SECRET_VERSION_BYTES];
+
+        api_call_begin_write(call);
+        registry_write_if_modified_at(&call->write, list_key(self), self->mod_revision);
+        if (record->n_releases > 0)
+                registry_write_put(&call->write,
+                                   &(Record){ list_key(self), .releases = list_of(self) });
+        else
+                registry_write_delete(&call->write, list_key(self));
+        if (record->of_one.n_contents > 0)
+                registry_write_put(&call->write,
+                                   &(Record){ release_key(self, record->releases->number, room),
+                                              .release = record->of_one });
+        for (size_t i = 0; i < stored->n_releases; i++)
+                if (!releases_find(record, stored->releases[i].number))
+                        registry_write_delete(&call->write,
+                                              release_key(self, stored->releases[i].number, room));
+        api_call_commit(call);
+}
+
+/* Returns 0, 1 if the transaction has no room for it, or a negative errno. */
+static int add_text(RegistryWrite *txn, ReleaseContent *content) {
+        _cleanup_(buf_done) Buf text = buf_make(RECORD_MAX_BYTES);
+        const UnitFile *file = content->options;
+        AttachedFile attached;
+        int r = unit_file_print(file, &text);
+
+        if (r < 0 ||
+            (txn->n_ops > 0 && registry_write_bytes(txn) + text.n_bytes > ATTACHED_MAX_BYTES))
+                return r ?: 1;
+        unit_text_hash(text.data, text.n_bytes, content->file);
+        strlist_done(&content->files);
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                if (attached_is_option(&file->options[i]) &&
+                    attached_read(&file->options[i], &attached, NULL) == 0)
+                        r = strlist_add(&content->files, attached.hash);
+        registry_write_put(txn, &(Record){ { RECORD_BLOB, .unit = content->file },
+                                           .text = text.data,
+                                           .n_text_bytes = text.n_bytes });
+        return r;
+}
+
+static void write_texts(ApiCall *call);
+
+static void on_texts(ApiCall *call, int status) {
+        ReleasesCall *self = releases_of(call);
+
+        if (status != 0) {
+                api_call_retry(call, status);
+                return;
+        }
+        for (size_t n = call->write.n_ops; n > 0; n--)
+                unit_file_free(TAKE(self->record.of_one.contents[self->n_texts++].options));
+        write_texts(call);
+}
+
+static void write_texts(ApiCall *call) {
+        ReleasesCall *self = releases_of(call);
+        ReleaseRecord *release = &self->record.of_one;
+        int r = 0;
+
+        api_call_begin_write(call);
+        for (size_t i = self->n_texts;
+             r == 0 && i < release->n_contents && call->write.n_ops < STORE_TXN_OPS_MAX; i++)
+                r = add_text(&call->write, &release->contents[i]);
+        if (r < 0)
+                api_call_fail(call, r);
+        else if (self->n_texts < release->n_contents)
+                api_call_write(call, on_texts);
+        else
+                write_list(call);
+}
+
+/* Only a set's first release costs a read of all machines. */
+static void on_stored(ApiCall *call, const RegistryPage *page) {
+        ReleasesCall *self = releases_of(call);
+        const ReleasesRecord list = list_of(self);
+
+        self->mod_revision = page->n_records > 0 ? page->records->mod_revision : 0;
+        if (take_list(page, &self->stored) < 0)
+                api_call_fail(call, -ENOMEM);
+        else if (releases_record_equals(&list, &self->stored) ||
+                 list.n_releases + self->stored.n_releases == 0)
+                api_call_reply(call, 204, NULL); /* as after a write whose answer was lost */
+        else if (list.serial != self->stored.serial + 1)
+                api_call_error(call, 412, "the releases of set %s have changed: read them again",
+                               self->set);
+        else if (self->record.of_one.n_contents == 0)
+                write_list(call);
+        else
+                api_call_require_level(call,
+                                       (LevelNeed){ FEATURE_RELEASES, self->mod_revision > 0
+                                                                              ? LEVEL_OF_LEADER
+                                                                              : LEVEL_OF_ALL },
+                                       write_texts);
+}
+
+static void read_stored(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ list_key(releases_of(call)) }, on_stored);
+}
+
+static bool has_whole_contents(const ReleasesRecord *record) {
+        for (size_t i = 0; i < record->of_one.n_contents; i++)
+                if (!record->of_one.contents[i].options || record->n_releases == 0)
+                        return false;
+        return true;
+}
+
+void api_releases_put(Api *api, HttpExchange *exchange, const char *name) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        ReleasesCall *self;
+        Release *newest;
+
+        if (!api_check_content_type(api, exchange) ||
+            !api_decode_body(api, exchange, &releases_record_schema, &record) ||
+            !(self = releases_new(api, exchange, name)))
+                return;
+        self->record = record;
+        record = (ReleasesRecord){ 0 };
+
+        self->record.at_s = api_call_wall_us(&self->call) / US_PER_S;
+        newest = self->record.n_releases > 0 && self->record.releases->at_s == 0
+                         ? self->record.releases
+                         : NULL;
+        if (newest)
+                newest->at_s = self->record.at_s;
+        if (!has_whole_contents(&self->record))
+                api_call_error(&self->call, 400, "contents need options, and a release");
+        else if (newest && api_call_name_author(&self->call, &newest->by) < 0)
+                api_call_fail(&self->call, -ENOMEM);
+        else
+                api_call_attempt(&self->call, read_stored);
+}

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/apply/release.h"
+#include "fleetctl/apply/set-log.h"
+#include "fleetctl/client/sets.h"
+#include "fleetctl/folder/instances.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/secret.h"
+
+static int add(Folder *contents, const char *name, const UnitFile *file) {
+        const int r = folder_add(contents, name, name, file, JOB_STATE_INACTIVE);
+
+        if (r == 0)
+                secret_unpin(contents->units[contents->n_units - 1].file);
+        return r;
+}
+
+static int add_all(Folder *contents, const Folder *folder) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
+                r = add(contents, folder->units[i].name, folder->units[i].file);
+        return r;
+}
+
+int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
+                  Diag *diag) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        int r = releases_get(client, set, number, &record, diag);
+        bool is_whole = record.of_one.n_contents > 0;
+
+        for (size_t i = 0; r == 0 && is_whole && i < record.of_one.n_contents; i++) {
+                const ReleaseContent *content = &record.of_one.contents[i];
+
+                is_whole = content->options;
+                for (size_t k = 0; r == 0 && is_whole && k < content->units.n_items; k++)
+                        r = add(ret_contents, content->units.items[k], content->options);
+        }
+        folder_sort(ret_contents);
+        if (r < 0 || is_whole)
+                return r;
+        return diag_set(diag, -ENOENT,
+                        "the cluster lacks contents of release %" PRIu64
+                        ": apply the folder of its commit; see: fleetctl history --set=%s",
+                        number, set);
+}
+
+int contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
+        int r = 0;
+
+        for (const Unit *unit = cluster->units.units;
+             r == 0 && unit < cluster->units.units + cluster->units.n_units; unit++)
+                if (unit->options && streq_optional(unit->set, set))
+                        r = add(ret_contents, unit->name, unit->options);
+        return r;
+}
+
+/* A saved plan has only the units that change, and a folder may have left some behind. */
+int contents_after(const Intent *intent, Folder *ret_contents) {
+        const Page *units = &intent->cluster.units;
+        int r = add_all(ret_contents, &intent->folder);
+
+        for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
+             unit++)
+                if (unit->options && streq_optional(unit->set, intent->set) &&
+                    !changes_get(&intent->changes, unit->name))
+                        r = add(ret_contents, unit->name, unit->options);
+        folder_sort(ret_contents);
+        return r;
+}
+
+int contents_before(Client *client, const Intent *intent, const SetRecord *last,
+                    Folder *ret_contents, Diag *diag) {
+        _cleanup_(folder_done) Folder formers = { 0 };
+        const Page *units = &intent->cluster.units;
+        int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
+
+        r = r ?: add_all(ret_contents, &formers);
+        for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
+             unit++)
+                if (unit->options && !folder_find(&formers, unit->name) &&
+                    (streq_optional(unit->set, intent->set) ||
+                     changes_get(&intent->changes, unit->name)))
+                        r = add(ret_contents, unit->name, unit->options);
+        folder_sort(ret_contents);
+        return r;
+}
+
+/* Is it a numbered instance without a set, which differs from its template in this one? */
+static bool is_odd_instance(const Snapshot *cluster, const char *set, const Unit *unit) {
+        const Unit *template = (unit->set && *unit->set) || !unit->options
+                                       ? NULL
+                                       : snapshot_unit(cluster, service_name(unit->name).text);
+
+        return template && template->options && streq_optional(template->set, set) &&
+               instances_number(template->name, unit->name) > 0 &&
+               !unit_file_equals(template->options, unit->options);
+}
+
+int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
+                         StrList *ret_names, Diag *diag) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(strlist_done) StrList odd = { 0 };
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && *set && i < cluster->units.n_units; i++)
+                if (is_odd_instance(cluster, set, &cluster->units.units[i]))
+                        r = strlist_add(&odd, cluster->units.units[i].name);
+        if (r == 0 && odd.n_items > 0)
+                r = releases_get(client, set, 0, &record, diag);
+        for (size_t i = 0; r == 0 && i < record.n_releases && ret_names->n_items < odd.n_items;
+             i++) {
+                _cleanup_(folder_done) Folder release = { 0 };
+
+                r = contents_read(client, set, record.releases[i].number, &release, diag);
+                r = r == -ENOENT ? 0 : r;
+                for (size_t k = 0; r == 0 && k < odd.n_items; k++) {
+                        const UnitFile *file = contents_get(&release, odd.items[k]);
+
+                        if (file && secret_equals_unpinned(
+                                            file, snapshot_unit(cluster, odd.items[k])->options))
+                                r = strlist_add_once(ret_names, odd.items[k]);
+                }
+        }
+        return r == -EOPNOTSUPP ? 0 : r;
+}
+
+/* Only neighbours are compared: the units that share a content are the instances of a template. */
+int contents_group(const Folder *contents, ReleaseRecord *ret_record) {
+        ReleaseContent *group = NULL;
+        int r = 0;
+
+        ret_record->contents = calloc(contents->n_units + 1, sizeof(ReleaseContent));
+        if (!ret_record->contents)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < contents->n_units; i++) {
+                if (!group || !unit_file_equals(group->options, contents->units[i].file))
+                        group = &ret_record->contents[ret_record->n_contents++];
+                group->options = contents->units[i].file;
+                r = strlist_add(&group->units, contents->units[i].name);
+        }
+        return r;
+}
+
+void contents_ungroup(ReleaseRecord *record) {
+        for (size_t i = 0; i < record->n_contents; i++)
+                record->contents[i].options = NULL;
+        release_record_done(record);
+}
+
+const UnitFile *contents_get(const Folder *release, const char *name) {
+        const FolderUnit *unit = folder_find(release, name)
+                                         ?: folder_find(release, service_name(name).text);
+
+        return unit ? unit->file : NULL;
+}
+
+bool contents_match(const Folder *release, const Folder *units, bool is_strict) {
+        for (size_t i = 0; i < units->n_units; i++) {
+                const UnitFile *file = contents_get(release, units->units[i].name);
+
+                if (file ? !unit_file_equals(file, units->units[i].file) : is_strict)
+                        return false;
+        }
+        return true;
+}

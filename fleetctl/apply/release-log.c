@@ -1,0 +1,422 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Each change reads the record, edits it, and writes it if nobody else has meanwhile. Of two commands at
+ * once, the later one owns the latest update; the other still gives its own release an outcome. */
+
+#include <errno.h>
+#include <inttypes.h>
+
+#include "fleetctl/apply/release.h"
+#include "fleetctl/client/sets.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/rollout/interrupt.h"
+#include "fleetctl/ssh/argv.h"
+#include "lib/base/env.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/secret.h"
+
+enum {
+        ATTEMPTS_MAX = 8,
+        EDIT_NEEDLESS = 1, /* from an Edit: there is nothing to write */
+        COMMAND_MAX_BYTES = 64 * 1024,
+};
+
+/* One change of the record. */
+typedef struct Edit {
+        ReleaseLog *log;
+        ReleasesRecord record;
+        Folder contents; /* of its first release, if they are to be stored */
+        Diag diag;
+        const void *argument;
+} Edit;
+
+static void edit_done(Edit *edit) {
+        releases_record_done(&edit->record);
+        folder_done(&edit->contents);
+}
+
+static int put(Edit *edit) {
+        _cleanup_(contents_ungroup) ReleaseRecord grouped = { 0 };
+        ReleasesRecord sent = edit->record; /* borrows */
+        int r = contents_group(&edit->contents, &grouped);
+
+        sent.serial++;
+        sent.of_one = grouped;
+        r = r ?: releases_put(edit->log->cli->client, edit->log->set, &sent, &edit->diag);
+        edit->record.serial += r == 0;
+        return r;
+}
+
+/* Returns 0 if it has written. Older members cannot store releases, which doctor says. */
+static int change(ReleaseLog *log, int (*apply)(Edit *edit), const void *argument, bool warns) {
+        Diag diag = { 0 };
+        int r = -ESTALE;
+
+        for (size_t i = 0; r == -ESTALE && i < ATTEMPTS_MAX; i++) {
+                _cleanup_(edit_done) Edit edit = { log, .argument = argument };
+
+                r = releases_get(log->cli->client, log->set, 0, &edit.record, &edit.diag)
+                            ?: apply(&edit) ?: put(&edit);
+                diag = edit.diag;
+        }
+        log->written_us = env_now_us(env_system());
+        if (r < 0 && r != -EOPNOTSUPP && r != -EPERM && warns)
+                (void)cli_fail("Cannot record the release for 'fleetctl rollback --set=%s': %s",
+                               log->set, *diag.message ? diag.message : strerror(-r));
+        return r;
+}
+
+/* --- the latest update --- */
+
+static bool is_latest(const ReleaseLog *log, const ReleasesRecord *record) {
+        return record->to == log->number && !record->command == !log->command &&
+               release_is_unfinished(record->outcome);
+}
+
+static int set_update(ReleasesRecord *record, const ReleasesRecord *update) {
+        record->to = update->to;
+        record->outcome = update->outcome;
+        strlist_done(&record->services);
+        free_text(TAKE(record->command));
+        return text_copy(update->command, &record->command)
+                       ?: strlist_copy(&update->services, &record->services);
+}
+
+/* The units are as this release says. A rollback that went to one of the later ones would go forward. */
+static int arrive(ReleasesRecord *record, uint64_t number) {
+        for (Release *release = record->releases; release < record->releases + record->n_releases;
+             release++)
+                if (release->number == number)
+                        release->outcome = RELEASE_COMPLETE;
+                else if (release->number > number && release->outcome != RELEASE_FAILED)
+                        release->outcome = RELEASE_ROLLED_BACK;
+        return set_update(record, &(ReleasesRecord){ .to = number, .outcome = RELEASE_COMPLETE });
+}
+
+/* Returns EDIT_NEEDLESS if another command has taken over. */
+static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
+        Release *own = edit->log->command ? releases_find(&edit->record, edit->log->number) : NULL;
+        const bool is_own = is_latest(edit->log, &edit->record);
+
+        if (is_own)
+                edit->record.outcome = outcome;
+        if (!own || !release_is_unfinished(own->outcome) ||
+            (!is_own && outcome == RELEASE_IN_PROGRESS))
+                return is_own ? 0 : EDIT_NEEDLESS;
+        own->outcome = outcome;
+        return 0;
+}
+
+static int edit_outcome(Edit *edit) {
+        return set_outcome(edit, *(const ReleaseOutcome *)edit->argument);
+}
+
+static void on_wait(void *userdata) {
+        ReleaseLog *log = userdata;
+        const ReleaseOutcome outcome = interrupt_is_pending() ? RELEASE_INTERRUPTED
+                                                              : RELEASE_IN_PROGRESS;
+        const bool is_due = env_now_us(env_system()) - log->written_us >=
+                            (uint64_t)RELEASES_HEARTBEAT_S * US_PER_S;
+
+        if (log->number > 0 && (is_due || outcome == RELEASE_INTERRUPTED))
+                (void)change(log, edit_outcome, &outcome, false);
+        if (outcome == RELEASE_INTERRUPTED)
+                interrupt_release();
+}
+
+/* Makes this the latest update, and keeps the record as it was. */
+static int begin_update(Edit *edit, uint64_t number) {
+        ReleaseLog *log = edit->log;
+        const Changes *changes = &log->intent->changes;
+        _cleanup_(strlist_done) StrList services = { 0 };
+        int r = 0;
+
+        log->number = number;
+        for (const Change *item = changes->items;
+             r == 0 && item < changes->items + changes->n_items; item++)
+                if (item->kind != CHANGE_NONE && item->kind != CHANGE_SET)
+                        r = strlist_add_once(&services, service_name(item->name).text);
+        releases_record_done(&log->before);
+        return r ?: releases_record_copy(&edit->record, &log->before)
+                       ?: set_update(&edit->record,
+                                     &(ReleasesRecord){ .to = number,
+                                                        .outcome = RELEASE_IN_PROGRESS,
+                                                        .command = log->command,
+                                                        .services = services });
+}
+
+/* What to say if the update stops now. The caller frees it; NULL = out of memory. */
+static char *advise(const ReleaseLog *log, const char *heading) {
+        _cleanup_(buf_done) Buf text = buf_make(COMMAND_MAX_BYTES);
+        ReleasesRecord record = log->before; /* borrows */
+        char *any = (char *)"";
+        UpdateAdvice advice = { .how = "the same command finishes it" };
+
+        record.to = log->number;
+        record.outcome = RELEASE_INTERRUPTED;
+        record.command = log->command;
+        record.services = (StrList){ &any, 1 };
+        if (log->number > 0)
+                (void)releases_advise(&record, log->set, &advice);
+        else if (log->command)
+                (void)snprintf(advice.how, sizeof(advice.how),
+                               "to finish it: %.600s; to take it back: fleetctl rollback UNIT...",
+                               log->command);
+        return buf_printf(&text, "%s; ", heading) < 0 || text_append_flat(&text, advice.how) < 0
+                       ? NULL
+                       : TAKE(text.data);
+}
+
+void release_note_unfinished(const ReleasesRecord *record, const char *set) {
+        UpdateAdvice advice;
+
+        (void)fflush(stdout);
+        if (releases_advise(record, set, &advice))
+                text_print_line(stderr, "Note: %s; %s", advice.what, advice.how);
+}
+
+static void follow(ReleaseLog *log) {
+        _cleanup_(freep) char *message = advise(log, "The update is interrupted");
+
+        interrupt_catch(message ?: "The update is interrupted");
+        client_set_on_wait(log->cli->client, on_wait, log);
+}
+
+/* --- an apply begins --- */
+
+static int append_word(Buf *out, const char *prefix, const char *word) {
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                                    "-_./@+";
+
+        if (!word)
+                return 0;
+        return buf_append_string(out, prefix)
+                       ?: word[strspn(word, plain)] ? shell_quote(out, word)
+                                                    : buf_append_string(out, word);
+}
+
+static char *make_command(const Options *options, const char *source) {
+        _cleanup_(buf_done) Buf text = buf_make(COMMAND_MAX_BYTES);
+        const char *prune = options->prune;
+        const int r = buf_append_string(&text, "fleetctl apply")
+                              ?: append_word(&text, prune && *prune ? " --prune=" : " --prune", prune)
+                              ?: append_word(&text, " --set=", options->set)
+                              ?: append_word(&text, " --take-from=", options->take_from)
+                              ?: append_word(&text, " ", source);
+
+        return r < 0 ? NULL : TAKE(text.data);
+}
+
+/* Finishing the rotation of a secret, or starting a unit again, makes no release. */
+static bool changes_contents(const Changes *changes) {
+        for (const Change *item = changes->items; item < changes->items + changes->n_items; item++)
+                if (item->kind == CHANGE_CREATE || item->kind == CHANGE_PRUNE ||
+                    item->changes_set ||
+                    (item->kind == CHANGE_CONTENT &&
+                     !(item->current->options &&
+                       secret_equals_unpinned(item->current->options, item->file))))
+                        return true;
+        return false;
+}
+
+/* Returns 1 if the release, which may be NULL, has these contents; 0; or a negative errno. */
+static int has_contents(Edit *edit, const Release *release, const Folder *contents,
+                        bool is_strict) {
+        _cleanup_(folder_done) Folder stored = { 0 };
+        const int r = release ? contents_read(edit->log->cli->client, edit->log->set,
+                                              release->number, &stored, &edit->diag)
+                              : -ENOENT;
+
+        return r == 0 ? contents_match(&stored, contents, is_strict) : r == -ENOENT ? 0 : r;
+}
+
+/* What an older fleetctl has applied becomes a release, so that there is a way back to it. */
+static int add_inherited(Edit *edit, const SetRecord *last) {
+        const ReleaseLog *log = edit->log;
+        ReleasesRecord *record = &edit->record;
+        int r = contents_before(log->cli->client, log->intent, last, &edit->contents, &edit->diag);
+
+        if (r == 0 && edit->contents.n_units > 0)
+                r = has_contents(edit, releases_complete(record, 0), &edit->contents, true);
+        if (r == 0 && edit->contents.n_units > 0) {
+                releases_trim(record, 0);
+                r = releases_add(record, &(Release){ .at_s = last->at_s,
+                                                     .by = last->by,
+                                                     .outcome = RELEASE_COMPLETE })
+                            ?: put(edit)
+                            ?: -ESTALE; /* the server has completed it, so read it again */
+        }
+        folder_done(&edit->contents);
+        return r > 0 || r == -ENOENT ? 0 : r;
+}
+
+static int edit_apply(Edit *edit) {
+        ReleaseLog *log = edit->log;
+        const SetRecord *last = edit->argument;
+        const Intent *intent = log->intent;
+        ReleasesRecord *record = &edit->record;
+        const bool is_open = record->n_releases > 0 &&
+                             release_is_unfinished(record->releases->outcome);
+        const bool has_news = changes_contents(&intent->changes);
+        int r = 0;
+
+        if (!is_open && !has_news) {
+                releases_record_done(&log->before);
+                return releases_record_copy(record, &log->before) ?: EDIT_NEEDLESS;
+        }
+        if (has_news && (record->n_releases == 0 || (last->at_s > 0 && last->release == 0)))
+                r = add_inherited(edit, last);
+        r = r ?: contents_after(intent, &edit->contents);
+        if (r == 0 && is_open)
+                r = has_contents(edit, record->releases, &edit->contents, true);
+        log->is_new = r == 0;
+        if (r < 0 || (log->is_new && (!has_news || edit->contents.n_units == 0)))
+                return r ?: releases_record_copy(record, &log->before) ?: EDIT_NEEDLESS;
+
+        r = 0;
+        if (log->is_new) {
+                releases_trim(record, 0);
+                r = releases_add(
+                        record,
+                        &(Release){ .by = log->cli->options.by ?: client_author(log->cli->client),
+                                    .commit = intent->commit });
+        }
+        r = r ?: begin_update(edit, record->releases->number);
+        if (r == 0)
+                record->releases->outcome = RELEASE_IN_PROGRESS;
+        return r;
+}
+
+void release_log_apply(ReleaseLog *log, const SetRecord *last) {
+        log->command = make_command(&log->cli->options, log->intent->name);
+        if (!log->command || !log->set || !*log->set || change(log, edit_apply, last, true) != 0)
+                log->number = 0;
+        follow(log);
+}
+
+/* --- a rollback begins --- */
+
+static int edit_rollback(Edit *edit) {
+        return begin_update(edit, *(const uint64_t *)edit->argument);
+}
+
+void release_log_rollback(ReleaseLog *log, uint64_t number) {
+        if (change(log, edit_rollback, &number, true) != 0)
+                log->number = 0;
+        follow(log);
+}
+
+/* --- the end --- */
+
+static int edit_refused(Edit *edit) {
+        const ReleaseLog *log = edit->log;
+        const Release *before = releases_find(&log->before, log->number);
+        Release *own = releases_find(&edit->record, log->number);
+
+        if (!own || !is_latest(log, &edit->record))
+                return set_outcome(edit, RELEASE_INTERRUPTED);
+        if (log->is_new)
+                releases_remove(&edit->record, own);
+        else if (before)
+                own->outcome = before->outcome;
+        return set_update(&edit->record, &log->before);
+}
+
+static ReleaseOutcome outcome_of(const RolloutResult *result) {
+        if (result->has_passed)
+                return result->has_more ? RELEASE_CANARY : RELEASE_COMPLETE;
+        return result->has_failed ? RELEASE_FAILED : RELEASE_INTERRUPTED;
+}
+
+static int edit_end(Edit *edit) {
+        const RolloutResult *result = edit->argument;
+        const ReleaseOutcome outcome = outcome_of(result);
+        ReleasesRecord *record = &edit->record;
+        const bool is_own = is_latest(edit->log, record);
+        int r = set_outcome(edit, outcome);
+
+        if (r != 0 || !is_own)
+                return r;
+        strlist_done(&record->services);
+        r = outcome == RELEASE_COMPLETE ? arrive(record, edit->log->number)
+                                        : strlist_copy(&result->unfinished, &record->services);
+        releases_trim(record, 1);
+        return r;
+}
+
+void release_log_end(ReleaseLog *log, const RolloutResult *result) {
+        const bool is_refused = result->was_refused && !result->has_asked;
+        const ReleaseOutcome outcome = outcome_of(result);
+        _cleanup_(freep) char *message = NULL;
+
+        client_set_on_wait(log->cli->client, NULL, NULL);
+        if (log->number > 0)
+                (void)change(log, is_refused ? edit_refused : edit_end, result, true);
+        else if (result->has_passed && log->before.n_releases > 0 &&
+                 log->before.outcome != RELEASE_COMPLETE)
+                release_log_review(log->cli, log->set, log->intent);
+        interrupt_release();
+
+        if (outcome == RELEASE_CANARY)
+                message = advise(log, "The canaries run");
+        else if (outcome == RELEASE_INTERRUPTED && log->number > 0 && !is_refused)
+                message = advise(log, "The update is not finished");
+        if (message)
+                (void)fprintf(result->has_passed ? stdout : stderr, "%s\n", message);
+}
+
+void release_log_done(ReleaseLog *log) {
+        free(TAKE(log->command));
+        releases_record_done(&log->before);
+}
+
+/* --- changes by other means --- */
+
+/* Services that are back at the release no longer wait for the update. */
+static int drop_returned(Edit *edit, const Folder *release, const Folder *present) {
+        const Changes *changes = &edit->log->intent->changes;
+        StrList *services = &edit->record.services;
+        _cleanup_(strlist_done) StrList elsewhere = { 0 };
+        const size_t n_before = services->n_items;
+
+        for (FolderUnit *unit = present->units; unit < present->units + present->n_units; unit++)
+                if (!contents_match(release, &(Folder){ .units = unit, .n_units = 1 }, false) &&
+                    strlist_add_once(&elsewhere, service_name(unit->name).text) < 0)
+                        return -ENOMEM;
+        for (const Change *item = changes->items; item < changes->items + changes->n_items; item++)
+                if (item->kind == CHANGE_CONTENT &&
+                    !strlist_has(&elsewhere, service_name(item->name).text))
+                        strlist_remove(services, service_name(item->name).text);
+        return services->n_items < n_before ? 0 : EDIT_NEEDLESS;
+}
+
+static int edit_review(Edit *edit) {
+        const ReleaseLog *log = edit->log;
+        ReleasesRecord *record = &edit->record;
+        const Release *complete = releases_complete(record, 0);
+        _cleanup_(folder_done) Folder present = { 0 }, release = { 0 };
+        _cleanup_(snapshot_done) Snapshot cluster = { 0 };
+        int r;
+
+        if (record->n_releases == 0 || record->outcome == RELEASE_COMPLETE ||
+            record->outcome == RELEASE_IN_PROGRESS)
+                return EDIT_NEEDLESS;
+        r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster, &edit->diag)
+                    ?: contents_of_cluster(&cluster, log->set, &present);
+        /* Only an apply has seen all units pass. */
+        if (r == 0 && log->intent->name)
+                r = has_contents(edit, releases_find(record, record->to), &present, false);
+        if (r > 0)
+                return arrive(record, record->to);
+        if (r < 0 || !complete)
+                return r ?: EDIT_NEEDLESS;
+
+        r = contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag);
+        if (r == 0 && contents_match(&release, &present, false))
+                return arrive(record, complete->number);
+        return r ?: drop_returned(edit, &release, &present);
+}
+
+void release_log_review(const Cli *cli, const char *set, const Intent *intent) {
+        (void)change(&(ReleaseLog){ cli, set, intent }, edit_review, NULL, true);
+}

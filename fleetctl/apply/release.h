@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The releases of a set, as apply and rollback record them (lib/model/record/release.h).
+ *
+ *     in progress ─┬─> complete ──> rolled back
+ *          ^       ├─> failed
+ *          └───────┴── canary, interrupted: an apply of the same contents continues these
+ *
+ * The contents of a release are a sorted Folder whose files pin no secrets. */
+
+#include "fleetctl/apply/intent.h"
+#include "fleetctl/rollout/run.h"
+
+/* --- release-contents.c. These return 0, or a negative errno with a message. The caller calls
+ * folder_done(), even after an error. */
+
+/* Read the contents of a release. Also returns -ENOENT if the cluster has lost any. */
+int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
+                  Diag *diag);
+
+/* The contents that the members of the set have. */
+int contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
+
+/* Those that they will have after the apply. */
+int contents_after(const Intent *intent, Folder *ret_contents);
+
+/* Those that they had before it, or before the unfinished apply that `last` describes. With the units
+ * that it takes into the set. */
+int contents_before(Client *client, const Intent *intent, const SetRecord *last,
+                    Folder *ret_contents, Diag *diag);
+
+/* `scale` makes instances without a set, which follow their template unless they were given content of their
+ * own. List those that an unfinished update has left with the content of another release. */
+int contents_find_scaled(Client *client, const char *set, const Snapshot *cluster,
+                         StrList *ret_names, Diag *diag);
+
+/* Group them for the API. The result borrows from `contents`; call contents_ungroup() in any case. */
+int contents_group(const Folder *contents, ReleaseRecord *ret_record);
+
+/* Free what contents_group() has made, and zero the struct. */
+void contents_ungroup(ReleaseRecord *record);
+
+/* The content that a release has for a unit: its own, or its template's. Borrowed; or NULL. */
+const UnitFile *contents_get(const Folder *release, const char *name);
+
+/* Has each of `units` the content that the release has for it? Those for which it has none count as
+ * different only if `is_strict`. */
+bool contents_match(const Folder *release, const Folder *units, bool is_strict);
+
+/* --- release-log.c. What cannot be recorded is a warning, and the update goes on. */
+
+/* One update. Set the first three members, and zero the rest. */
+typedef struct ReleaseLog {
+        const Cli *cli;       /* borrowed */
+        const char *set;      /* borrowed; NULL or empty = there is none */
+        const Intent *intent; /* borrowed */
+
+        uint64_t number;       /* of the release that it brings; 0 = it is not recorded */
+        bool is_new;           /* it has added that release */
+        char *command;         /* owned; as in ReleasesRecord */
+        ReleasesRecord before; /* as the update has found it */
+        uint64_t written_us;
+} ReleaseLog;
+
+/* An apply begins. It adds a release if it changes content, or continues the last one. `last` is the set's
+ * record, or zeroed. From now on, a signal that ends the command records that, and says how to go on. */
+void release_log_apply(ReleaseLog *log, const SetRecord *last);
+
+/* The same for a rollback to this release, which adds none. */
+void release_log_rollback(ReleaseLog *log, uint64_t number);
+
+/* The update has ended. An apply that the cluster has refused leaves no release. */
+void release_log_end(ReleaseLog *log, const RolloutResult *result);
+
+/* Free the members. */
+void release_log_done(ReleaseLog *log);
+
+/* Units of the set, among them the intent's, were changed by other means than the above, or are as they
+ * should be. If that has settled an unfinished update, record it. */
+void release_log_review(const Cli *cli, const char *set, const Intent *intent);
+
+/* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */
+void release_note_unfinished(const ReleasesRecord *record, const char *set);

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* `rollback --set`: to a release; or, after an apply that has recorded none, to what the record set/ says. */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "fleetctl/apply/release.h"
+#include "fleetctl/apply/rollback.h"
+#include "fleetctl/apply/scaled.h"
+#include "fleetctl/apply/set-log.h"
+#include "fleetctl/client/sets.h"
+#include "fleetctl/folder/instances.h"
+#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/rollout/names.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/secret.h"
+
+enum { LINE_MAX_BYTES = 64 * 1024 };
+
+/* "Back to WHAT, commit 3f2a1c9, yesterday 14:02, by anna." */
+static int print_destination(const char *what, const Release *release) {
+        _cleanup_(buf_done) Buf commit = buf_make(LINE_MAX_BYTES);
+        char when[DATE_BYTES];
+        const int r = release_append_commit(release, &commit);
+
+        text_print_line(stdout, "Back to %s%s%s%s%s%s%s.", what, release->commit ? ", commit " : "",
+                        commit.data ?: "", release->at_s > 0 ? ", " : "",
+                        date_format_near(release->at_s, when), release->by ? ", by " : "",
+                        release->by ?: "");
+        return r;
+}
+
+/* --- a release --- */
+
+/* Does it return with the set, which has a content for it? */
+static bool follows(const Unit *unit, const Folder *contents, const StrList *scaled,
+                    const char *set, const Intent *intent) {
+        const Unit *template = snapshot_unit(&intent->cluster, service_name(unit->name).text);
+
+        if (unit->set && *unit->set)
+                return streq(unit->set, set);
+        return folder_find(contents, unit->name) || strlist_has(scaled, unit->name) ||
+               (template && template->options && unit->options &&
+                instances_number(template->name, unit->name) > 0 &&
+                secret_equals_unpinned(template->options, unit->options));
+}
+
+static int print_names(const StrList *names, const char *text) {
+        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+        const int r = names->n_items > 0
+                              ? names_print((const char **)names->items, names->n_items, &line)
+                              : 0;
+
+        if (r == 0 && names->n_items > 0)
+                (void)printf("%s %s\n", text, line.data);
+        return r;
+}
+
+static int want_contents(const Folder *contents, const StrList *scaled, const char *set,
+                         Intent *intent) {
+        _cleanup_(strlist_done) StrList created = { 0 }, foreign = { 0 }, gone = { 0 };
+        const Snapshot *cluster = &intent->cluster;
+        int r = 0;
+
+        for (const Unit *unit = cluster->units.units;
+             r == 0 && unit < cluster->units.units + cluster->units.n_units; unit++) {
+                const UnitFile *file = contents_get(contents, unit->name);
+
+                if (file)
+                        r = follows(unit, contents, scaled, set, intent)
+                                    ? rollback_want(intent, unit, file)
+                                    : strlist_add(&foreign, unit->name);
+                else if (streq_optional(unit->set, set))
+                        r = strlist_add(&created, unit->name);
+        }
+        /* Instances that were scaled away are no loss. */
+        for (size_t i = 0; r == 0 && i < contents->n_units; i++)
+                if (!snapshot_unit(cluster, contents->units[i].name) &&
+                    !snapshot_unit(cluster, service_name(contents->units[i].name).text))
+                        r = strlist_add(&gone, contents->units[i].name);
+        return r ?: print_names(&created, "Created since, and left alone ('fleetctl destroy' removes them):")
+                 ?: print_names(&foreign, "Not in the set, and left alone:")
+                 ?: print_names(&gone, "Destroyed since, and not brought back (only a folder does that):");
+}
+
+static int want_release(Client *client, const char *set, const Release *release, Intent *intent,
+                        Diag *diag) {
+        _cleanup_(folder_done) Folder contents = { 0 };
+        _cleanup_(strlist_done) StrList scaled = { 0 };
+        char what[UNIT_SET_MAX_BYTES + 64];
+
+        (void)snprintf(what, sizeof(what), "release %" PRIu64 " of %s", release->number, set);
+        return contents_read(client, set, release->number, &contents, diag)
+                       ?: scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag)
+                       ?: contents_find_scaled(client, set, &intent->cluster, &scaled, diag)
+                       ?: print_destination(what, release) ?: want_contents(&contents, &scaled, set, intent);
+}
+
+static const Release *choose(const ReleasesRecord *record, const Options *options, Diag *diag) {
+        const Release *release = options->release.is_given
+                                         ? releases_find(record, options->release.value)
+                                         : releases_complete(record, 1);
+
+        if (!release && options->release.is_given)
+                (void)diag_set(diag, 0,
+                               "the cluster keeps no release %" PRIu64
+                               " of the set %s; see: fleetctl history --set=%s",
+                               options->release.value, options->set, options->set);
+        else if (!release)
+                (void)diag_set(diag, 0,
+                               "the set %s has no complete release before release %" PRIu64
+                               "; see: fleetctl history --set=%s",
+                               options->set, record->releases->number, options->set);
+        return release;
+}
+
+/* --- the last apply, without releases --- */
+
+static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
+        for (size_t i = 0; i < record->n_changed; i++)
+                if (!snapshot_unit(cluster, record->changed[i].unit))
+                        (void)printf("%s has been destroyed since, and is not brought back.\n",
+                                     record->changed[i].unit);
+        for (size_t i = 0; i < record->created.n_items; i++)
+                if (snapshot_unit(cluster, record->created.items[i]))
+                        (void)printf("%s was created by that apply, and stays; 'fleetctl destroy' "
+                                     "removes it.\n",
+                                     record->created.items[i]);
+        for (size_t i = 0; i < record->pruned.n_items; i++)
+                if (!snapshot_unit(cluster, record->pruned.items[i]))
+                        (void)printf("%s was pruned by that apply; only a folder that has it "
+                                     "brings it back.\n",
+                                     record->pruned.items[i]);
+}
+
+static bool has_sibling(const Folder *folder, size_t n_units, const char *name) {
+        for (size_t i = 0; i < n_units; i++)
+                if (strncmp(folder->units[i].name, name, strcspn(name, "@") + 1) == 0 &&
+                    streq(strrchr(folder->units[i].name, '.'), strrchr(name, '.')))
+                        return true;
+        return false;
+}
+
+/* The other instances keep their content, but must be up before a running one is stopped. */
+static int want_siblings(Intent *intent) {
+        const Snapshot *cluster = &intent->cluster;
+        const size_t n_listed = intent->folder.n_units;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+                const Unit *unit = &cluster->units.units[i];
+                const UnitState *state = states_find(&cluster->states, unit->name, NULL);
+                const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
+
+                if (state && unit->options && unit_name_is_instance(unit->name) &&
+                    unit_desired(unit) == JOB_STATE_LAUNCHED && !folder_find(&listed, unit->name) &&
+                    has_sibling(&listed, n_listed, unit->name))
+                        r = rollback_want(intent, unit, unit->options);
+        }
+        return r;
+}
+
+static int want_formers(Client *client, const SetRecord *record, Intent *intent, Diag *diag) {
+        const int r = snapshot_read(client, NULL, &intent->cluster, diag)
+                              ?: set_log_formers(client, record, &intent->cluster, &intent->folder, diag)
+                              ?: print_destination("before the last apply",
+                                                   &(Release){ .at_s = record->at_s, .by = record->by });
+
+        if (r < 0)
+                return r;
+        print_untouched(record, &intent->cluster);
+        return scaled_adopt(&intent->folder, &intent->cluster, "", &(StrList){ 0 })
+                       ?: want_siblings(intent);
+}
+
+int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag) {
+        const Options *options = &cli->options;
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        _cleanup_(set_record_done) SetRecord last = { 0 };
+        const Release *release;
+        int r = releases_get(cli->client, options->set, 0, &record, diag);
+
+        if (r < 0 && (r != -EOPNOTSUPP || options->release.is_given))
+                return r;
+        if (!options->release.is_given) {
+                r = sets_get(cli->client, options->set, &last, diag);
+                if (r == 0 && (last.release == 0 || record.n_releases == 0))
+                        return want_formers(cli->client, &last, intent, diag);
+                if (r < 0 && (r != -ENOENT || record.n_releases == 0))
+                        return r;
+                *diag = (Diag){ 0 };
+        }
+        release = choose(&record, options, diag);
+        if (!release)
+                return -ENOENT;
+        *ret_number = release->number;
+        return want_release(cli->client, options->set, release, intent, diag);
+}

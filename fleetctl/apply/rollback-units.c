@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* `rollback UNIT...`. Without --to, versions that differ only in the values of secrets count as one. */
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "fleetctl/apply/rollback.h"
+#include "fleetctl/apply/versions.h"
+#include "fleetctl/print/date.h"
+#include "fleetctl/print/text.h"
+#include "fleetctl/rollout/names.h"
+#include "lib/model/entity/service.h"
+#include "lib/unit/quadlet.h"
+#include "lib/unit/secret.h"
+
+enum { LINE_MAX_BYTES = 64 * 1024 };
+
+/* A unit that was named, or that a pattern selects. */
+typedef struct Candidate {
+        const Unit *unit; /* borrowed */
+        UnitVersions versions;
+        const UnitVersion *former; /* borrowed from these, or a sibling's; NULL = there is none */
+        ServiceName service;
+        Diag why_not;
+        bool is_canary;
+} Candidate;
+
+static void choose_former(Candidate *candidate) {
+        const UnitVersions *versions = &candidate->versions;
+        const UnitFile *present = candidate->unit->options;
+        const char *name = candidate->unit->name;
+        size_t n_failed = 0, n_alike = 0, number = 1;
+
+        for (; number < versions->n_versions; number++) {
+                const UnitVersion *version = &versions->versions[number];
+
+                if (present && version->options &&
+                    secret_equals_unpinned(version->options, present))
+                        n_alike++;
+                else if (version->has_failed)
+                        n_failed++;
+                else
+                        break;
+        }
+        if (number == versions->n_versions && n_failed > 0)
+                (void)diag_set(&candidate->why_not, 0,
+                               "all former versions of %s have failed; see: fleetctl history %s",
+                               name, name);
+        else if (number == versions->n_versions && n_alike > 0)
+                (void)diag_set(&candidate->why_not, 0,
+                               "the former versions of %s differ only in a secret, to which only "
+                               "--to=N returns%s%s; see: fleetctl history %s",
+                               name, versions->set ? ". For an earlier release, use --set=" : "",
+                               versions->set ?: "", name);
+        else if (versions_get(versions, number, &candidate->why_not))
+                candidate->former = &versions->versions[number];
+}
+
+static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candidate, Diag *diag) {
+        const UnitVersions *versions = &ret_candidate->versions;
+        const Count to = cli->options.to;
+        const int r = client_get_versions(cli->client, unit->name, &ret_candidate->versions, diag);
+
+        ret_candidate->unit = unit;
+        ret_candidate->service = service_name(unit->name);
+        if (r == 0 && !to.is_given)
+                choose_former(ret_candidate);
+        else if (r == 0 && versions_get(versions, to.value, &ret_candidate->why_not))
+                ret_candidate->former = &versions->versions[to.value];
+        return r;
+}
+
+/* A canary is ahead of its template: it had the template's content, and has another. It returns to the
+ * template's, even past earlier canary versions, unless it was named alone. */
+static void find_canary(Candidate *candidate, const Unit *template, bool is_alone) {
+        const UnitVersions *versions = &candidate->versions;
+
+        if (!unit_name_is_instance(candidate->unit->name) || !candidate->former || !template ||
+            !template->options || !candidate->unit->options ||
+            secret_equals_unpinned(candidate->unit->options, template->options))
+                return;
+        for (const UnitVersion *version = candidate->former;
+             version < versions->versions + versions->n_versions; version++) {
+                candidate->is_canary = version->options &&
+                                       secret_equals_unpinned(version->options, template->options);
+                if (candidate->is_canary)
+                        candidate->former = version;
+                if (candidate->is_canary || is_alone)
+                        return;
+        }
+}
+
+/* An instance that was added after the last update has no history, and follows its siblings. */
+static void follow_sibling(Candidate *candidate, const Candidate *candidates, size_t n) {
+        for (const Candidate *other = candidates; !candidate->former && other < candidates + n;
+             other++)
+                if (other->former && streq(other->service.text, candidate->service.text) &&
+                    candidate->unit->options && other->unit->options &&
+                    secret_equals_unpinned(other->unit->options, candidate->unit->options)) {
+                        candidate->former = other->former;
+                        candidate->is_canary = other->is_canary;
+                }
+}
+
+/* Are there canaries of the service whose content this unit has never had? */
+static bool is_behind(const Candidate *candidate, const Candidate *candidates, size_t n) {
+        for (const Candidate *other = candidates; !candidate->is_canary && other < candidates + n;
+             other++)
+                if (other->is_canary && streq(other->service.text, candidate->service.text) &&
+                    !secret_equals_unpinned(other->unit->options, candidate->unit->options))
+                        return true;
+        return false;
+}
+
+/* Neighbours that go to the same content share a line. */
+static int print_destinations(const Candidate *candidates, size_t n) {
+        _cleanup_(freep) const char **names = calloc(n, sizeof(*names));
+        int r = names ? 0 : -ENOMEM;
+
+        for (size_t i = 0, n_names = 0; r == 0 && i < n; i++) {
+                _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+                const UnitVersion *version = candidates[i].former,
+                                  *next = i + 1 < n ? candidates[i + 1].former : NULL;
+                char when[DATE_BYTES];
+
+                if (!version)
+                        continue;
+                names[n_names++] = candidates[i].unit->name;
+                if (next && streq(next->hash, version->hash))
+                        continue;
+                r = buf_printf(&line, "Back to version %.*s%s%s%s", UNIT_HASH_SHORT, version->hash,
+                               version->at_s > 0 ? ", " : "", date_format_near(version->at_s, when),
+                               version->by ? ", by " : "")
+                            ?: text_append_flat(&line, version->by ?: "")
+                            ?: buf_append_string(&line, ": ") ?: names_print(names, n_names, &line);
+                if (r == 0)
+                        (void)puts(line.data);
+                n_names = 0;
+        }
+        return r;
+}
+
+static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Intent *intent,
+                           Diag *diag) {
+        int r = 0;
+
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                find_canary(&candidates[i],
+                            snapshot_unit(&intent->cluster, candidates[i].service.text), n == 1);
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                follow_sibling(&candidates[i], candidates, n);
+        for (Candidate *candidate = candidates; r == 0 && candidate < candidates + n; candidate++) {
+                const Unit *unit = candidate->unit;
+
+                if (is_behind(candidate, candidates, n))
+                        candidate->former = NULL;
+                else if (!candidate->former)
+                        return diag_set(diag, -ENOENT, "%s", candidate->why_not.message);
+                r = rollback_want(intent, unit,
+                                  candidate->former ? candidate->former->options : unit->options);
+        }
+        return r ?: print_destinations(candidates, n);
+}
+
+/* Reads the units with their templates; or all, if any unit may activate or join one of them. */
+static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r = 0;
+
+        for (const Unit *unit = found->units; r == 0 && unit < found->units + found->n_units;
+             unit++) {
+                if (unit_desired(unit) == JOB_STATE_LOADED ||
+                    quadlet_kind(unit->name) == QUADLET_POD)
+                        return snapshot_read(cli->client, NULL, ret_cluster, diag);
+                r = strlist_add_bytes(&prefixes, unit->name,
+                                      strchr(unit->name, '@') ? strcspn(unit->name, "@") + 1
+                                                              : strlen(unit->name));
+        }
+        return r < 0 ? r : snapshot_read(cli->client, &prefixes, ret_cluster, diag);
+}
+
+int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
+        _cleanup_(freep) Candidate *candidates = calloc(found->n_units, sizeof(*candidates));
+        int r = 0;
+
+        if (!candidates)
+                return -ENOMEM;
+        for (size_t i = 0; r == 0 && i < found->n_units; i++)
+                r = candidate_read(cli, &found->units[i], &candidates[i], diag);
+        if (r == 0)
+                r = read_cluster(cli, found, &intent->cluster, diag);
+        if (r == 0)
+                r = want_candidates(cli, candidates, found->n_units, intent, diag);
+
+        for (size_t i = 0; i < found->n_units; i++)
+                unit_versions_done(&candidates[i].versions);
+        return r;
+}

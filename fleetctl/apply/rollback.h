@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Finds the contents that a rollback returns to, and prints where that is. Each function fills in the
+ * intent's cluster, and its folder with units that exist. They keep their desired states; their pins of
+ * secrets are left to the caller. Each returns 0, or a negative errno with a message. */
+
+#include "fleetctl/apply/intent.h"
+#include "fleetctl/units/found.h"
+
+/* For these units, by their versions and --to. */
+int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag *diag);
+
+/* For the set of --set, by its releases and --release. Sets `ret_number` to that of the release,
+ * unless the set's last apply has recorded none. */
+int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag);
+
+/* Add a unit of the cluster with this content. Returns 0 or -ENOMEM. */
+static inline int rollback_want(Intent *intent, const Unit *unit, const UnitFile *file) {
+        return folder_add(&intent->folder, unit->name, unit->name, file, unit_desired(unit));
+}
