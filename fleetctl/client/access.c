@@ -5,8 +5,9 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
+#include "fleetctl/client/deadline.h"
 
-enum { BODY_MAX_BYTES = 64 * 1024 };
+enum { BODY_MAX_BYTES = 64 * 1024, ELECTION_MS = 10000 };
 
 /* A route, with the schemas of its request and its reply; NULL = there is no body. */
 typedef struct AccessCall {
@@ -40,8 +41,14 @@ static int call_run(Client *client, AccessCall spec, const void *value, void *re
 int client_create_token(Client *client, const char *id, const TokenRequest *request,
                         TokenEntry *ret_entry, Diag *diag) {
         const AccessCall call = { "PUT", "tokens", id, &token_request_schema, &token_entry_schema };
+        const Deadline deadline = deadline_begin(ELECTION_MS);
+        int r;
 
-        return call_run(client, call, request, ret_entry, diag);
+        /* A token is needed just after a member was lost. The server accepts the same one again. */
+        do
+                r = call_run(client, call, request, ret_entry, diag);
+        while (r == -EAGAIN && deadline_pause(&deadline));
+        return r;
 }
 
 int client_list_tokens(Client *client, TokenList *ret_tokens, Diag *diag) {

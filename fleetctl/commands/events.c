@@ -13,7 +13,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/live/feed.h"
 #include "fleetctl/live/news.h"
-#include "fleetctl/options/time.h"
+#include "fleetctl/options/flags.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/service-name.h"

@@ -487,7 +487,10 @@ static int run(Cli *cli) {
         if (r != EXIT_OK)
                 return r;
         self.client = cli->client;
-        r = find(&self, words.items[0]);
+        /* The removal of another machine may just have restarted the store. */
+        for (const Deadline deadline = answer_deadline(&self);
+             (r = find(&self, words.items[0])) == -EAGAIN && deadline_pause(&deadline);)
+                key_list_done(&self.keys);
         if (r < 0)
                 return maintenance_fail(&self.maintenance, "looking for the machine", NULL, r);
         r = carry_out(&self);

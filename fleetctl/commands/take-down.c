@@ -10,7 +10,6 @@
 #include <stdio.h>
 
 #include "fleetctl/units/found.h"
-#include "fleetctl/units/remove.h"
 #include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/buf.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/options/time.h"
+#include "fleetctl/options/flags.h"
 
 #include <errno.h>
 #include <stdio.h>

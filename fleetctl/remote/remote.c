@@ -8,7 +8,7 @@
 
 #include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
-#include "fleetctl/options/time.h"
+#include "fleetctl/options/flags.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/entry-format.h"

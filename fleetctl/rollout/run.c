@@ -11,7 +11,7 @@
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/rollout/summary.h"
 #include "fleetctl/rollout/trace.h"
-#include "fleetctl/units/remove.h"
+#include "fleetctl/units/wait.h"
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/secret.h"

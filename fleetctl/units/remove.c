@@ -3,8 +3,6 @@
 /* The caller has read each unit's machine first, because after the removal only that shows where to
  * wait for the unit's end. */
 
-#include "fleetctl/units/remove.h"
-
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>

@@ -7,9 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "fleetctl/client/client.h"
+#include "fleetctl/cli.h"
 #include "fleetctl/options/flags.h"
-#include "fleetctl/options/options.h"
 #include "fleetctl/print/progress.h"
 #include "lib/base/diag.h"
 
@@ -133,3 +132,9 @@ void wait_print_failed(const WaitResult *result);
  * preview names none, either. Returns as wait_for_units(). */
 int wait_find_machines(Client *client, const WaitSpec *spec, const char *name,
                        StrList *ret_machines, Diag *diag);
+
+/* For destroy and apply: stop the units and remove them. Unless --no-block is given, wait for them to end: as long as
+ * --block-attempts says, or else for `timeout_ms` (0 = no limit). Names must be set; `machine_id` says
+ * where to wait. `replaces` is set in all units or in none; a unit with other content is left alone.
+ * Prints what happens. Returns the exit code. */
+int remove_units(const Cli *cli, const Unit *units, size_t n_units, uint64_t timeout_ms);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "fleetctl/options/time.h"
+#include "fleetctl/options/flags.h"
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 

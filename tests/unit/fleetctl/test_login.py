@@ -162,6 +162,20 @@ class Commands(CommandTest):
         self.assertEqual(self.sent("PUT", f"{V1}/tokens/{token_id}"),
                          [{"hash": hashlib.sha256(secret.encode()).hexdigest(), "kind": "person", "name": "anna", "role": "admin", "ttl": 7200}])
 
+    def test_recovery_outlasts_a_pause_of_the_store(self):
+        class Once(dict):
+            def get(self, request, _=None):
+                return self.setdefault(request[0], ["503"]) if request[0] == "PUT" else None
+
+        self.cluster.trouble = Once()
+        self.run_raw("create-token")
+        self.assertEqual([method for method, *_ in self.cluster.requests], ["PUT", "PUT"])
+
+        self.cluster.trouble = {("GET", V1 + path): ["503"] * 5 for path in ("/machines", "/keys")}
+        self.cluster.replies["GET", V1 + "/keys"] = {"keys": []}
+        self.cluster.replies["GET", V1 + "/drains"] = {"machines": []}
+        self.assertIn("no machine is called gone", self.run_raw("--request-timeout=0.3", "remove", "gone").stderr)
+
     def test_one_key_is_revoked_by_a_unique_prefix(self):
         keys = [{"fingerprint": "0" * 63 + "1", "kind": "person", "name": "anna", "role": "view"},
                 {"fingerprint": "0" * 8 + "2" * 56, "kind": "person", "name": "ben", "role": "admin"},

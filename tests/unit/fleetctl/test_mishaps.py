@@ -106,7 +106,7 @@ class Mishaps(RequestTest):
         shutil.rmtree(self.directory + "/f", ignore_errors=True)
         for name, unit in units.items():
             self.add(name, *unit)
-        done = self.run_raw(*command.split())
+        done = self.run_raw(*command.split(), TZ="UTC")
         said = ["1 " + line for line in done.stdout.splitlines()] + ["2 " + line for line in done.stderr.splitlines()]
         return in_order(self.cluster.requests), said, done.returncode
 
