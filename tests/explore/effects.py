@@ -45,10 +45,12 @@ def power_on(story, name):
 
 
 def _is_on_disk(story, name, unit):
-    """Does the machine's copy of its schedule have the unit as launched?"""
+    """Does the machine's copy of its schedule have the unit as launched, and its file? The file can come one write later."""
     path = story.machines[name].root / "var/lib/fleet/schedule"
-    entry = rf'schedule/{re.escape(unit.removesuffix(".service"))}\.(service|container)\0[^}}]*"launched"'
-    return path.is_file() and re.search(entry.encode(), path.read_bytes()) is not None
+    entry = rf'schedule/{re.escape(unit.removesuffix(".service"))}\.(service|container)\0[^}}]*"launched"[^}}]*"file":"(\w+)"'
+    copy = path.read_bytes() if path.is_file() else b""
+    found = re.search(entry.encode(), copy)
+    return found is not None and b"\0file/" + found[2] + b"\0" in copy
 
 
 def await_schedules(story, names):
