@@ -69,5 +69,10 @@ int list_machine_ids(const RegistryPage *page, StrList *ids);
 /* A state record as the API shows it. Borrows from the record. */
 UnitState list_state_of(const Record *record);
 
+/* For each read, etcd walks the index up to the end of the range, whatever the limit. So once a list of
+ * states has turned out to be long, a page covers at most the machines whose IDs share their first digit.
+ * Writes where the page after this key ends: "" for the last one, and if `after` is NULL. */
+void list_bound_states(const char *after, char ret_until[static 3]);
+
 /* GET state?order=machine (api/state/scan.c) */
 void list_states_by_machine(Api *api, HttpExchange *exchange);

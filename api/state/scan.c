@@ -37,18 +37,13 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
                    more || !*list->until ? last : list->until);
 }
 
-/* For each read, etcd walks the index up to the end of the range, whatever the limit. So once a list
- * has turned out to be long, a page covers at most the machines whose IDs share their first digit. */
-static void bound_page(ListCall *list) {
-        if (!list->token.after || list->machine_prefix)
-                return;
-        for (const char *digit = "0123456789abcde"; *digit; digit++) {
+void list_bound_states(const char *after, char ret_until[static 3]) {
+        *ret_until = '\0';
+        for (const char *digit = "0123456789abcde"; after && *digit && !*ret_until; digit++) {
                 const char until[] = { *digit, '~', '\0' };
 
-                if (strcmp(until, list->token.after) > 0) {
-                        memcpy(list->until, until, sizeof(until));
-                        return;
-                }
+                if (strcmp(until, after) > 0)
+                        memcpy(ret_until, until, sizeof(until));
         }
 }
 
@@ -61,7 +56,7 @@ void list_states_by_machine(Api *api, HttpExchange *exchange) {
                 return;
 
         list->is_large = true;
-        bound_page(list);
+        list_bound_states(list->machine_prefix ? NULL : list->token.after, list->until);
         if (unit || machine)
                 api_call_error(&list->call, 400,
                                "order=machine takes unitPrefix and machinePrefix, not unitName or "

@@ -3,38 +3,50 @@
 /* GET services: adds up the records of each service, so that neither the daemon's memory nor the answer
  * grows with the number of instances.
  *
- *   units ─> states ─> a unit's versions, for its set ─> contents that may be jobs ─> releases */
+ *   states ─> units ─> a unit's versions, for its set ─> contents that may be jobs ─> releases
+ *
+ * The instances of a large service are only counted if they are as many as its states, and all of these are
+ * up with one content. That halves what a large cluster's store has to read. */
 
 #include "lib/model/entity/service.h"
 
 #include <errno.h>
+#include <stdio.h>
 
-#include "api/api-private.h"
+#include "api/list.h"
 #include "lib/base/array.h"
 #include "lib/base/foreach.h"
 #include "lib/base/hash-map.h"
+#include "lib/base/text.h"
 #include "lib/unit/once.h"
 
-/* The larger the page, the less often etcd walks its index to the end of the range. */
-enum { PAGE_RECORDS = 2 * STORE_PAGE_KEYS };
+enum {
+        RELEASES_PAGE = 100,
+        LARGE_COPIES = 500,
+};
 
 /* A service that is being added up. */
 typedef struct Sum {
         HashNode node; /* by entry.name */
         ServiceEntry entry;
-        char *sample;               /* owned: its template, or else its first unit... */
+        char *sample; /* owned: its template, or else its first unit; NULL = it has none... */
         int64_t create_revision;    /* ...when that was created... */
         char file[UNIT_HASH_BYTES]; /* ...and its content */
-        uint64_t n_ended;           /* copies that have succeeded, if it is a job */
-        bool is_global;             /* and launched: it is wanted wherever it is reported */
-        bool is_unfinished;         /* an update has no verdict yet */
+        uint64_t n_states;
+        uint64_t n_steady;  /* those that are launched, and up for good */
+        uint64_t n_ended;   /* those that have succeeded, if it is a job */
+        bool is_counted;    /* its instances are not read */
+        bool is_unfinished; /* an update has no verdict yet */
 } Sum;
 
 typedef struct ServicesCall {
         ApiCall call;
         HashMap sums;
-        HashNode **sorted; /* owned array */
-        size_t n_ended;    /* how many of these, at the front, have copies that have ended */
+        HashNode **chosen; /* owned array: those that the present step is about, sorted */
+        size_t n_chosen;
+        size_t i_counted;   /* the first of them that the list of units has yet to pass */
+        ServiceName prefix; /* of the read that is being made */
+        char until[3];      /* the same, for states */
 } ServicesCall;
 
 static ServicesCall *services_of(ApiCall *call) {
@@ -48,7 +60,7 @@ static void services_done(ApiCall *call) {
                 free(sum);
         }
         hash_map_done(&services_of(call)->sums);
-        free(services_of(call)->sorted);
+        free(services_of(call)->chosen);
 }
 
 static Sum *sum_find(ApiCall *call, const char *unit) {
@@ -58,11 +70,34 @@ static Sum *sum_find(ApiCall *call, const char *unit) {
 }
 
 static Sum *sum_at(ApiCall *call, size_t i) {
-        return container_of(services_of(call)->sorted[i], Sum, node);
+        return container_of(services_of(call)->chosen[i], Sum, node);
 }
 
-static void scan(ApiCall *call, RecordKind kind, ApiScanTake take, ApiStep then) {
-        api_call_scan(call, (ApiScan){ { { kind }, .limit = PAGE_RECORDS }, take, then });
+static int choose(ApiCall *call, bool (*is_wanted)(const Sum *sum)) {
+        ServicesCall *services = services_of(call);
+        int r;
+
+        free(TAKE(services->chosen));
+        services->n_chosen = 0;
+        r = hash_map_sorted(&services->sums, &services->chosen);
+        for (size_t i = 0; r == 0 && i < services->sums.n_nodes; i++)
+                if (is_wanted(sum_at(call, i)))
+                        services->chosen[services->n_chosen++] = services->chosen[i];
+        return r;
+}
+
+/* A step: read a record for each of these services. */
+static void fetch(ApiCall *call, bool (*is_wanted)(const Sum *sum), ApiFetchRange range,
+                  ApiFetchTake take, ApiStep then) {
+        if (choose(call, is_wanted) < 0)
+                api_call_fail(call, -ENOMEM);
+        else
+                api_call_fetch(call, services_of(call)->n_chosen, range, take, then);
+}
+
+/* A unit that was destroyed may still have a state. */
+static bool exists(const Sum *sum) {
+        return sum->sample;
 }
 
 /* --- the answer --- */
@@ -103,11 +138,9 @@ static int finish(Sum *sum) {
 static void reply(ApiCall *call) {
         ServicesCall *services = services_of(call);
         _cleanup_(freep) ServiceEntry *items = calloc(services->sums.n_nodes + 1, sizeof(*items));
-        int r;
+        int r = items ? choose(call, exists) : -ENOMEM;
 
-        free(TAKE(services->sorted));
-        r = items ? hash_map_sorted(&services->sums, &services->sorted) : -ENOMEM;
-        for (size_t i = 0; r == 0 && i < services->sums.n_nodes; i++) {
+        for (size_t i = 0; r == 0 && i < services->n_chosen; i++) {
                 r = finish(sum_at(call, i));
                 items[i] = sum_at(call, i)->entry;
         }
@@ -115,7 +148,7 @@ static void reply(ApiCall *call) {
                 api_call_fail(call, r);
         else
                 api_call_reply_value(call, &service_list_schema,
-                                     &(ServiceList){ items, services->sums.n_nodes });
+                                     &(ServiceList){ items, services->n_chosen });
 }
 
 /* --- releases --- */
@@ -132,13 +165,17 @@ static int take_releases(ApiCall *call, const Record *record) {
                     (sum->entry.set && !streq(sum->entry.set, record->key.unit)))
                         continue;
                 sum->entry.release = update->to;
-                r = text_copy(release_outcome_to_string(outcome), &sum->entry.update);
+                sum->entry.update = text_format("%s%s", update->command ? "" : "rollback ",
+                                                release_outcome_to_string(outcome));
+                r = sum->entry.update ? 0 : -ENOMEM;
         }
         return r;
 }
 
 static void read_releases(ApiCall *call) {
-        scan(call, RECORD_RELEASES, take_releases, reply);
+        api_call_scan(
+                call,
+                (ApiScan){ { { RECORD_RELEASES }, .limit = RELEASES_PAGE }, take_releases, reply });
 }
 
 /* --- sets, and jobs --- */
@@ -159,13 +196,12 @@ static int content_take(ApiCall *call, size_t i, const RegistryPage *page) {
         return r == -ENOMEM ? r : 0;
 }
 
-static void read_contents(ApiCall *call) {
-        ServicesCall *services = services_of(call);
+static bool may_be_job(const Sum *sum) {
+        return exists(sum) && sum->n_ended > 0;
+}
 
-        for (size_t i = 0; i < services->sums.n_nodes; i++)
-                if (sum_at(call, i)->n_ended > 0)
-                        services->sorted[services->n_ended++] = services->sorted[i];
-        api_call_fetch(call, services->n_ended, content_range, content_take, read_releases);
+static void read_contents(ApiCall *call) {
+        fetch(call, may_be_job, content_range, content_take, read_releases);
 }
 
 static void versions_range(ApiCall *call, size_t i, RegistryRange *range) {
@@ -181,40 +217,14 @@ static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
                        : 0;
 }
 
-static void read_sets(ApiCall *call) {
-        ServicesCall *services = services_of(call);
+/* --- units --- */
 
-        if (hash_map_sorted(&services->sums, &services->sorted) < 0)
-                api_call_fail(call, -ENOMEM);
-        else
-                api_call_fetch(call, services->sums.n_nodes, versions_range, versions_take,
-                               read_contents);
-}
+static Sum *sum_get(ApiCall *call, const char *unit) {
+        Sum *sum = sum_find(call, unit);
 
-/* --- units, and their states --- */
-
-static int take_state(ApiCall *call, const Record *record) {
-        const StateRecord *state = &record->state;
-        const bool is_launched = state->state == JOB_STATE_LAUNCHED;
-        Sum *sum = record->is_bad ? NULL : sum_find(call, record->key.unit);
-        Health health;
-
-        if (!sum)
-                return 0;
-        health = health_judge(state, is_launched ? EXPECT_START : EXPECT_NOTHING).health;
-        service_count(&sum->entry.count, state->active, health);
-        sum->n_ended += health == HEALTH_ENDED;
-        sum->entry.n_wanted += sum->is_global;
-        return *state->hash ? count_version(&sum->entry, state->hash, 1) : 0;
-}
-
-static void read_states(ApiCall *call) {
-        scan(call, RECORD_STATE, take_state, read_sets);
-}
-
-static Sum *sum_add(ApiCall *call, const char *unit) {
-        Sum *sum = calloc(1, sizeof(*sum));
-
+        if (sum)
+                return sum;
+        sum = calloc(1, sizeof(*sum));
         if (sum && text_copy(service_name(unit).text, &sum->entry.name) == 0 &&
             hash_map_put(&services_of(call)->sums, &sum->node, sum->entry.name) == 0)
                 return sum;
@@ -224,24 +234,152 @@ static Sum *sum_add(ApiCall *call, const char *unit) {
         return NULL;
 }
 
+static int take_sample(Sum *sum, const Record *record) {
+        free(sum->sample);
+        sum->sample = strdup(record->key.unit);
+        sum->create_revision = record->create_revision;
+        memcpy(sum->file, record->unit.file, sizeof(sum->file));
+        return sum->sample ? 0 : -ENOMEM;
+}
+
+/* A global unit is wanted wherever it is reported. */
 static int take_unit(ApiCall *call, const Record *record) {
-        const char *name = record->key.unit;
         const UnitRecord *unit = &record->unit;
-        const bool is_launched = unit->desired == JOB_STATE_LAUNCHED;
-        Sum *sum = record->is_bad ? NULL : sum_find(call, name) ?: sum_add(call, name);
+        Sum *sum = sum_get(call, record->key.unit);
+
+        if (!sum)
+                return -ENOMEM;
+        if (unit->desired == JOB_STATE_LAUNCHED)
+                sum->entry.n_wanted = unit->scope == UNIT_SCOPE_GLOBAL ? sum->n_states
+                                                                       : sum->entry.n_wanted + 1;
+        sum->is_unfinished |= unit->healthy_ms > 0 || unit->rollout;
+        return !sum->sample || streq(record->key.unit, sum->entry.name) ? take_sample(sum, record)
+                                                                        : 0;
+}
+
+/* "web@", followed by `end`. Borrowed until the next call. */
+static const char *prefix_of(ApiCall *call, size_t i, const char *end) {
+        const char *name = sum_at(call, i)->entry.name;
+        ServiceName *prefix = &services_of(call)->prefix;
+
+        (void)snprintf(prefix->text, sizeof(prefix->text), "%.*s@%s", (int)strcspn(name, "@"), name,
+                       end);
+        return prefix->text;
+}
+
+static void on_units(ApiCall *call, const RegistryPage *page);
+
+/* Up to the next service that was counted. */
+static void read_units(ApiCall *call, const char *after) {
+        const ServicesCall *services = services_of(call);
+        const bool is_last = services->i_counted == services->n_chosen;
+
+        api_call_read(call,
+                      &(RegistryRange){ { RECORD_UNIT },
+                                        after,
+                                        is_last ? NULL : prefix_of(call, services->i_counted, ""),
+                                        .limit = STORE_PAGE_KEYS },
+                      on_units);
+}
+
+static void on_units(ApiCall *call, const RegistryPage *page) {
+        ServicesCall *services = services_of(call);
+        ServiceName after;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < page->n_records; i++)
+                r = page->records[i].is_bad ? 0 : take_unit(call, &page->records[i]);
+        if (r < 0) {
+                api_call_fail(call, r);
+        } else if (page->more && page->n_records > 0) {
+                read_units(call, page->records[page->n_records - 1].key.unit);
+        } else if (services->i_counted < services->n_chosen) {
+                (void)prefix_of(call, services->i_counted++, "~");
+                after = services->prefix;
+                read_units(call, after.text);
+        } else {
+                fetch(call, exists, versions_range, versions_take, read_contents);
+        }
+}
+
+static bool is_counted(const Sum *sum) {
+        return sum->is_counted;
+}
+
+static void on_counted(ApiCall *call) {
+        if (choose(call, is_counted) < 0)
+                api_call_fail(call, -ENOMEM);
+        else
+                read_units(call, NULL);
+}
+
+static void count_range(ApiCall *call, size_t i, RegistryRange *range) {
+        *range = (RegistryRange){ { RECORD_UNIT }, .prefix = prefix_of(call, i, ""), .limit = 1 };
+}
+
+/* The template, if there is one, is the first. */
+static int count_take(ApiCall *call, size_t i, const RegistryPage *page) {
+        const Record *first = page->records;
+        Sum *sum = sum_at(call, i);
+
+        if (page->n_records == 0 || first->is_bad || sum_find(call, first->key.unit) != sum ||
+            (uint64_t)page->n_in_range != sum->n_states + streq(first->key.unit, sum->entry.name))
+                return 0;
+        sum->is_counted = true;
+        sum->entry.n_wanted = sum->n_states;
+        return take_sample(sum, first);
+}
+
+static bool is_large_and_steady(const Sum *sum) {
+        return sum->n_states >= LARGE_COPIES && sum->n_steady == sum->n_states &&
+               sum->entry.n_versions == 1 && unit_name_is_template(sum->entry.name);
+}
+
+/* --- states --- */
+
+static int take_state(ApiCall *call, const Record *record) {
+        const StateRecord *state = &record->state;
+        const bool is_launched = state->state == JOB_STATE_LAUNCHED;
+        const Health health =
+                health_judge(state, is_launched ? EXPECT_START : EXPECT_NOTHING).health;
+        Sum *sum = record->is_bad ? NULL : sum_get(call, record->key.unit);
 
         if (!sum)
                 return record->is_bad ? 0 : -ENOMEM;
-        sum->is_global |= is_launched && unit->scope == UNIT_SCOPE_GLOBAL;
-        sum->entry.n_wanted += is_launched && unit->scope != UNIT_SCOPE_GLOBAL;
-        sum->is_unfinished |= unit->healthy_ms > 0 || unit->rollout;
-        if (sum->sample && !streq(name, sum->entry.name))
-                return 0;
-        free(sum->sample);
-        sum->sample = strdup(name);
-        sum->create_revision = record->create_revision;
-        memcpy(sum->file, unit->file, sizeof(sum->file));
-        return sum->sample ? 0 : -ENOMEM;
+        service_count(&sum->entry.count, state->active, health);
+        sum->n_states++;
+        sum->n_steady += is_launched && health_is_up(health) && health != HEALTH_PROVISIONAL;
+        sum->n_ended += health == HEALTH_ENDED;
+        return *state->hash ? count_version(&sum->entry, state->hash, 1) : 0;
+}
+
+static void on_states(ApiCall *call, const RegistryPage *page);
+
+static void read_states(ApiCall *call, const char *after) {
+        char *until = services_of(call)->until;
+
+        list_bound_states(after, until);
+        api_call_read(
+                call,
+                &(RegistryRange){
+                        { RECORD_STATE }, after, *until ? until : NULL, .limit = STORE_PAGE_KEYS },
+                on_states);
+}
+
+static void on_states(ApiCall *call, const RegistryPage *page) {
+        const bool more = page->more && page->n_records > 0;
+        _cleanup_(freep) char *after = more ? api_key_text(&page->records[page->n_records - 1].key)
+                                            : strdup(services_of(call)->until);
+        int r = after ? 0 : -ENOMEM;
+
+        for (size_t i = 0; r == 0 && i < page->n_records; i++)
+                r = take_state(call, &page->records[i]);
+        if (r < 0)
+                api_call_fail(call, r);
+        else if (*after)
+                read_states(call, after);
+        else
+                fetch(call, is_large_and_steady, count_range, count_take, on_counted);
 }
 
 void api_services(Api *api, HttpExchange *exchange, const char *name) {
@@ -250,5 +388,5 @@ void api_services(Api *api, HttpExchange *exchange, const char *name) {
 
         (void)name;
         if (services)
-                scan(&services->call, RECORD_UNIT, take_unit, read_states);
+                read_states(&services->call, NULL);
 }

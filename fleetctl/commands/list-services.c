@@ -131,7 +131,7 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 const Command cmd_list_services = {
         .name = "list-services",
         .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--set=NAME] [SERVICE...]",
-        .summary = "List the services, with their copies, versions and updates",
+        .summary = "List the services, with their copies and versions",
         .description = "Shows a row for each template with its instances, and for each other\n"
                        "unit. Of its copies, wanted are launched, running are up, and healthy\n"
                        "are up without a fault, or are jobs that have succeeded. version has\n"

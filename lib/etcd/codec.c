@@ -352,6 +352,7 @@ int etcd_decode_range(const GrpcMessage *message, EtcdReply *ret_reply) {
                         .kvs = kvs,
                         .n_kvs = response->n_kvs,
                         .more = response->more,
+.n_in_range = response->count,
                 },
         };
         r = reply_check(&ret_reply->reply);

@@ -275,6 +275,7 @@ static void on_range(StoreRequest *request, int status, const StoreReply *reply)
                 .n_records = batch.n_records,
                 .revision = read->revision > 0 ? read->revision : reply->revision,
                 .more = reply->more,
+                .n_in_range = reply->n_in_range,
                 .n_foreign = read->n_foreign,
                 .foreign = read->foreign,
         };

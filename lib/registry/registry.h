@@ -164,6 +164,7 @@ typedef struct RegistryPage {
         size_t n_records;
         int64_t revision;    /* as of which the records were read; use it for the next page */
         bool more;           /* the limit cut off some records */
+        int64_t n_in_range;  /* keys that the range has, whatever the limit; 0 = not known */
         size_t n_foreign;    /* number of keys in the range that are not fleet's */
         const char *foreign; /* the first of them, printable; borrowed; NULL = none */
 } RegistryPage;

@@ -89,6 +89,7 @@ typedef struct StoreReply {
         const StoreKv *kvs; /* range: in byte order of the keys */
         size_t n_kvs;
         bool more; /* range: truncated by the limit; continue after the last key at the same revision */
+        int64_t n_in_range;   /* range: keys that it has, whatever the limit; 0 = not known */
         bool succeeded;       /* txn: all comparisons held, the operations were made */
         int64_t lease;        /* lease_grant */
         int64_t lease_ttl_s;  /* lease_grant, lease_keep_alive, lease_query: the TTL that the store

@@ -111,9 +111,12 @@ static int memory_data_collect(MemoryData *data, const StoreRange *range, Memory
                 if (!version)
                         continue;
 
+                answer->reply.n_in_range += range->limit == 1; /* long lists would take too long */
                 if (range->limit > 0 && answer->reply.n_kvs == (size_t)range->limit) {
                         answer->reply.more = true;
-                        break;
+                        if (range->limit > 1)
+                                break;
+                        continue;
                 }
 
                 r = memory_answer_add(answer, version, range->keys_only);

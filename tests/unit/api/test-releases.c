@@ -169,13 +169,51 @@ START_TEST(test_services_are_added_up) {
 }
 END_TEST
 
+static void put_instance(Fixture *f, const char *service, int number, bool has_state) {
+        char key[64];
+
+        (void)snprintf(key, sizeof(key), "/fleet/unit/%s@%d.service", service, number);
+        put(f, key, "{\"desired\":\"launched\",\"file\":\"" EMPTY "\",\"generation\":1}");
+        (void)snprintf(key, sizeof(key), "/fleet/state/m1/%s@%d.service", service, number);
+        put(f, key, has_state ? STATE("active", EMPTY, "") : NULL);
+}
+
+/* b and d are counted, and c has an instance that runs nowhere. */
+START_TEST(test_large_services_are_counted) {
+        static const char *const names[] = { "a", "b", "b0", "c", "d", "e" };
+        static const unsigned sizes[] = { 1, 500, 2, 501, 502, 3 };
+        _cleanup_(service_list_done) ServiceList list = { 0 };
+        Fixture *f = fixture_new(100);
+        Reply reply;
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                for (unsigned k = 0; k < sizes[i]; k++)
+                        put_instance(f, names[i], (int)k, k < 500 || i != 3);
+        expect(f, "PUT", UNITS "d@.service", "{\"set\":\"shop\"," OPTION("A", "B", "1") "}", 201,
+               "");
+        put(f, "/fleet/unit/d@7.service",
+            "{\"desired\":\"loaded\",\"file\":\"" EMPTY "\",\"generation\":2}");
+
+        reply = request(f, "GET", "/fleet/v1/services", NULL, NULL);
+        ck_assert_int_eq(service_list_decode(reply.body, strlen(reply.body), &list, NULL), 0);
+        ck_assert_uint_eq(list.n_items, ELEMENTSOF(names));
+        for (size_t i = 0; i < list.n_items; i++)
+                ck_assert_uint_eq(list.items[i].n_wanted,
+                                  sizes[i == 1 || i == 2 ? 3 - i : i]); /* b0@ < b@ */
+        ck_assert_pstr_eq(list.items[4].set, "shop");
+        reply_free(&reply);
+        fixture_free(f);
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_releases_are_stored_with_their_contents,
                                        test_a_release_has_more_contents_than_a_transaction,
                                        test_releases_are_refused,
                                        test_a_silent_update_counts_as_interrupted,
                                        test_old_releases_go_except_the_way_back,
-                                       test_services_are_added_up };
+                                       test_services_are_added_up,
+                                       test_large_services_are_counted };
 
         return tests_run("api releases", tests, ELEMENTSOF(tests));
 }
