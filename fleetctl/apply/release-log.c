@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "fleetctl/apply/release.h"
+#include "fleetctl/client/deadline.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/interrupt.h"
@@ -107,21 +108,35 @@ static int set_outcome(Edit *edit, ReleaseOutcome outcome) {
         return 0;
 }
 
-static int edit_outcome(Edit *edit) {
-        return set_outcome(edit, *(const ReleaseOutcome *)edit->argument);
+/* Only a rollback stops another update; two applies share the services (fleetctl/rollout). */
+static int edit_heartbeat(Edit *edit) {
+        const ReleasesRecord *record = &edit->record;
+        const Release *own = releases_find(record, edit->log->number);
+
+        if (is_latest(edit->log, record) || record->command ||
+            (record->outcome == RELEASE_COMPLETE && !(own && own->outcome == RELEASE_ROLLED_BACK)))
+                return set_outcome(edit, RELEASE_IN_PROGRESS);
+        return -ECANCELED;
 }
 
-static void on_wait(void *userdata) {
+static int edit_interrupted(Edit *edit) {
+        return set_outcome(edit, RELEASE_INTERRUPTED);
+}
+
+static int on_wait(void *userdata, Diag *diag) {
         ReleaseLog *log = userdata;
-        const ReleaseOutcome outcome = interrupt_is_pending() ? RELEASE_INTERRUPTED
-                                                              : RELEASE_IN_PROGRESS;
         const bool is_due = env_now_us(env_system()) - log->written_us >=
                             (uint64_t)RELEASES_HEARTBEAT_S * US_PER_S;
 
-        if (log->number > 0 && (is_due || outcome == RELEASE_INTERRUPTED))
-                (void)change(log, edit_outcome, &outcome, false);
-        if (outcome == RELEASE_INTERRUPTED)
+        if (interrupt_is_pending()) {
+                if (log->number > 0)
+                        (void)change(log, edit_interrupted, NULL, false);
                 interrupt_release();
+        }
+        if (log->number > 0 && is_due && change(log, edit_heartbeat, NULL, false) == -ECANCELED)
+                return diag_set(diag, -ECANCELED, "another command is rolling the set %s back",
+                                log->set);
+        return 0;
 }
 
 /* Makes this the latest update, and keeps the record as it was. */
@@ -274,6 +289,8 @@ static int edit_apply(Edit *edit) {
                 return r ?: releases_record_copy(record, &log->before) ?: EDIT_NEEDLESS;
 
         r = 0;
+        if (log->is_new && is_open)
+                record->releases->outcome = RELEASE_INTERRUPTED;
         if (log->is_new) {
                 releases_trim(record, 0);
                 r = releases_add(
@@ -298,6 +315,22 @@ void release_log_apply(ReleaseLog *log, const SetRecord *last) {
 
 static int edit_rollback(Edit *edit) {
         return begin_update(edit, *(const uint64_t *)edit->argument);
+}
+
+static int edit_stop(Edit *edit) {
+        ReleasesRecord *record = &edit->record;
+
+        free_text(TAKE(record->command));
+        record->to = *(const uint64_t *)edit->argument;
+        record->outcome = RELEASE_INTERRUPTED;
+        return 0;
+}
+
+void release_log_stop_other(const Cli *cli, const char *set, uint64_t number) {
+        if (change(&(ReleaseLog){ cli, set }, edit_stop, &number, true) != 0)
+                return;
+        (void)fprintf(stderr, "Stopping the update of %s that is in progress\n", set);
+        sleep_ms((RELEASES_HEARTBEAT_S + 1) * 1000);
 }
 
 void release_log_rollback(ReleaseLog *log, uint64_t number) {
@@ -390,31 +423,40 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         return services->n_items < n_before ? 0 : EDIT_NEEDLESS;
 }
 
+/* Returns 1 if it has found the newest release that the units are as, and made that the present one. Only an
+ * apply has seen them all pass, so only that completes an update. */
+static int find_present(Edit *edit, const Folder *present) {
+        ReleasesRecord *record = &edit->record;
+        int r = 0;
+
+        for (const Release *release = record->releases;
+             r == 0 && release < record->releases + record->n_releases; release++) {
+                if (release->outcome == RELEASE_COMPLETE ||
+                    release->outcome == RELEASE_ROLLED_BACK ||
+                    (release->number == record->to && edit->log->intent->name))
+                        r = has_contents(edit, release, present, false);
+                if (r > 0)
+                        return arrive(record, release->number) ?: 1;
+        }
+        return r;
+}
+
 static int edit_review(Edit *edit) {
         const ReleaseLog *log = edit->log;
-        ReleasesRecord *record = &edit->record;
-        const Release *complete = releases_complete(record, 0);
+        const Release *complete = releases_complete(&edit->record, 0);
         _cleanup_(folder_done) Folder present = { 0 }, release = { 0 };
         _cleanup_(snapshot_done) Snapshot cluster = { 0 };
         int r;
 
-        if (record->n_releases == 0 || record->outcome == RELEASE_COMPLETE ||
-            record->outcome == RELEASE_IN_PROGRESS)
+        if (edit->record.n_releases == 0 || edit->record.outcome == RELEASE_IN_PROGRESS)
                 return EDIT_NEEDLESS;
         r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster, &edit->diag)
-                    ?: contents_of_cluster(&cluster, log->set, &present);
-        /* Only an apply has seen all units pass. */
-        if (r == 0 && log->intent->name)
-                r = has_contents(edit, releases_find(record, record->to), &present, false);
-        if (r > 0)
-                return arrive(record, record->to);
-        if (r < 0 || !complete)
-                return r ?: EDIT_NEEDLESS;
-
-        r = contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag);
-        if (r == 0 && contents_match(&release, &present, false))
-                return arrive(record, complete->number);
-        return r ?: drop_returned(edit, &release, &present);
+                    ?: contents_of_cluster(&cluster, log->set, &present)
+                    ?: find_present(edit, &present);
+        if (r != 0 || !complete)
+                return r > 0 ? 0 : r ?: EDIT_NEEDLESS;
+        return contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag)
+                       ?: drop_returned(edit, &release, &present);
 }
 
 void release_log_review(const Cli *cli, const char *set, const Intent *intent) {

@@ -67,7 +67,11 @@ typedef struct ReleaseLog {
  * record, or zeroed. From now on, a signal that ends the command records that, and says how to go on. */
 void release_log_apply(ReleaseLog *log, const SetRecord *last);
 
-/* The same for a rollback to this release, which adds none. */
+/* Before a rollback to this release reads the cluster: make the update that is in progress stop, and give it
+ * the time for that. */
+void release_log_stop_other(const Cli *cli, const char *set, uint64_t number);
+
+/* As release_log_apply(), for a rollback to this release, which adds none. */
 void release_log_rollback(ReleaseLog *log, uint64_t number);
 
 /* The update has ended. An apply that the cluster has refused leaves no release. */
@@ -77,7 +81,7 @@ void release_log_end(ReleaseLog *log, const RolloutResult *result);
 void release_log_done(ReleaseLog *log);
 
 /* Units of the set, among them the intent's, were changed by other means than the above, or are as they
- * should be. If that has settled an unfinished update, record it. */
+ * should be. If they are now as a release says, or no longer wait for an update, record that. */
 void release_log_review(const Cli *cli, const char *set, const Intent *intent);
 
 /* If the latest update was interrupted, or waits as a canary, say so on stderr, with what to do. */

@@ -96,7 +96,8 @@ static int want_release(Client *client, const char *set, const Release *release,
         return contents_read(client, set, release->number, &contents, diag)
                        ?: scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag)
                        ?: contents_find_scaled(client, set, &intent->cluster, &scaled, diag)
-                       ?: print_destination(what, release) ?: want_contents(&contents, &scaled, set, intent);
+                       ?: print_destination(what, release)  ?: want_contents(&contents, &scaled, set, intent)
+ ?: intent->folder.n_units > 0 ? 0 : diag_set(diag, -ENOENT, "the cluster has none of its units any more: apply its folder");
 }
 
 static const Release *choose(const ReleasesRecord *record, const Options *options, Diag *diag) {
@@ -197,5 +198,7 @@ int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag
         if (!release)
                 return -ENOENT;
         *ret_number = release->number;
+        if (record.outcome == RELEASE_IN_PROGRESS && !options->dry_run)
+                release_log_stop_other(cli, options->set, release->number);
         return want_release(cli->client, options->set, release, intent, diag);
 }

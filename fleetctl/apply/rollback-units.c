@@ -103,6 +103,33 @@ static void follow_sibling(Candidate *candidate, const Candidate *candidates, si
                 }
 }
 
+static bool is_copy_of(const Candidate *instance, const Candidate *template) {
+        return instance != template && streq(instance->service.text, template->service.text) &&
+               instance->unit->options && template->unit->options &&
+               secret_equals_unpinned(instance->unit->options, template->unit->options);
+}
+
+/* A template changes last, so it has had only versions that have reached all its instances. Their own
+ * histories differ: by canaries, and by updates that have failed on some. Theirs count only if it has none,
+ * and all agree. */
+static void follow_template(Candidate *template, Candidate *candidates, size_t n) {
+        const UnitVersion *common = NULL;
+        bool do_agree = !template->former;
+
+        for (const Candidate *other = candidates; do_agree && other < candidates + n; other++)
+                if (is_copy_of(other, template)) {
+                        common = common ?: other->former;
+                        do_agree = other->former && streq(other->former->hash, common->hash);
+                }
+        if (do_agree)
+                template->former = common;
+        for (Candidate *other = candidates; other < candidates + n; other++)
+                if (is_copy_of(other, template)) {
+                        other->former = template->former;
+                        other->why_not = template->why_not;
+                }
+}
+
 /* Are there canaries of the service whose content this unit has never had? */
 static bool is_behind(const Candidate *candidate, const Candidate *candidates, size_t n) {
         for (const Candidate *other = candidates; !candidate->is_canary && other < candidates + n;
@@ -148,6 +175,9 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
         for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
                 find_canary(&candidates[i],
                             snapshot_unit(&intent->cluster, candidates[i].service.text), n == 1);
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                if (unit_name_is_template(candidates[i].unit->name))
+                        follow_template(&candidates[i], candidates, n);
         for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
                 follow_sibling(&candidates[i], candidates, n);
         for (Candidate *candidate = candidates; r == 0 && candidate < candidates + n; candidate++) {

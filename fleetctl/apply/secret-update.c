@@ -14,6 +14,7 @@
 
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/client/secrets.h"
+#include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/unit/secret.h"
 
@@ -183,6 +184,14 @@ static int revert(const Cli *cli, const char *name, CurrentRecord current) {
                         code == EXIT_OK ? "" : " Not all units run as they did before.");
 }
 
+static int on_wait(void *userdata, Diag *diag) {
+        (void)userdata;
+        (void)diag;
+        if (interrupt_is_pending())
+                interrupt_release();
+        return 0;
+}
+
 int secret_update(const Cli *cli, const char *name, const Buf *value) {
         _cleanup_(secret_entry_done) SecretEntry entry = { 0 };
         RolloutResult result = { .has_asked = true };
@@ -199,8 +208,11 @@ int secret_update(const Cli *cli, const char *name, const Buf *value) {
                                             : "created");
         (void)fflush(stdout);
 
+        interrupt_catch("Not all units have the new value yet. The same command again continues.");
+        client_set_on_wait(cli->client, on_wait, NULL);
         for (size_t i = 0; code == EXIT_OK && result.has_asked && i < ROUNDS_MAX; i++)
                 code = roll(cli, (Target){ name, .version = entry.current.version }, &result);
+        interrupt_release();
         if (code == EXIT_OK)
                 return code;
         /* Without a former version, an unchanged one may have been in use for long. */

@@ -8,7 +8,8 @@
 #include "lib/unit/unit-name.h"
 
 int versions_read(Client *client, const char *word, UnitVersions *ret_versions, Diag *diag) {
-        _cleanup_(freep) char *name = NULL;
+        _cleanup_(freep) char *name = NULL, *template = NULL;
+        bool exists = false;
         int r = unit_name_mangle(word, &name);
 
         if (r == 0)
@@ -16,8 +17,12 @@ int versions_read(Client *client, const char *word, UnitVersions *ret_versions, 
         if (r == 0)
                 r = client_get_versions(client, name, ret_versions, diag);
         if (r == -ENOENT)
-                service_name_note_miss(client, word);
-        return r;
+                template = service_name_template(client, word, &exists);
+        return exists && !streq_optional(template, name)
+                       ? diag_set(diag, r,
+                                  "there is no unit %s; name one instance, or the template %s",
+                                  name, template)
+                       : r;
 }
 
 UnitFile *versions_get(const UnitVersions *versions, size_t number, Diag *diag) {

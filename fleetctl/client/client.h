@@ -70,16 +70,19 @@ typedef struct ClientVtable {
         int (*send)(Client *client, HttpRequest *request, Diag *diag); /* see client_call_send() */
 } ClientVtable;
 
+/* Returns 0, or a negative errno with a message, which ends the wait. */
+typedef int (*ClientOnWait)(void *userdata, Diag *diag);
+
 /* A client. The members are private to this folder; tests set only the vtable. */
 struct Client {
-        const ClientVtable *vtable;      /* never NULL */
-        Http *http;                      /* owned */
-        uint64_t resume_ms;              /* how long to retry a wait whose reply broke off */
-        char *author;                    /* owned: the `by` of contents */
-        Page local;                      /* empty unless the client is local (local.h) */
-        StrList missed;                  /* see fleetctl/units/service-name.h */
-        bool wants_facts;                /* see client_want_facts() */
-        void (*on_wait)(void *userdata); /* see client_set_on_wait() */
+        const ClientVtable *vtable; /* never NULL */
+        Http *http;                 /* owned */
+        uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
+        char *author;               /* owned: the `by` of contents */
+        Page local;                 /* empty unless the client is local (local.h) */
+        StrList missed;             /* see fleetctl/units/service-name.h */
+        bool wants_facts;           /* see client_want_facts() */
+        ClientOnWait on_wait;       /* see client_set_on_wait() */
         void *on_wait_userdata;
 };
 
@@ -125,16 +128,14 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
 int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *waiter, Diag *diag);
 
 /* Have every wait call this several times a second; it may use the client. NULL ends that. */
-static inline void client_set_on_wait(Client *client, void (*on_wait)(void *userdata),
-                                      void *userdata) {
+static inline void client_set_on_wait(Client *client, ClientOnWait on_wait, void *userdata) {
         client->on_wait = on_wait;
         client->on_wait_userdata = userdata;
 }
 
 /* Call it, for a caller that waits by other means. */
-static inline void client_waits(const Client *client) {
-        if (client->on_wait)
-                client->on_wait(client->on_wait_userdata);
+static inline int client_waits(const Client *client, Diag *diag) {
+        return client->on_wait ? client->on_wait(client->on_wait_userdata, diag) : 0;
 }
 
 /* Who runs fleetctl: "anna@laptop". Borrowed; NULL = unknown. */

@@ -105,8 +105,7 @@ static int wait_on_bytes(HttpStream *stream, const char *bytes, size_t n_bytes) 
 static int wait_on_tick(HttpStream *stream) {
         ApiWait *wait = container_of(stream, ApiWait, stream);
 
-        client_waits(wait->client);
-        return wait->waiter->on_tick(wait->waiter);
+        return client_waits(wait->client, wait->diag) ?: wait->waiter->on_tick(wait->waiter);
 }
 
 /* The rest of the time limit given to the server. It is never 0 if there is a limit, because 0

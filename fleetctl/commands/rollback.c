@@ -96,7 +96,7 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
         return r ?: intent_print(cli, intent);
 }
 
-/* Taking canaries back by their names ends their release, too. */
+/* Units that are named may be all that a release has changed. */
 static void review_sets(const Cli *cli, const Intent *intent) {
         _cleanup_(strlist_done) StrList sets = { 0 };
 

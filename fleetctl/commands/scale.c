@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/apply/intent.h"
+#include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/rollout/run.h"
 #include "lib/unit/needs.h"
@@ -150,6 +151,17 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
         return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
 }
 
+/* An update changes only the instances that it has found. */
+static void note_update(Client *client, const Unit *template) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+
+        if (template->set && releases_get(client, template->set, 0, &record, &(Diag){ 0 }) == 0 &&
+            record.outcome == RELEASE_IN_PROGRESS && strlist_has(&record.services, template->name))
+                (void)cli_fail("Note: %s is being updated, and new instances get the former "
+                               "version. Repeat that update when it has ended.",
+                               template->name);
+}
+
 static int scale_carry_out(const Cli *cli, const Scale *scale) {
         RolloutPolicy policy = rollout_policy(&cli->options);
         int code;
@@ -157,6 +169,11 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
         policy.runs = RUNS_ARE_LEFT;
         policy.watches_always = true;
         policy.n_pruned_at_once = policy.parallel.value;
+        for (size_t i = 0; changes_count(&scale->intent.changes, CHANGE_CREATE) > 0 &&
+                           i < scale->templates.n_items;
+             i++)
+                note_update(cli->client,
+                            snapshot_unit(&scale->intent.cluster, scale->templates.items[i]));
         code = rollout_run(cli, &scale->intent.changes, &scale->intent.cluster, &policy, NULL);
         for (size_t i = 0; code == EXIT_OK && i < scale->templates.n_items; i++)
                 (void)printf("%s is scaled to %zu.\n", scale->templates.items[i], scale->counts[i]);

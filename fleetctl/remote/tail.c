@@ -210,6 +210,7 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
                                            .meanwhile = meanwhile,
                                            .userdata = userdata };
         _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+        Place place;
         int r;
 
         quiet.options.machine = NULL;
@@ -220,11 +221,16 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
                                    count_recent(&tail, env_now_us(env_system()) - since_us), &text);
         if (!cli->ssh)
                 ssh_free(quiet.ssh);
+        place = places_get(&tail.places, machine_id);
+        if (r < 0 && place.api && !way_is_api(cli, &place))
+                text_print_line(stderr,
+                                "To see the last lines of %s here, you need SSH to %s, or a login: "
+                                "fleetctl invite",
+                                unit, place.label.text);
         if (r < 0 || text.n_bytes == 0)
                 return r == 0;
 
-        text_print_line(stderr, "Last lines of %s on %s:", unit,
-                        places_get(&tail.places, machine_id).label.text);
+        text_print_line(stderr, "Last lines of %s on %s:", unit, place.label.text);
         for (char *rest = text.data, *line; (line = strsep(&rest, "\n")) && rest;)
                 text_print_line(stderr, "    %s", line);
         return true;

@@ -175,9 +175,8 @@ static void roll_out(Run *run) {
         int r;
 
         for (;;) {
-                client_waits(run->cli->client);
                 show_failures(run);
-                r = act(run, &diag);
+                r = client_waits(run->cli->client, &diag) ?: act(run, &diag);
                 if (r < 0 || rollout_is_over(&run->rollout))
                         break;
                 r = run_await(run, &diag);

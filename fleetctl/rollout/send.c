@@ -14,6 +14,7 @@
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/plan.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/secret.h"
 
 enum {
         /* The most units per request for which the cluster keeps versions (docs/api.md). */
@@ -193,6 +194,13 @@ static void put_verdicts(const Run *run, const StrList *names, const VersionVerd
                                        &diag);
 }
 
+/* A rollback would otherwise bring to all machines what only canaries have had. */
+static bool leaves_partial_version(const Change *change) {
+        return change->kind == CHANGE_CONTENT && change->current->former &&
+               change->current->options &&
+               !secret_equals_unpinned(change->current->options, change->file);
+}
+
 void run_mark_bad_versions(Run *run) {
         _cleanup_(freep)
                 VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
@@ -200,7 +208,9 @@ void run_mark_bad_versions(Run *run) {
         int r = verdicts ? 0 : -ENOMEM;
 
         FOREACH_STEP (step, &run->rollout) {
-                if (r < 0 || step->change->is_marked || !change_leaves_bad_version(step->change))
+                if (r < 0 || step->change->is_marked ||
+                    !(change_leaves_bad_version(step->change) ||
+                      leaves_partial_version(step->change)))
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->replaces, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = true;

@@ -60,6 +60,8 @@ typedef struct Story {
         ModelRelease releases[N_STEPS_MAX + 2]; /* by number, from 1 */
         unsigned n_releases;
         unsigned secret;
+        bool has_spread[SITE_PROGRAMS_MAX]; /* it has run on all copies of its service */
+        bool is_lost; /* the model does not say whether a release is still kept, so the story ends */
         bool is_folder_spent; /* the model does not say whether applying it again makes a release */
 } Story;
 
@@ -184,11 +186,16 @@ static unsigned read_template(Story *story, size_t service) {
 
 /* --- the model's checks --- */
 
-static bool runs_everywhere(const ModelService *service, unsigned program) {
+static bool runs_on_all_copies(const ModelService *service, unsigned program) {
         for (size_t i = 0; i < service->n_copies; i++)
                 if (service->seen.programs[i] != program)
                         return false;
-        return service->template == 0 || service->template == program;
+        return true;
+}
+
+static bool runs_everywhere(const ModelService *service, unsigned program) {
+        return runs_on_all_copies(service, program) &&
+               (service->template == 0 || service->template == program);
 }
 
 static bool has_dead_copy(const Story *story) {
@@ -258,6 +265,23 @@ static void arrive(Story *story, unsigned number) {
         for (unsigned i = number + 1; i <= story->n_releases; i++)
                 if (story->releases[i].outcome != FAILED)
                         story->releases[i].outcome = LEFT;
+}
+
+/* Units that were named may now be as a release says. */
+static void arrive_by_hand(Story *story) {
+        for (unsigned i = story->n_releases; i > 0; i--) {
+                bool is_there = story->releases[i].outcome == COMPLETE ||
+                                story->releases[i].outcome == LEFT;
+
+                for (size_t s = 0; s < N_SERVICES; s++)
+                        is_there &= runs_everywhere(&story->services[s],
+                                                    story->releases[i].programs[s]);
+                story->is_lost |= is_there && i + N_KEPT <= story->n_releases;
+                if (is_there) {
+                        arrive(story, i);
+                        return;
+                }
+        }
 }
 
 /* Continues the last release, or adds one. NULL if the folder changes nothing. */
@@ -434,6 +458,18 @@ static void step_rollback_unit(Story *story, const ModelService *before) {
                         expect_as_before(story, before, s, true);
         service->former = 0;
         story->is_folder_spent = true;
+        if (code != 0)
+                return;
+        expect(story,
+               !runs_everywhere(&before[named], before[named].seen.programs[0]) ||
+                       runs_everywhere(service, service->seen.programs[0]),
+               "rollback has split %s", pattern_of(story, named));
+        expect(story,
+               story->has_spread[service->seen.programs[0]] ||
+                       !runs_everywhere(service, service->seen.programs[0]),
+               "rollback has brought program %u everywhere, which only some copies had",
+               service->seen.programs[0]);
+        arrive_by_hand(story);
 }
 
 /* One of the last ten whose programs work, or 0. */
@@ -445,6 +481,24 @@ static unsigned draw_release(Story *story) {
                 if (is_bad(story, story->releases[number].programs[s]))
                         return 0;
         return number;
+}
+
+/* Begins an apply, and lets it start one process. */
+static void begin_rival(Story *story, Ctl *rival) {
+        Rig *rig = &story->site.sim.rig;
+        char line[sizeof(story->site.folder) + 32];
+
+        (void)change_folder(story, false);
+        for (size_t s = 0; s < N_SERVICES; s++)
+                if (story->services[s].n_copies < story->site.services[s].n_instances)
+                        return;
+        begin_release(story)->outcome = UNFINISHED;
+        (void)snprintf(line, sizeof(line), "apply --healthy-for=%u %s", 1 + draw(story, 9),
+                       story->site.folder);
+        site_start(&story->site, rival, "+", line);
+        (void)virtual_env_run(&rig->env, rig->loop,
+                              rig->env.now_us + (uint64_t)LIMIT_MS * US_PER_MS, has_begun_or_ended,
+                              &(Awaited){ story, rival, story->n_begun + 1 });
 }
 
 static void step_rollback_set(Story *story, const ModelService *before) {
@@ -473,6 +527,29 @@ static void step_rollback_set(Story *story, const ModelService *before) {
         expect(story, number == 0 || says_where, "rollback --set does not name release %u", number);
         if (number > 0 && !is_dry)
                 arrive(story, number);
+}
+
+static void step_rollback_during_apply(Story *story, const ModelService *before) {
+        const unsigned number = newest_complete(story, story->n_releases);
+        Ctl rival = { 0 };
+
+        (void)before;
+        if (number > 0)
+                begin_rival(story, &rival);
+        if (!ctl_is_running(&rival))
+                return;
+        expect(story, run(story, 0, "rollback --set=site") == 0,
+               "rollback --set gives way to an apply");
+        expect(story, !ctl_is_running(&rival), "the apply goes on");
+        ctl_done(&rival);
+        observe(story);
+        for (size_t s = 0; s < N_SERVICES; s++) {
+                expect_program(story, s, story->releases[number].programs[s]);
+                story->services[s].former = 0;
+                story->services[s].was_stopped = true;
+                story->has_spread[story->site.services[s].program] = true; /* perhaps */
+        }
+        arrive(story, number);
 }
 
 /* --- a story --- */
@@ -504,9 +581,19 @@ static void set_up(Story *story) {
 /* While a copy is down, only the first two steps promise anything. */
 static const char *play(uint64_t seed, bool is_traced) {
         static void (*const steps[])(Story * story, const ModelService *before) = {
-                step_apply,   step_rollback_set,  step_apply,        step_apply,
-                step_apply,   step_secret,        step_secret,       step_scale,
-                step_restart, step_rollback_unit, step_rollback_set,
+                step_apply,
+                step_rollback_set,
+                step_apply,
+                step_apply,
+                step_apply,
+                step_secret,
+                step_secret,
+                step_scale,
+                step_restart,
+                step_rollback_unit,
+                step_rollback_set,
+                step_rollback_unit,
+                step_rollback_during_apply,
         };
         static Story story; /* large */
 
@@ -515,10 +602,13 @@ static const char *play(uint64_t seed, bool is_traced) {
         site_init(&story.site, seed, is_traced);
         set_up(&story);
         for (unsigned n = draw(&story, 8) == 0 ? N_STEPS_MAX : 4 + draw(&story, 6);
-             n > 0 && !*story.broken; n--) {
+             n > 0 && !*story.broken && !story.is_lost; n--) {
                 ModelService before[N_SERVICES];
 
                 memcpy(before, story.services, sizeof(before));
+                for (size_t s = 0; s < N_SERVICES; s++)
+                        story.has_spread[before[s].seen.programs[0]] |= runs_on_all_copies(
+                                &before[s], before[s].seen.programs[0]);
                 steps[draw(&story, has_dead_copy(&story) ? 2 : ELEMENTSOF(steps))](&story, before);
         }
         timer_clear(&story.check_secrets);

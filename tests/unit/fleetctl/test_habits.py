@@ -45,8 +45,9 @@ class ServiceNames(RequestTest):
 
     def test_other_commands_suggest_the_pattern(self):
         for line, code in (("restart app", 1), ("restart app@", 1), ("start app", 1), ("stop app", 0), ("stop app@", 1), ("destroy app", 0),
-                           ("status app", 1), ("status app@", 1), ("cat app", 1), ("history app", 1), ("list-units app", 0)):
+                           ("status app", 1), ("status app@", 1), ("cat app", 1), ("list-units app", 0)):
             self.refused(line, self.HINT, code)
+        self.refused("history app", "name one instance, or the template app@.service")
         self.refused("stop box", "box@.container, write 'box@*'", 0)
         for line in ("cat app@", "stop other", "destroy one"):
             self.assertNotIn("@*", self.do(line).stderr)
