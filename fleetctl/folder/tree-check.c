@@ -3,11 +3,15 @@
 #include "fleetctl/folder/tree-check.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "fleetctl/folder/faults.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
+
+enum { LINKS_MAX = 40 /* in a chain, as in path_resolution(7) */ };
 
 /* --- files --- */
 
@@ -66,13 +70,42 @@ static int drop_namesakes(Tree *tree, StrList *faults) {
         return r;
 }
 
-static bool is_instance_of(const char *name, const char *template) {
-        UnitNameParts a, b;
+/* Replaces the path of a link by that of its target. Returns false if it is no link. */
+static bool follow_link(char path[PATH_MAX]) {
+        const char *slash = strrchr(path, '/');
+        char target[PATH_MAX];
+        const ssize_t n_target = readlink(path, target, sizeof(target));
+        size_t n_folder;
 
-        return unit_name_is_template(template) && unit_name_split(name, &a) == 0 &&
-               unit_name_split(template, &b) == 0 && a.instance_bytes > 0 &&
-               a.prefix_bytes == b.prefix_bytes && strncmp(name, template, a.prefix_bytes) == 0 &&
-               streq(a.suffix, b.suffix);
+        if (n_target <= 0)
+                return false;
+        n_folder = slash && *target != '/' ? (size_t)(slash + 1 - path) : 0;
+        return snprintf(path + n_folder, PATH_MAX - n_folder, "%.*s", (int)n_target, target) <
+               (int)(PATH_MAX - n_folder);
+}
+
+static bool is_same_entry(const char *a, const char *b) {
+        struct stat x, y;
+
+        return lstat(a, &x) == 0 && lstat(b, &y) == 0 && x.st_dev == y.st_dev &&
+               x.st_ino == y.st_ino;
+}
+
+/* The last unit of the tree on the chain of links that begins at `file`, or NULL. A file that only has
+ * the name of one, in a hidden folder or outside, is not that unit. */
+static const TreeFile *find_target(const Tree *tree, const TreeFile *file) {
+        const TreeFile *target = NULL;
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), "%s", file->path);
+        for (size_t i = 0; i < LINKS_MAX && follow_link(path); i++) {
+                const char *slash = strrchr(path, '/');
+                const TreeFile *other = tree_find(tree, slash ? slash + 1 : path);
+
+                if (other && is_same_entry(other->path, path))
+                        target = other;
+        }
+        return target;
 }
 
 /* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
@@ -82,14 +115,14 @@ static int check_links(Tree *tree, StrList *faults) {
 
         for (size_t i = 0; r == 0 && i < tree->n_files; i++) {
                 TreeFile *file = &tree->files[i];
+                const TreeFile *target = find_target(tree, file);
 
-                if (!file->target || is_instance_of(file->name, file->target) ||
-                    !tree_find(tree, file->target))
+                if (!target || target == tree_find_template(tree, file->name))
                         continue;
                 r = faults_add(faults, file->path,
                                "this link gives %s a second name: write Alias=%s in its [Install] "
                                "section instead",
-                               file->target, file->name);
+                               target->name, file->name);
                 file->file = unit_file_free(file->file);
         }
         return r;

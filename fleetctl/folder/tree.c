@@ -37,14 +37,12 @@ typedef struct Level {
 typedef struct Walk {
         Tree *tree;      /* borrowed, like the faults */
         StrList *faults; /* result, too */
-        char *real_path; /* owned; of the outermost folder, without links */
         size_t n_entries;
         size_t n_bytes; /* of unit files */
 } Walk;
 
 void tree_file_done(TreeFile *file) {
         free(file->path);
-        free(file->target);
         unit_file_free(file->file);
 }
 
@@ -58,24 +56,6 @@ void tree_done(Tree *tree) {
         free(tree->set);
         free(tree->states);
         *tree = (Tree){ 0 };
-}
-
-/* Finds the name of the file that a link leads to, if it is in the same tree. */
-static int find_target(const Walk *walk, const char *path, char **ret_target) {
-        size_t n_root = strlen(walk->real_path);
-        _cleanup_(freep) char *real_path = NULL;
-        struct stat status;
-
-        if (lstat(path, &status) < 0 || !S_ISLNK(status.st_mode))
-                return 0;
-        real_path = realpath(path, NULL);
-        if (!real_path)
-                return errno == ENOMEM ? -ENOMEM : 0;
-        if (strncmp(real_path, walk->real_path, n_root) != 0 || real_path[n_root] != '/')
-                return 0;
-
-        *ret_target = strdup(strrchr(real_path, '/') + 1);
-        return *ret_target ? 0 : -ENOMEM;
 }
 
 static int read_unit(Walk *walk, const char *path, const char *name) {
@@ -94,9 +74,7 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
                 return -ENOMEM;
         file->name = file->path + strlen(path) - strlen(name);
 
-        r = find_target(walk, path, &file->target);
-        if (r == 0)
-                r = source_read_unit(path, &file->file, &diag);
+        r = source_read_unit(path, &file->file, &diag);
         if (r == -ENOMEM)
                 return r;
         if (r != 0)
@@ -276,17 +254,8 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
 int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults) {
         Walk walk = { .tree = ret_tree, .faults = ret_faults };
         struct stat status;
-        int r;
 
         if (stat(path, &status) < 0)
                 return faults_add(ret_faults, path, "%s", strerror(errno));
-
-        walk.real_path = realpath(path, NULL);
-        if (!walk.real_path)
-                return errno == ENOMEM ? -ENOMEM
-                                       : faults_add(ret_faults, path, "%s", strerror(errno));
-
-        r = read_folder(&walk, path, &status, NULL);
-        free(walk.real_path);
-        return r;
+        return read_folder(&walk, path, &status, NULL);
 }

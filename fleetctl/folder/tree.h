@@ -19,7 +19,6 @@ enum {
 typedef struct TreeFile {
         char *path;       /* owned */
         const char *name; /* last part of `path`; valid */
-        char *target;     /* owned; if it is a link to a file in the same tree, that file's name */
         UnitFile *file;   /* owned; NULL if there is a fault in it */
 } TreeFile;
 
