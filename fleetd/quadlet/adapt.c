@@ -42,16 +42,31 @@ static const char *service_of(const Task *task, const char *name, QuadletName *r
         return quadlet_service(name, room);
 }
 
+/* Specifiers are left to systemd, unless the word means a unit that has another name on the machine. */
+static int append_dependency(const Task *task, const Source *source, const char *word, Buf *out) {
+        _cleanup_(freep) char *name = NULL;
+        const char *service;
+        QuadletName room;
+        int r = specifier_expand(word, quadlet_service(source->name, &room), &name);
+
+        if (r < 0)
+                return r;
+        service = service_of(task, name, &room);
+        return buf_append_string(out, streq(service, name) ? word : service);
+}
+
 /* Gives each unit the name that it has on the machine. */
-static int rename_dependencies(const Task *task, UnitOption *option) {
+static int rename_dependencies(const Task *task, const Source *source, UnitOption *option) {
         _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
         char *rest = option->value;
         const char *word;
-        QuadletName room;
-        int r = buf_append_string(&out, "");
+        int r = 0;
 
-        while (r == 0 && (word = strsep(&rest, " \t")))
-                r = buf_printf(&out, "%s%s", service_of(task, word, &room), rest ? " " : "");
+        while (r == 0 && (word = strsep(&rest, " \t"))) {
+                r = append_dependency(task, source, word, &out);
+                if (r == 0 && rest)
+                        r = buf_append_string(&out, " ");
+        }
         if (r < 0)
                 return r;
 
@@ -136,6 +151,24 @@ static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *f
         return r < 0 ? r : unit_file_add(file, section, "ContainerName", name);
 }
 
+/* The generator copies the name of a container, pod or network into the service of the unit that names
+ * it, where specifiers stand for that unit; or it refuses them. A volume's name stays as podman makes
+ * it: with another one, the container would lose its data. */
+static int spell_out_name(const Source *source, QuadletKind kind, UnitFile *file) {
+        _cleanup_(freep) char *pattern = NULL, *name = NULL;
+        const char *section = quadlet_section(kind);
+        QuadletName room;
+        char key[32];
+        int r;
+
+        (void)snprintf(key, sizeof(key), "%sName", section);
+        r = quadlet_get(file, section, key, &pattern);
+        if (r < 0 || !pattern || kind == QUADLET_VOLUME)
+                return r;
+        r = specifier_expand(pattern, quadlet_service(source->name, &room), &name);
+        return r < 0 ? r : unit_file_add(file, section, key, name);
+}
+
 int adapt_source(const Task *task, const Source *source, UnitFile *file) {
         QuadletKind kind = quadlet_kind(source->name);
         size_t last = source->file->n_options - 1;
@@ -149,12 +182,14 @@ int adapt_source(const Task *task, const Source *source, UnitFile *file) {
                 r = add_defaults(source, kind, file);
         if (r == 0 && kind != QUADLET_CONTAINER && unit_name_is_instance(source->name))
                 r = name_instance(source, kind, file);
+        if (r == 0 && task->n_sources > 1 && source != task->sources)
+                r = spell_out_name(source, kind, file);
         if (r == 0)
                 r = adapt_source_names(task, source, file);
         quadlet_end_line(file, last);
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 if (is_dependency(&file->options[i]))
-                        r = rename_dependencies(task, &file->options[i]);
+                        r = rename_dependencies(task, source, &file->options[i]);
                 else if (quadlet_option_can_name(&file->options[i]))
                         r = expand_named(task, source, &file->options[i]);
         return r;
@@ -175,7 +210,7 @@ int adapt_service(const Task *task, const Source *source, UnitFile *file) {
         unit_file_remove(file, "Unit", "SourcePath");
         for (size_t i = 0; r == 0 && i < file->n_options; i++)
                 r = is_dependency(&file->options[i])
-                            ? rename_dependencies(task, &file->options[i])
+                            ? rename_dependencies(task, source, &file->options[i])
                             : task_replace(&file->options[i].value, input, files);
         if (r == 0)
                 r = adapt_service_names(task, source, file);

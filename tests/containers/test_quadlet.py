@@ -101,6 +101,24 @@ class QuadletLife(QuadletTest):
         self.assertEqual(names(host, "volume"), {"systemd-data_1", "systemd-data_2"})
         self.assertEqual([*host.root.glob("run/fleet/quadlet/*"), *host.root.glob("run/systemd/system/fleet-*")], [])
 
+    def test_instances_name_each_other_by_specifiers(self):
+        host, two = self.machines[0], ["[X-Fleet]", "Instances=2"]
+        side = container(self.good, "Network=web@%i.container", "Entrypoint=sleep", "Exec=999", "PodmanArgs=--stop-timeout=0", *two)
+        self.apply({
+            "web@.container": container(self.good, "Network=%p@%i.network", "[Unit]", "Requires=%p@%i.network", *two),
+            "web@2.container.d/name.conf": "[Container]\nContainerName=%p-%i\n",
+            "web@.network": "[Network]\nNetworkName=%p-%i\n",
+            "side@.container": side,
+        }).ok()
+        host.fleetctl("verify", "/srv/infra").ok()
+        spaces = [podman(host, "exec", name, "readlink", "/proc/1/ns/net") for name in ("systemd-web_1", "web-2", "systemd-side_1", "systemd-side_2")]
+        self.assertEqual(spaces[:2], spaces[2:])
+        self.assertNotEqual(spaces[0], spaces[1])
+
+        # podman cannot refer to a name that only systemd can tell.
+        write(host, "/srv/infra/web@2.container.d/name.conf", "[Container]\nContainerName=web-%H\n")
+        self.assert_fails(host.fleetctl("verify", "/srv/infra"), "side@.container: podman refuses it: cannot get the resource name")
+
     def test_a_machine_without_podman_gets_no_container_and_runs_nothing_for_them(self):
         host, bare = self.machines
         self.assertEqual(host.fleetctl("list-machines", "--fields=facts").ok().count("podman=5."), 1)

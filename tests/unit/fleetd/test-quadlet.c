@@ -3,6 +3,7 @@
 /* The pure parts of fleet-quadlet; tests/containers has it with podman. */
 
 #include <errno.h>
+#include <stdio.h>
 
 #include "fleetd/quadlet/task.h"
 #include "lib/host/files/generated.h"
@@ -64,6 +65,28 @@ START_TEST(test_dependencies_get_their_names_on_the_machine) {
         ck_assert_int_eq(adapt_source(&task, task.sources, task.sources->file), 0);
         ck_assert_str_eq(task.sources->file->options->value,
                          "b.service fleet-da39a3e-n-network.service c.target");
+}
+END_TEST
+
+START_TEST(test_specifiers_in_references_mean_the_named_unit) {
+        static const char sources[] =
+                "a@1.container\0[Unit]\nAfter=%p@%i.network b@%i.container c@%n.service\n\0"
+                "a@1.network\0[Network]\nNetworkName=%p-%i\n\0"
+                "b@2.container\0[Container]\nImage=b\n\0"
+                "c@3.volume\0[Volume]\nVolumeName=%p-%i\n";
+        _cleanup_(task_done) Task task = { 0 };
+        char after[2 * sizeof(QuadletName)];
+        const Source *s = task.sources;
+
+        ck_assert_int_eq(task_parse(&task, sources, sizeof(sources), NULL), 0);
+        for (size_t i = 0; i < task.n_sources; i++)
+                ck_assert_int_eq(adapt_source(&task, &s[i], s[i].file), 0);
+        (void)snprintf(after, sizeof(after), "%s b@1.service c@%%n.service", s[1].service.text);
+        ck_assert_str_eq(s[0].file->options->value, after);
+        ck_assert_str_eq(unit_file_get_last(s[1].file, "Network", "NetworkName"), "a-network-1");
+        ck_assert_str_eq(unit_file_get_last(s[2].file, "Container", "ContainerName"),
+                         "systemd-b_2");
+        ck_assert_str_eq(unit_file_get_last(s[3].file, "Volume", "VolumeName"), "%p-%i");
 }
 END_TEST
 
@@ -154,6 +177,7 @@ int main(void) {
                                        test_an_instance_gets_a_name_that_every_podman_takes,
                                        test_dependencies_get_their_names_on_the_machine,
                                        test_a_service_name_means_the_service_on_the_machine,
+                                       test_specifiers_in_references_mean_the_named_unit,
                                        test_a_final_backslash_swallows_no_addition,
                                        test_a_service_tells_its_source_unless_it_was_changed };
 
