@@ -42,6 +42,15 @@ static bool has_new_content(Change *const *service, size_t n, const Change *inst
         return false;
 }
 
+/* A template that stays has a content that all instances have had. A canary that returns to it is no trial. */
+static bool is_withdrawn(Change *const *service, size_t n, const Change *instance) {
+        for (size_t i = 0; instance->kind == CHANGE_CONTENT && i < n; i++)
+                if (unit_name_is_template(service[i]->name) && !change_brings_content(service[i]) &&
+                    streq(service[i]->becomes, instance->becomes))
+                        return true;
+        return false;
+}
+
 /* The changes are those of one service. */
 static void choose(Change *const *service, size_t n, size_t n_canaries) {
         bool is_changed = false;
@@ -53,7 +62,8 @@ static void choose(Change *const *service, size_t n, size_t n_canaries) {
                 for (size_t i = 0; i < n; i++) {
                         Change *change = service[i];
 
-                        if (!is_instance(change) || merit_of(change) != merit)
+                        if (!is_instance(change) || merit_of(change) != merit ||
+                            is_withdrawn(service, n, change))
                                 continue;
                         if (merit == MERIT_HAS_IT)
                                 n_canaries -= n_canaries > 0 && has_new_content(service, n, change);

@@ -42,7 +42,8 @@ static bool follows(const Unit *unit, const Folder *contents, const StrList *sca
 
         if (unit->set && *unit->set)
                 return streq(unit->set, set);
-        return folder_find(contents, unit->name) || strlist_has(scaled, unit->name) ||
+        return (unit_name_is_instance(unit->name) && folder_find(contents, unit->name)) ||
+               strlist_has(scaled, unit->name) ||
                (template && template->options && unit->options &&
                 instances_number(template->name, unit->name) > 0 &&
                 secret_equals_unpinned(template->options, unit->options));

@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/versions.h"
+#include "fleetctl/client/sets.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
@@ -24,6 +26,7 @@ typedef struct Candidate {
         ServiceName service;
         Diag why_not;
         bool is_canary;
+        bool is_applied; /* an apply of its set has not finished its service */
 } Candidate;
 
 static void choose_former(Candidate *candidate) {
@@ -57,6 +60,60 @@ static void choose_former(Candidate *candidate) {
                 candidate->former = &versions->versions[number];
 }
 
+/* Sets `former` to the present content if a release before had that. */
+static int find_released(Client *client, const ReleasesRecord *record, Candidate *candidate,
+                         Diag *diag) {
+        const Unit *unit = candidate->unit;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < record->n_releases; i++) {
+                _cleanup_(folder_done) Folder contents = { 0 };
+                const UnitFile *file;
+
+                if (record->releases[i].outcome != RELEASE_COMPLETE &&
+                    record->releases[i].outcome != RELEASE_ROLLED_BACK)
+                        continue;
+                r = contents_read(client, candidate->versions.set, record->releases[i].number,
+                                  &contents, diag);
+                file = r == 0 ? contents_get(&contents, unit->name) : NULL;
+                if (file && secret_equals_unpinned(file, unit->options)) {
+                        candidate->former = candidate->versions.versions;
+                        break;
+                }
+        }
+        return r;
+}
+
+/* Is it a global unit whose machines differ in more than a secret? */
+static bool has_two_contents(const Candidate *candidate) {
+        const UnitVersions *versions = &candidate->versions;
+
+        for (size_t i = 1; candidate->unit->options && i < versions->n_versions; i++)
+                if (streq_optional(versions->versions[i].hash, candidate->unit->former))
+                        return versions->versions[0].options && versions->versions[i].options &&
+                               !secret_equals_unpinned(versions->versions[i].options,
+                                                       candidate->unit->options);
+        return false;
+}
+
+/* An unfinished rollback looks like canaries; only the releases tell them apart. A repeat finishes it. */
+static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
+        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
+        const Unit *unit = candidate->unit;
+        const bool is_split = has_two_contents(candidate);
+        int r;
+
+        if (!candidate->versions.set || (!is_split && !unit_name_is_template(unit->name)))
+                return 0;
+        r = releases_get(client, candidate->versions.set, 0, &record, diag);
+        if (r < 0)
+                return r == -EOPNOTSUPP ? 0 : r;
+        candidate->is_applied = record.command && record.outcome != RELEASE_COMPLETE &&
+                                strlist_has(&record.services, candidate->service.text);
+        return is_split && !candidate->is_applied ? find_released(client, &record, candidate, diag)
+                                                  : 0;
+}
+
 static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candidate, Diag *diag) {
         const UnitVersions *versions = &ret_candidate->versions;
         const Count to = cli->options.to;
@@ -64,11 +121,15 @@ static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candi
 
         ret_candidate->unit = unit;
         ret_candidate->service = service_name(unit->name);
-        if (r == 0 && !to.is_given)
+        if (r < 0)
+                return r;
+        if (!to.is_given) {
                 choose_former(ret_candidate);
-        else if (r == 0 && versions_get(versions, to.value, &ret_candidate->why_not))
+                return find_unfinished(cli->client, ret_candidate, diag);
+        }
+        if (versions_get(versions, to.value, &ret_candidate->why_not))
                 ret_candidate->former = &versions->versions[to.value];
-        return r;
+        return 0;
 }
 
 /* A canary is ahead of its template: it had the template's content, and has another. It returns to the
@@ -91,6 +152,17 @@ static void find_canary(Candidate *candidate, const Unit *template, bool is_alon
         }
 }
 
+/* Instances that a rollback has reached before it was interrupted are no canaries. */
+static void find_arrived(Candidate *candidate, const Candidate *candidates, size_t n) {
+        for (const Candidate *template = candidates; template <candidates + n; template ++)
+                if (template != candidate && streq(template->unit->name, candidate->service.text) &&
+                    template->former && !template->is_applied && candidate->unit->options &&
+                    secret_equals_unpinned(template->former->options, candidate->unit->options)) {
+                        candidate->former = template->former;
+                        candidate->is_canary = false;
+                }
+}
+
 /* An instance that was added after the last update has no history, and follows its siblings. */
 static void follow_sibling(Candidate *candidate, const Candidate *candidates, size_t n) {
         for (const Candidate *other = candidates; !candidate->former && other < candidates + n;
@@ -111,15 +183,16 @@ static bool is_copy_of(const Candidate *instance, const Candidate *template) {
 
 /* A template changes last, so it has had only versions that have reached all its instances. Their own
  * histories differ: by canaries, and by updates that have failed on some. Theirs count only if it has none,
- * and all agree. */
+ * all agree, and that version is older than the template. */
 static void follow_template(Candidate *template, Candidate *candidates, size_t n) {
         const UnitVersion *common = NULL;
-        bool do_agree = !template->former;
+        bool do_agree = !template->former && template->versions.n_versions == 1;
 
         for (const Candidate *other = candidates; do_agree && other < candidates + n; other++)
                 if (is_copy_of(other, template)) {
                         common = common ?: other->former;
-                        do_agree = other->former && streq(other->former->hash, common->hash);
+                        do_agree = other->former && streq(other->former->hash, common->hash) &&
+                                   other->former->at_s <= template->versions.versions->at_s;
                 }
         if (do_agree)
                 template->former = common;
@@ -179,6 +252,8 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                 if (unit_name_is_template(candidates[i].unit->name))
                         follow_template(&candidates[i], candidates, n);
         for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
+                find_arrived(&candidates[i], candidates, n);
+        for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
                 follow_sibling(&candidates[i], candidates, n);
         for (Candidate *candidate = candidates; r == 0 && candidate < candidates + n; candidate++) {
                 const Unit *unit = candidate->unit;
@@ -190,6 +265,11 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                 r = rollback_want(intent, unit,
                                   candidate->former ? candidate->former->options : unit->options);
         }
+        if (n == 1 && unit_name_is_template(candidates->unit->name) &&
+            intent->cluster.units.n_units > 1)
+                (void)fprintf(
+                        stderr, "That is only the template; for its instances too, write '%.*s*'\n",
+                        (int)strcspn(candidates->unit->name, "@") + 1, candidates->unit->name);
         return r ?: print_destinations(candidates, n);
 }
 

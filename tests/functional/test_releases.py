@@ -59,6 +59,19 @@ class Releases(UpdateTest):
         self.assert_secrets("newer")
         self.assertEqual([release["outcome"] for release in self.releases()[:3]], ["rolled back", "rolled back", "complete"])
 
+    def test_a_withdrawn_canary_returns_and_a_unit_outside_the_set_stays(self):
+        self.deploy({**web(1), "extra.service": server(1)})
+        number = self.releases()[0]["number"]
+        self.apply(web(1), "--prune")
+        self.assertEqual(self.releases()[0]["number"], number + 1)
+        self.apply(web(2), "--canary=1", "--healthy-for=0")
+        self.apply(web(1), "--canary=1", "--healthy-for=0")
+        self.assert_alive(replicas(1, 1))
+
+        self.cluster.start({"extra.service": server(9)}).ok()
+        self.addCleanup(self.fleetctl, "destroy", "extra.service")
+        self.assertIn("Not in the set, and left alone: extra.service", self.fleetctl("rollback", "--set=site", f"--release={number}"))
+
     def test_ctrl_c_says_how_to_go_on(self):
         self.put_folder(web(2))
         output = self.desk.root / "var/tmp/said"

@@ -445,8 +445,17 @@ static void step_rollback_unit(Story *story, const ModelService *before) {
         const size_t named = draw(story, N_SERVICES);
         ModelService *service = &story->services[named];
         const unsigned former = service->n_hidden < N_FORMER_VERSIONS ? service->former : 0;
-        const int code = run(story, 0, "rollback %s", pattern_of(story, named));
+        const bool may_be_killed = former > 0 && service->n_copies > 1 &&
+                                   runs_everywhere(service, service->seen.programs[0]);
+        int code;
 
+        /* For some seconds, an apply that was killed cannot be told from one that runs. */
+        if (story->releases[story->n_releases].outcome == UNFINISHED)
+                rig_run_ms(&story->site.sim.rig, 15000);
+        code = run(story, may_be_killed && draw(story, 2) == 0, "rollback %s",
+                   pattern_of(story, named));
+        if (code == CTL_KILLED)
+                code = run(story, 0, "rollback %s", pattern_of(story, named));
         observe(story);
         expect(story, code == 0 || former == 0, "rollback of %s fails", pattern_of(story, named));
         expect(story, code != 0 || !has_dead_copy(story),
