@@ -11,6 +11,14 @@
 
 typedef struct Forward Forward;
 
+/* The query to one server. Private. */
+typedef struct ForwardAttempt {
+        Forward *forward;
+        uint16_t id;
+        Frame frame; /* the query; with TCP, then the reply */
+        LoopIo io;   /* owns its descriptor while it is watching */
+} ForwardAttempt;
+
 /* A query on its way; embed it, set the first five members, and zero the rest. */
 struct Forward {
         Loop *loop;               /* borrowed */
@@ -24,9 +32,7 @@ struct Forward {
         /* Private. */
         UpstreamServers servers;
         size_t n_asked;
-        uint16_t id;
-        Frame frame; /* the query; with TCP, then the reply */
-        LoopIo io;   /* owns its descriptor while it is watching */
+        ForwardAttempt attempts[UPSTREAM_SERVERS_MAX];
         LoopTimer deadline;
 };
 

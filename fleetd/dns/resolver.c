@@ -86,6 +86,13 @@ static void forward_query(Resolver *resolver, const Client *client, const Questi
         size_t n_duplicates = 0;
         Query *query;
 
+        /* With a high ndots, clients ask for this before the name itself. A wildcard in that domain, or
+         * a server that is down, would keep them from ours. */
+        if (upstream_is_search(&resolver->upstream, question)) {
+                reply_error(client, question, ns_r_nxdomain);
+                return;
+        }
+
         /* This ends a loop through a server that forwards to us. An error would make every query in
          * the loop try the next server, and so start it again. */
         FOREACH_IN_LIST (Query, other, &resolver->forwarded.list, node)
@@ -188,5 +195,6 @@ void resolver_done(Resolver *resolver) {
         FOREACH_IN_LIST_SAFE (Query, query, &resolver->forwarded.list, node)
                 query_fail(query);
         clients_done(&resolver->clients);
+        upstream_done(&resolver->upstream);
         table_done(&resolver->table);
 }

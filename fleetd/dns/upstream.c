@@ -11,8 +11,9 @@
 #include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "lib/unit/endpoint.h"
 
-enum { FILE_MAX_BYTES = 64 * 1024 };
+enum { FILE_MAX_BYTES = 64 * 1024, TIMEOUT_S = 5, TIMEOUT_MAX_S = 30 /* resolv.conf(5) */ };
 
 static bool parse_address(char *text, Address *ret_address) {
         const char *host = strsep(&text, "%");
@@ -41,25 +42,40 @@ static void add_server(UpstreamServers *servers, const Address *address, const A
                 servers->items[servers->n_items++] = *address;
 }
 
-UpstreamServers upstream_parse(char *text, const AddressList *own) {
-        UpstreamServers servers = { 0 };
+static void parse_options(const char *line, UpstreamServers *servers) {
+        while ((line = strstr(line, "timeout:"))) {
+                const unsigned long n = strtoul(line += strlen("timeout:"), NULL, 10);
+
+                servers->timeout_s = n > TIMEOUT_MAX_S ? TIMEOUT_MAX_S : (unsigned)n ?: 1;
+        }
+}
+
+UpstreamServers upstream_parse(char *text, const AddressList *own, const char **ret_search) {
+        static const char *const defaults[] = { "127.0.0.1", "127.0.0.53" };
+        UpstreamServers servers = { .timeout_s = TIMEOUT_S };
         bool has_any = false;
 
+        *ret_search = NULL;
         while (text) {
                 char *line = strsep(&text, "\n");
                 const char *keyword = strsep(&line, " \t");
                 Address address;
 
-                if (!line || !streq(keyword, "nameserver"))
+                if (!line)
                         continue;
                 line += strspn(line, " \t");
-                if (!parse_address(strsep(&line, " \t\r#;"), &address))
-                        continue;
-                has_any = true;
-                add_server(&servers, &address, own);
+                if (streq(keyword, "search") || streq(keyword, "domain"))
+                        *ret_search = line;
+                else if (streq(keyword, "options"))
+                        parse_options(line, &servers);
+                else if (streq(keyword, "nameserver") &&
+                         parse_address(strsep(&line, " \t\r#;"), &address)) {
+                        has_any = true;
+                        add_server(&servers, &address, own);
+                }
         }
-        if (!has_any) {
-                const AddressList local = address_list_parse("127.0.0.1", NS_DEFAULTPORT);
+        for (size_t i = 0; !has_any && i < ELEMENTSOF(defaults); i++) {
+                const AddressList local = address_list_parse(defaults[i], NS_DEFAULTPORT);
 
                 add_server(&servers, &local.items[0], own);
         }
@@ -74,6 +90,7 @@ static bool is_same_file(const struct stat *a, const struct stat *b) {
 UpstreamServers upstream_servers(Upstream *upstream) {
         _cleanup_(freep) char *text = NULL;
         struct stat now = { 0 };
+        const char *search;
         int r;
 
         (void)stat(upstream->path, &now);
@@ -86,7 +103,10 @@ UpstreamServers upstream_servers(Upstream *upstream) {
 
         upstream->seen = now;
         upstream->is_read = true;
-        upstream->servers = upstream_parse(text, &upstream->own);
+        upstream->servers = upstream_parse(text, &upstream->own, &search);
+        memset(upstream->silent_until_us, 0, sizeof(upstream->silent_until_us));
+        free(upstream->search);
+        upstream->search = search ? strdup(search) : NULL;
         if (upstream->servers.n_items == 0)
                 log_line(LOG_WARNING,
                          "%s names no server but this resolver, so only names under fleet.internal "
@@ -95,14 +115,27 @@ UpstreamServers upstream_servers(Upstream *upstream) {
         return upstream->servers;
 }
 
-void upstream_demote(Upstream *upstream, const Address *server) {
-        UpstreamServers *servers = &upstream->servers;
+bool upstream_is_search(Upstream *upstream, const Question *question) {
+        static const char infix[] = "." ENDPOINT_DOMAIN ".";
+        char name[NS_MAXDNAME];
+        const char *suffix;
 
-        for (size_t i = 0; i + 1 < servers->n_items; i++)
-                if (address_is_same(&servers->items[i], server)) {
-                        const Address demoted = servers->items[i];
+        if (ns_name_ntop(question->bytes + MESSAGE_NAME_AT, name, sizeof(name)) < 0 ||
+            !(suffix = strcasestr(name, infix)))
+                return false;
+        suffix += strlen(infix);
+        (void)upstream_servers(upstream);
+        for (const char *at = upstream->search; at && *at; at += strspn(at, " \t\r")) {
+                const size_t n = strcspn(at, " \t\r");
 
-                        servers->items[i] = servers->items[i + 1];
-                        servers->items[i + 1] = demoted;
-                }
+                if (n > 0 && strlen(suffix) == n - (at[n - 1] == '.') &&
+                    strncasecmp(at, suffix, strlen(suffix)) == 0)
+                        return true;
+                at += n;
+        }
+        return false;
+}
+
+void upstream_done(Upstream *upstream) {
+        free(TAKE(upstream->search));
 }

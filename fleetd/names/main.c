@@ -45,6 +45,9 @@ static const struct {
         [MOUNT_CONF] = { NAMES_DIRECTORY "/resolv.conf", "/etc/resolv.conf" },
 };
 
+/* It has the search domains of a machine that asks only systemd-resolved. */
+static const char resolved_conf[] = "/run/systemd/resolve/stub-resolv.conf";
+
 static const char link_directory[] = "/run/systemd/system";
 
 static int complain(int error, const char *verb, const char *object) {
@@ -63,6 +66,14 @@ static int compose(Buf *out) {
 
         if (file_read(mounts[MOUNT_CONF].target, TEXT_MAX_BYTES, &text, NULL) == -ENOMEM)
                 return -ENOMEM;
+        if (!text || (!begins_with(text, "nameserver") && !strstr(text, "\nnameserver"))) {
+                char *other;
+
+                if (file_read(resolved_conf, TEXT_MAX_BYTES, &other, NULL) == 0) {
+                        free(text);
+                        text = other;
+                }
+        }
         for (char *rest = text; r == 0 && (line = strsep(&rest, "\n"));)
                 if (begins_with(line, "search") || begins_with(line, "domain") ||
                     begins_with(line, "options") || begins_with(line, "sortlist"))
@@ -217,7 +228,7 @@ static int watch_path(int fd, const char *path, StrList *names, StrList *paths) 
                 (void)snprintf(part, sizeof(part), "%.*s", (int)(strchrnul(slash + 1, '/') - path),
                                path);
                 r = strlist_add(names, part + n_folder);
-                if (r < 0 || paths->n_items >= N_MOUNTS + LINKS_MAX ||
+                if (r < 0 || paths->n_items > N_MOUNTS + LINKS_MAX ||
                     readlink(part, target, sizeof(target) - 1) < 0)
                         continue;
                 (void)snprintf(part, sizeof(part), "%.*s%s", *target == '/' ? 0 : n_folder, path,
@@ -229,7 +240,7 @@ static int watch_path(int fd, const char *path, StrList *names, StrList *paths) 
 
 static int watch_all(int fd, StrList *names) {
         _cleanup_(strlist_done) StrList paths = { 0 };
-        int r = 0;
+        int r = strlist_add(&paths, resolved_conf);
 
         strlist_done(names);
         for (size_t i = 0; r == 0 && i < N_MOUNTS; i++)

@@ -3,7 +3,8 @@
 
 dns_tool.py ask SERVER udp|tcp TYPE NAME..   prints a line for each name: the result code (or SILENT) and the records, sorted
 dns_tool.py send SERVER NAME..               sends queries, and waits for nothing
-dns_tool.py serve ADDRESS ANSWER             answers every query on port 53 with this IPv4 address, with REFUSED, or not at all (SILENT)
+dns_tool.py serve ADDRESS ANSWER [SECONDS]   answers every query on port 53 with this IPv4 address, with REFUSED, or not at all (SILENT);
+                                             over UDP after that time. Names that begin with "big" have 50 more addresses, which need TCP
 """
 
 import socket
@@ -57,17 +58,20 @@ def ask(server, protocol, kind, name, timeout_s=15):
     return " ".join([CODES[reply[3] & 15], *sorted(records(question, reply))])
 
 
-def serve(address, answer):
-    def reply(question):
+def serve(address, answer, delay_s=0):
+    def reply(question, is_tcp=False):
         if answer == "REFUSED":
             return question[:2] + b"\x81\x85" + question[4:]
-        record = struct.pack(">HHHIH", 0xC00C, 1, 1, 1, 4) + socket.inet_aton(answer)
-        return question[:2] + struct.pack(">5H", 0x8180, 1, 1, 0, 0) + question[12:].lower() + record
+        asked = question[12:question.index(0, 12) + 5]
+        addresses = [answer] + [f"198.51.100.{i}" for i in range(50 * (asked[1:4] == b"big"))] if asked[-3] == TYPES["A"] else []
+        is_truncated = len(addresses) > 1 and not is_tcp
+        found = [struct.pack(">HHHIH", 0xC00C, 1, 1, 1, 4) + socket.inet_aton(each) for each in addresses if not is_truncated]
+        return question[:2] + struct.pack(">5H", 0x8180 | 0x200 * is_truncated, 1, len(found), 0, 0) + asked.lower() + b"".join(found)
 
     def serve_streams():
         while True:
             with listener.accept()[0] as connection:
-                connection.sendall(framed(reply(read_frame(connection))))
+                connection.sendall(framed(reply(read_frame(connection), is_tcp=True)))
 
     listener = socket.create_server((address, 53))
     datagrams = socket.socket(type=socket.SOCK_DGRAM)
@@ -76,7 +80,7 @@ def serve(address, answer):
     while True:
         question, client = datagrams.recvfrom(4096)
         if answer != "SILENT":
-            datagrams.sendto(reply(question), client)
+            threading.Timer(float(delay_s), datagrams.sendto, [reply(question), client]).start()
 
 
 if __name__ == "__main__":

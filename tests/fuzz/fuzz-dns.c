@@ -58,6 +58,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         fuzz_require(question_parse(query, sizeof(query) - 1, &question), "the query is valid");
         (void)question_is_answered_by(&question, 1, data, n_bytes);
         require_reply(&question, &given, false);
-        (void)upstream_parse(text, &(AddressList){ 0 });
+        (void)upstream_parse(text, &(AddressList){ 0 }, &(const char *){ NULL });
         return 0;
 }

@@ -255,14 +255,14 @@ START_TEST(test_resolv_conf) {
                   "nameserver fe80::1%1\nnameserver 192.0.2.2\r\nnameserver 192.0.2.3",
                   " 192.0.2.1 fe80::1 192.0.2.2" },
                 { "nameserver 127.0.0.153\nnameserver ::ffff:127.0.0.153\n", "" },
-                { "nameserver\n", " 127.0.0.1" },
+                { "nameserver\n", " 127.0.0.1 127.0.0.53" },
         };
         const AddressList own = address_list_parse("127.0.0.153", NS_DEFAULTPORT);
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(freep) char *text = strdup(rows[i][0]);
                 _cleanup_(buf_done) Buf out = buf_make(256);
-                const UpstreamServers servers = upstream_parse(text, &own);
+                const UpstreamServers servers = upstream_parse(text, &own, &(const char *){ NULL });
                 char address[ADDRESS_BYTES];
 
                 for (size_t k = 0; k < servers.n_items; k++)
