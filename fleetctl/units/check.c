@@ -380,6 +380,8 @@ int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_war
                 r = check_labels(name, file, ret_warnings);
         if (r == 0 && kind == QUADLET_NONE)
                 r = check_file_access(file, ret_warnings);
+        if (r == 0 && names_hide_credentials(file, &warning))
+                r = add(ret_warnings, &warning);
         if (r == 0 && names_are_missed(file, &warning))
                 r = add(ret_warnings, &warning);
         if (r < 0 || kind == QUADLET_NONE)

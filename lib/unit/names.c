@@ -74,6 +74,9 @@ static const char *find_obstacle(const UnitFile *file) {
         if (mentions(file, "Service", "BindPaths", "/etc/resolv.conf") ||
             mentions(file, "Service", "BindReadOnlyPaths", "/etc/resolv.conf"))
                 return "it mounts /etc/resolv.conf itself";
+        if (mentions(file, "Service", "ReadWritePaths", "/etc/resolv.conf") ||
+            mentions(file, "Service", "InaccessiblePaths", "/etc/resolv.conf"))
+                return "it has /etc/resolv.conf in ReadWritePaths= or InaccessiblePaths=";
         return NULL;
 }
 
@@ -130,4 +133,24 @@ bool names_are_missed(const UnitFile *file, Diag *ret_hint) {
                         "%.100s= has a name in " ENDPOINT_DOMAIN ", which the unit cannot resolve",
                         option->name);
         return true;
+}
+
+bool names_hide_credentials(const UnitFile *file, Diag *ret_hint) {
+        static const char *const commands[] = { "ExecStartPost", "ExecReload", "ExecStop",
+                                                "ExecStopPost" };
+
+        if (podman_section(file) || !names_are_given(file))
+                return false;
+        for (size_t i = 0; i < ELEMENTSOF(commands); i++) {
+                if (!mentions(file, "Service", commands[i], "%d/") &&
+                    !mentions(file, "Service", commands[i], "CREDENTIALS_DIRECTORY"))
+                        continue;
+                (void)diag_set(ret_hint, 0,
+                               "%s= reads a credential, which systemd may hide from that command "
+                               "because the names give the unit a mount namespace; "
+                               "use Secret=NAME,type=env,target=VARIABLE, or Names=false",
+                               commands[i]);
+                return true;
+        }
+        return false;
 }

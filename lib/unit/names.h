@@ -10,6 +10,9 @@
 #define NAMES_ADDRESS           "127.0.0.153"
 #define NAMES_CONTAINER_ADDRESS "169.254.255.153"
 
+/* Begins the reason of a unit that has the names while the resolver cannot be started. */
+#define NAMES_REASON "the resolver for fleet.internal does not run: "
+
 /* What a unit asks for. */
 typedef enum NamesWish {
         NAMES_UNSET,
@@ -33,3 +36,7 @@ int names_check(const UnitFile *file, Diag *diag);
 /* Does the unit mention one of fleet's names, and will not be able to resolve it? Then `ret_hint` says
  * what to do. */
 bool names_are_missed(const UnitFile *file, Diag *ret_hint);
+
+/* Is the unit given the names, and does it read a credential in a command from which systemd then hides
+ * it? Likewise. */
+bool names_hide_credentials(const UnitFile *file, Diag *ret_hint);

@@ -37,6 +37,10 @@ START_TEST(test_who_is_given_the_names) {
                 { SERVICE "PrivateNetwork=yes\n" NAMES, .error = "PrivateNetwork=" },
                 { SERVICE "PrivateNetwork=yes\n" WAITS, .hint = "PrivateNetwork=" },
                 { SERVICE "BindReadOnlyPaths=/etc/resolv.conf\n" NAMES, .error = "mounts" },
+                { SERVICE "ReadWritePaths=/etc/resolv.conf\n" NAMES, .error = "ReadWritePaths=" },
+                { SERVICE "ExecStop=/bin/cat %d/key\n" WAITS, true, .hint = "ExecStop= reads" },
+                { SERVICE "ExecStartPre=/bin/cat %d/key\n" WAITS, true },
+                { SERVICE "ExecStop=/bin/cat %d/key\n" WAITS "Names=false\n" },
                 { "[Timer]\nOnCalendar=daily\n" NAMES, .error = "only services" },
                 { "[Timer]\nOnCalendar=daily\n" WAITS },
                 { CONTAINER "DNS=10.0.0.1\n" NAMES, .error = "DNS=" },
@@ -54,7 +58,9 @@ START_TEST(test_who_is_given_the_names) {
                 ck_assert_msg(names_are_given(file) == rows[i].is_given, "%s", rows[i].text);
                 ck_assert_int_eq(names_check(file, &error), rows[i].error ? -EINVAL : 0);
                 ck_assert_msg(strstr(error.message, rows[i].error ?: ""), "%s", error.message);
-                ck_assert_msg(names_are_missed(file, &hint) == !!rows[i].hint, "%s", rows[i].text);
+                ck_assert_msg((names_are_missed(file, &hint) ||
+                               names_hide_credentials(file, &hint)) == !!rows[i].hint,
+                              "%s", rows[i].text);
                 ck_assert_msg(strstr(hint.message, rows[i].hint ?: ""), "%s", hint.message);
         }
 }
