@@ -117,6 +117,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .why = why_out(daemon),
                 .state_fault = judged.why,
                 .state_remedy = judged.remedy,
+                .resolver_fault = host_resolver_fault(daemon->host),
                 .is_host_lost = !host_is_ready(daemon->host),
                 .n_units = agent_stats(daemon->agent).n_units,
                 .n_late = agent_count_late(daemon->agent),

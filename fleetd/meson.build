@@ -11,8 +11,8 @@ leak_check = get_option('b_sanitize').contains('address') ? files('../tests/sani
 # The resolver, and the part of fleetd that serves it.
 resolv = cc.find_library('resolv', static: false) # part of the C library
 dns_answer = static_library('dns-answer', 'dns/answer.c', include_directories: root)
-dns_parts = static_library('dns-parts', 'dns/bridge.c', 'dns/clients.c', 'dns/forward.c', 'dns/frame.c', 'dns/message.c', 'dns/resolver.c',
-  'dns/table.c', 'dns/upstream.c', 'dns/zone.c',
+dns_parts = static_library('dns-parts', 'dns/bridge.c', 'dns/clients.c', 'dns/forward.c', 'dns/frame.c', 'dns/message.c', 'dns/port.c',
+  'dns/resolver.c', 'dns/table.c', 'dns/upstream.c', 'dns/zone.c',
   dependencies: resolv, link_with: dns_answer, include_directories: root)
 dns = executable('fleet-dns', leak_check, 'dns/main.c',
   include_directories: root,

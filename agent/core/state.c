@@ -36,6 +36,7 @@
 #include "lib/host/facts.h"
 #include "lib/store/load.h"
 #include "lib/unit/health-check.h"
+#include "lib/unit/names.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
@@ -107,8 +108,15 @@ static bool unit_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
         return false;
 }
 
-/* A failing check is reported as a failed request, which every version of fleet judges as a failure. */
+/* A failing check, and a resolver that the unit needs and lacks, are reported as a failed request, which
+ * every version of fleet judges as a failure. */
 static const char *unit_why(const AgentUnit *unit) {
+        const char *fault = host_resolver_fault(unit->agent->host);
+        const HostUnit *host_unit = fault ? agent_host_unit(unit) : NULL;
+
+        if (!unit->why && host_unit && host_unit->needs_resolver &&
+            !streq(host_unit->active, "inactive"))
+                return fault;
         if (unit->why || !agent_unit_is_running(unit))
                 return unit->why;
         return host_check_reason(unit->agent->host, unit->name);
@@ -217,7 +225,8 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
                 unit->n_auto_restarts = state_has_restarts(state) ? UINT32_MAX : 0;
                 host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
                 free(TAKE(unit->why));
-                unit->why = state->why && !begins_with(state->why, HEALTH_CHECK_REASON)
+                unit->why = state->why && !begins_with(state->why, HEALTH_CHECK_REASON) &&
+                                            !begins_with(state->why, NAMES_REASON)
                                     ? strdup(state->why)
                                     : NULL;
                 unit->lacks = state->waits && streq(state->waits, lack_text(unit));

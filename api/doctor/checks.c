@@ -462,6 +462,9 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
         if (report->is_host_lost)
                 findings_add(&findings, machine, "systemctl is-system-running, journalctl -u fleet",
                              "systemd does not answer fleetd on this machine");
+        if (report->resolver_fault)
+                findings_add(&findings, machine, check_remedy_resolver, "%s",
+                             report->resolver_fault);
         findings_end(&findings, "only this one was checked");
         if (findings.error < 0)
                 return findings.error;

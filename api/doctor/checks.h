@@ -64,3 +64,7 @@ void check_machines(Findings *findings, const DoctorView *view, HashNode *const 
 void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *answers);
 void check_versions(Findings *findings, const DoctorView *view, HashNode *const *machines,
                     HashNode *const *answers);
+
+/* For ReportRecord.resolver_fault, which says what to change. */
+static const char check_remedy_resolver[] =
+        "do that on the machine; the resolver then starts by itself, within 10 s";

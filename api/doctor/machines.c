@@ -116,6 +116,9 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
                              "look there: systemctl is-system-running, journalctl -u fleet",
                              "systemd does not answer fleetd on %s: its units are not managed",
                              label);
+        if (report->resolver_fault)
+                findings_add(findings, id, check_remedy_resolver, "on %s: %s", label,
+                             report->resolver_fault);
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
                 findings_add(findings, id, NULL,
                              "the disk that holds the built-in store on %s is %llu%% full: make "

@@ -178,6 +178,10 @@ int clients_listen(Clients *clients, int fd, Address *ret_address) {
                 return -errno;
         if (ret_address->any.sa_family != AF_INET)
                 return -EAFNOSUPPORT;
+        /* systemd sets it. A server that binds each new address of the machine, as dnsmasq does, could
+         * then bind ours too, and would get the queries. */
+        if (type == SOCK_DGRAM)
+                (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 0 }, sizeof(int));
 
         *socket = (ClientsSocket){ clients,
                                    .io.fn = type == SOCK_DGRAM ? on_datagrams : on_listener };

@@ -4,18 +4,34 @@
  * sockets that systemd passes. It has no connection to the store; it talks to fleetd through the two
  * directories (answer.h).
  *
- * fleet-dns add-route|remove-route ADDRESS: lets containers reach it, or no longer (bridge.h). */
+ * fleet-dns add-route|remove-route ADDRESS: lets containers reach it, or no longer (bridge.h).
+ *
+ * fleet-dns record-port-owner FILE: tells fleetd who else has port 53 (port.h). */
 
 #include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "fleetd/dns/port.h"
 #include "fleetd/dns/resolver.h"
 #include "lib/base/datagram.h"
 #include "lib/base/log.h"
 
-enum { FIRST_SOCKET = 3 /* sd_listen_fds(3) */ };
+enum {
+        FIRST_SOCKET = 3,           /* sd_listen_fds(3) */
+        WATCHDOG_US = 5 * US_PER_S, /* a third of WatchdogSec= in fleet-dns.service */
+};
+
+typedef struct Watchdog {
+        Loop *loop;
+        LoopTimer timer;
+} Watchdog;
+
+static void on_watchdog(LoopTimer *timer) {
+        datagram_notify("WATCHDOG=1");
+        timer_set_in(container_of(timer, Watchdog, timer)->loop, timer, WATCHDOG_US);
+}
 
 static int listen_inherited(Resolver *resolver) {
         const long n = strtol(getenv("LISTEN_FDS") ?: "0", NULL, 10);
@@ -47,8 +63,12 @@ static int serve(const char *asked, const char *answers, const char *resolv_conf
         resolver_start(&resolver, loop, asked, answers, resolv_conf);
         r = listen_inherited(&resolver);
         if (r == 0) {
-                datagram_notify_ready();
+                Watchdog watchdog = { loop, .timer.fn = on_watchdog };
+
+                datagram_notify("READY=1");
+                on_watchdog(&watchdog.timer);
                 r = loop_run(loop);
+                timer_clear(&watchdog.timer);
         }
         resolver_done(&resolver);
         loop_signal_free(end);
@@ -71,10 +91,12 @@ int main(int argc, char *argv[]) {
                 r = serve(argv[2], argv[3], argv[4]);
         else if (argc == 3 && (streq(argv[1], "add-route") || streq(argv[1], "remove-route")))
                 r = set_route(argv[2], streq(argv[1], "add-route"));
+        else if (argc == 3 && streq(argv[1], "record-port-owner"))
+                r = port_record_owner(argv[2]);
         else
                 (void)fprintf(stderr,
                               "usage: %s serve ASKED ANSWERS RESOLV_CONF | add-route ADDRESS | "
-                              "remove-route ADDRESS\n",
+                              "remove-route ADDRESS | record-port-owner FILE\n",
                               argv[0]);
         return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

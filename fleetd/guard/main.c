@@ -71,7 +71,7 @@ int main(int argc, char *argv[]) {
                 return EXIT_FAILURE;
         }
 
-        datagram_notify_ready();
+        datagram_notify("READY=1");
         (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
         end_in(0); /* loads its code into memory for later */
         stand_guard(argv[1], until_us);

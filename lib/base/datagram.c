@@ -34,14 +34,13 @@ int datagram_open(const char *path) {
         return fd;
 }
 
-void datagram_notify_ready(void) {
-        static const char ready[] = "READY=1";
+void datagram_notify(const char *state) {
         const char *path = getenv("NOTIFY_SOCKET");
         const int fd = path ? datagram_open(path) : -1;
 
         if (fd < 0)
                 return;
         (void)fcntl(fd, F_SETFL, 0);
-        (void)send(fd, ready, sizeof(ready) - 1, 0);
+        (void)send(fd, state, strlen(state), 0);
         (void)close(fd);
 }

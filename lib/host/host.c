@@ -586,6 +586,10 @@ const char *host_check_reason(const Host *host, const char *name) {
         return host->vtable->check_reason(host, quadlet_service(name, &room));
 }
 
+const char *host_resolver_fault(const Host *host) {
+        return host->resolver_fault;
+}
+
 int host_read(const Host *host, const char *name, UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;

@@ -85,6 +85,7 @@ struct HostUnit {
         /* host_unit_reload() was interrupted, and there was no load since: what runs may have read
          * other attached files than the unit's file names. */
         bool is_reload_open : 1;
+        bool needs_resolver : 1;        /* it is given the names; see host_resolver_fault() */
         bool is_gone : 1;               /* it has vanished, and is freed once that was reported */
         bool awaits_facts : 1;          /* it may have changed unnoticed; see host_check_facts() */
         bool was_reported_inactive : 1; /* before that */
@@ -132,6 +133,10 @@ const HostUnit *host_find(const Host *host, const char *name);
 /* Why the unit's check is failing, quoting its last result; NULL unless it is HOST_CHECK_FAILING.
  * Borrowed until the next change is reported. */
 const char *host_check_reason(const Host *host, const char *name);
+
+/* Why the resolver for fleet.internal does not run although it is needed, and what to do; or NULL.
+ * When this changes, the units that need it are reported. Borrowed until then. */
+const char *host_resolver_fault(const Host *host);
 
 /* The address that a running container or pod has for itself, if it has Port= or HealthCheck=. Returns
  * 0; or a negative errno, -ENOENT if it has none, and leaves the text empty. */

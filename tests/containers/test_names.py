@@ -27,9 +27,13 @@ class Names(PodmanTest):
         cls.machine = cls.cluster.machines[0]
         cls.image = cls.registry.push("web:1")
         subprocess.run(["musl-gcc", "-static", "-xc", "-", "-o", cls.machine.root / "usr/bin/resolve-musl"], input=RESOLVE, text=True, check=True)
+        # Debian 12's musl never asks over TCP.
+        subprocess.run(["gcc", "-static", "-xc", "-", "-o", cls.machine.root / "usr/bin/resolve-glibc"], input=RESOLVE, text=True, check=True,
+                       capture_output=True)
 
     def container(self, options, fleet="Names=true"):
-        return f"[Container]\nImage={self.image}\nVolume=/usr/bin/resolve-musl:/resolve:ro\n{options}\n[Service]\nRestart=always\n[X-Fleet]\n{fleet}\n"
+        return (f"[Container]\nImage={self.image}\nVolume=/usr/bin/resolve-musl:/resolve:ro\nVolume=/usr/bin/resolve-glibc:/resolve-glibc:ro\n"
+                f"{options}\n[Service]\nRestart=always\n[X-Fleet]\n{fleet}\n")
 
     def await_name(self, container, name, address):
         wait_for(lambda: podman(self.machine, "exec", f"systemd-{container}", "/resolve", name).strip() == address, 30, f"{container} resolves {name}")
@@ -41,7 +45,7 @@ class Names(PodmanTest):
         machine = self.machine
         shutil.copy(TOP / "tests/functional/dns_tool.py", machine.root / "root")
         machine.exec("systemd-run", "--unit=upstream", "python3", "-S", "/root/dns_tool.py", "serve", "127.0.0.77", "192.0.2.7").ok()
-        write(machine, "/etc/resolv.conf", "nameserver 127.0.0.77\nsearch one.test\n")
+        write(machine, "/etc/resolv.conf", "nameserver 127.0.0.77\nsearch one.test\noptions ndots:5\n")
         units = {
             "db.service": DB,
             "shop.network": "[Network]\nNetworkName=shop\n",
@@ -58,7 +62,8 @@ class Names(PodmanTest):
         for container in ("plain", "shop", "host", "member"):
             self.await_name(container, "db.fleet.internal", machine.address)
             self.await_name(container, "example.test", "192.0.2.7")
-        self.assertIn("search one.test", podman(machine, "exec", "systemd-plain", "cat", "/etc/resolv.conf"))
+        self.assertRegex(podman(machine, "exec", "systemd-plain", "cat", "/etc/resolv.conf"), "(?s)search one.test.*options ndots:5")
+        self.assertRegex(podman(machine, "exec", "systemd-plain", "/resolve-glibc", "big.test."), r"^(192\.0\.2|198\.51\.100)\.")
         self.await_name("shop", "till", self.address_of("shop"))
         for name in ("app", "member"):
             self.await_name("host", f"{name}.fleet.internal", self.address_of("member"))
@@ -69,6 +74,13 @@ class Names(PodmanTest):
         podman(machine, "kill", "systemd-plain")
         wait_for(lambda: self.address_of("plain") not in ("", former), 30, "a new container")
         self.await_name("shop", "plain.fleet.internal", self.address_of("plain"))
+
+        machine.exec("systemctl", "mask", "--now", "fleet-dns.service").ok()
+        for _ in range(2):
+            wait_for(lambda: machine.fleetctl("doctor").out.count("it is masked") == 5, 30, "the machine, three containers and the pod say so")
+            machine.exec("systemctl", "restart", "fleet").ok()
+        machine.exec("systemctl", "unmask", "fleet-dns.service").ok()
+        self.await_name("plain", "db.fleet.internal", machine.address)
 
         machine.put_unit("bare.pod", "[Pod]\nPodName=bare\n")
         machine.put_unit("lost.container", self.container("Pod=bare.pod"))
@@ -103,6 +115,13 @@ class Resolved(PodmanTest):
         wait_for(lambda: resolves(*inside("early.service")) and resolves(*inside("late.service")), 30, "both resolve after the restart")
 
         machine.exec("systemctl", "stop", "nscd").ok()
+        # With nss-resolve, a machine needs no server in its file. dnsmasq stands for the network's, with the line that fleet advises.
+        machine.exec("dnsmasq", "-C", "/dev/null", "--bind-dynamic", "--no-resolv", "--host-record=short.one.test,192.0.2.7").ok()
+        write(machine, "/etc/systemd/resolved.conf.d/server.conf", f"[Resolve]\nDNS={machine.address}\nDomains=one.test\n")
+        machine.exec("sh", "-ec", ": >/etc/new; mv /etc/new /etc/resolv.conf; systemctl restart systemd-resolved").ok()
+        wait_for(lambda: resolves(*inside("late.service")) and "192.0.2.7" in machine.exec(*inside("late.service"), "getent", "ahostsv4", "short").ok(), 30,
+                 "the service has the servers and domains of systemd-resolved")
+
         machine.configure("host_names=true", ttl_s=self.ttl_s)
         wait_for(resolves, 30, "the machine resolves")
         machine.exec("systemctl", "restart", "systemd-resolved").ok()

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Names= for services. tests/containers/test_names.py has containers, musl, systemd-resolved and nscd."""
 
-from harness import ClusterTest, service, wait_for
+import shutil
+
+from harness import TOP, ClusterTest, service, wait_for
 
 DB = service(fleet_lines=["Port=5432"])
 LOOKUP = "getent ahostsv4 db.fleet.internal"
@@ -29,6 +31,64 @@ class UnitNames(ClusterTest):
     def await_names(self, *units):
         for unit in units:
             wait_for(lambda: self.machine.address in self.inside(unit, LOOKUP).out, 30, f"{unit} resolves")
+
+    def serve(self, address, *answer):
+        unit = f"upstream-{address}.service"
+        shutil.copy(TOP / "tests/functional/dns_tool.py", self.machine.root / "root")
+        self.machine.exec("systemd-run", f"--unit={unit}", "python3", "-S", "/root/dns_tool.py", "serve", address, *answer).ok()
+        self.addCleanup(self.machine.exec, "systemctl", "stop", unit)
+        wait_for(lambda: f"{address}:53" in self.sh("ss -Hlnu"), 30, f"{unit} listens")
+        return unit
+
+    def test_a_dead_resolver_is_reported_and_started_again(self):
+        machine = self.machine
+        wait_for(lambda: machine.show("fleet-dns.socket", "ActiveState") == "inactive", 30, "no earlier test has the port")
+        rival = self.serve("0.0.0.0", "REFUSED")
+        reason = f"python3 (PID {machine.main_pid(rival)}) has port 53"
+        for name, text in {"client.service": named(), "job.service": named("/bin/false", "Type=oneshot")}.items():
+            started = self.cluster.start({name: text})
+            self.assertEqual(started.rc, 1, started)
+            self.assertIn(reason, started.err)
+        machine.fleetctl("destroy", "job.service").ok()
+
+        self.sh("systemctl restart fleet")
+        wait_for(lambda: f"{machine.address}): the resolver" in machine.fleetctl("doctor").out, 30, "doctor reports the machine")
+        doctor = machine.fleetctl("doctor")
+        self.assertEqual((doctor.rc, doctor.out.count(reason)), (1, 2), doctor)
+
+        self.sh(f"systemctl stop {rival}")
+        self.await_names("client.service")
+        wait_for(lambda: machine.fleetctl("doctor").ok(), 30, "the reason is gone")
+        self.sh("systemctl stop fleet-dns.socket")
+        self.await_names("client.service")
+
+    def test_other_names_resolve_as_before(self):
+        def use(*hosts, options):
+            text = "".join(f"nameserver 127.0.0.{host}\n" for host in hosts) + f"search a.test One.test.\noptions {options}\n"
+            (self.machine.root / "etc/resolv.conf").write_text(text)
+            wait_for(lambda: options in self.inside("client.service", "cat /etc/resolv.conf").out, 30, "the service has the options")
+
+        def resolve(name):
+            return {line.split()[0] for line in self.inside("client.service", f"getent ahostsv4 {name}").out.splitlines()}
+
+        first = self.serve("127.0.0.71", "192.0.2.1")
+        for arguments in ("127.0.0.72", "192.0.2.2"), ("127.0.0.73", "192.0.2.3", "2"), ("127.0.0.74", "SILENT"):
+            self.serve(*arguments)
+        self.cluster.start({"client.service": named()}).ok()
+
+        use(71, 72, options="ndots:5 timeout:1 attempts:1")
+        self.assertEqual(resolve("db.fleet.internal"), {self.machine.address}, "the search domains have wildcards")
+        for name in "short", "db.fleet.internal.other.test", "fleet.internal.one.test.":
+            self.assertEqual(resolve(name), {"192.0.2.1"})
+        self.assertEqual(len(resolve("big")), 51)
+
+        self.sh(f"systemctl kill --signal=STOP {first}")
+        self.assertEqual(resolve("example.test."), {"192.0.2.2"}, "the second server is asked within the timeout")
+        self.sh(f"systemctl kill --signal=CONT {first}")
+        wait_for(lambda: resolve("example.test.") == {"192.0.2.1"}, 30, "the first server counts again")
+
+        use(73, 74, options="attempts:1 ndots:2")
+        self.assertEqual(resolve("example.test."), {"192.0.2.3"}, "a slow server is still heard")
 
     def test_a_service_keeps_the_names_when_the_file_is_replaced(self):
         self.sh("mkdir -p /srv/root/usr; cp -a /bin /lib* /srv/root")

@@ -90,6 +90,7 @@ const HostUnit *host_origin_show(const Host *host, HostOrigin *origin) {
         unit->check = service->check;
         unit->is_hopeless = service->is_hopeless;
         unit->is_reload_open = service->is_reload_open;
+        unit->needs_resolver = service->needs_resolver;
         unit->n_auto_restarts = service->n_auto_restarts;
         unit->awaits_facts = service->awaits_facts;
         unit->since_s = service->since_s;

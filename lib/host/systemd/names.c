@@ -1,14 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+/* systemd starts the resolver with the first unit that wants it, and restarts its process. It does not
+ * try again if the socket cannot be bound, or after a stop by hand. So whenever the resolver may be down,
+ * it is started from here, provided that something needs it. The result of its last job is its fault. */
+
 #include "lib/host/systemd/names.h"
 
 #include <unistd.h>
 
+#include "lib/base/backoff.h"
+#include "lib/base/file.h"
+#include "lib/base/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/text.h"
+#include "lib/host/files/drop-in.h"
 #include "lib/host/files/generated.h"
 #include "lib/host/files/names.h"
+#include "lib/host/files/origin.h"
 #include "lib/unit/names.h"
 
+enum { RETRY_MIN_US = US_PER_S, RETRY_MAX_US = 8 * US_PER_S, OWNER_MAX_BYTES = 128 };
+
+static const char port_owner_path[] = "/run/fleet/dns-port-owner"; /* units/fleet-dns.socket.in */
 static const char host_service[] = "fleet-host-names.service";
 static const char host_service_directory[] =
         "/run/fleet-host-names"; /* exists while it is active */
@@ -26,14 +39,148 @@ bool systemd_names_refuse(SystemdOp *op) {
         return true;
 }
 
-/* A generated service has what it needs (fleetd/quadlet/names.c). */
+/* `generated` is the text of a generated service, which wants the resolver itself
+ * (fleetd/quadlet/names.c); else NULL. */
+static void note_need(const HostSystemd *host, HostEntry *entry, const char *generated) {
+        entry->unit.needs_resolver =
+                generated ? strstr(generated, "\nWants=fleet-dns.service\n") != NULL
+                          : drop_in_exists(host->link_directory, entry->unit.name, names_drop_in);
+}
+
 int systemd_names_bind(const HostSystemd *host, const char *name, const char *text,
                        const UnitFile *file) {
+        const char *generated = text && generated_is_of(text, NULL) ? text : NULL;
+        HostEntry *entry = host_entry_find(&host->base, name);
+        int r;
+
         if (host->use_user_manager)
                 return 0;
-        return names_bind(host->link_directory, name,
-                          text && generated_is_of(text, NULL) ? NULL : file);
+        r = names_bind(host->link_directory, name, generated ? NULL : file);
+        if (entry)
+                note_need(host, entry, generated);
+        return r;
 }
+
+/* "fail" never cancels a shutdown. */
+static int ask_job(HostSystemd *host, const char *method, const char *name,
+                   sd_bus_message_handler_t on_reply) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+        int r = systemd_manager_call(host, method, &call);
+
+        if (r >= 0)
+                r = sd_bus_message_append(call, "ss", name, "fail");
+        return r < 0 ? r
+                     : sd_bus_call_async(host->bus, NULL, call, on_reply, host,
+                                         SYSTEMD_CALL_TIMEOUT_US);
+}
+
+/* The resolver */
+
+/* Takes over the text; NULL = there is no fault. */
+static void set_fault(HostSystemd *host, char *fault) {
+        _cleanup_(freep) char *former = host->base.resolver_fault;
+
+        host->base.resolver_fault = fault;
+        if (!fault)
+                host->n_resolver_tries = 0;
+        if (streq_optional(fault, former))
+                return;
+        if (fault)
+                log_line(LOG_ERR, "Names do not resolve, because %s", fault);
+        FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                if (entry->unit.needs_resolver && *entry->unit.load)
+                        host_entry_changed(&host->base, entry);
+}
+
+/* A unit that has failed may have done so for lack of names, and must keep that reason. But it does not
+ * keep a resolver that works from being stopped as unneeded. */
+static bool is_resolver_needed(const HostSystemd *host) {
+        FOREACH_IN_MAP (const HostUnit, unit, &host->base.units, node)
+                if (unit->needs_resolver &&
+                    (streq(unit->active, "failed") ? host->base.resolver_fault != NULL
+                                                   : !streq(unit->active, "inactive")))
+                        return true;
+        return host->has_names && access(host_service_directory, F_OK) == 0;
+}
+
+static void on_resolver_timer(LoopTimer *timer);
+
+static void start_resolver_later(HostSystemd *host) {
+        host->resolver_timer.fn = on_resolver_timer;
+        if (!timer_is_set(&host->resolver_timer))
+                timer_set_in(host->base.loop, &host->resolver_timer,
+                             backoff_us(host->n_resolver_tries, RETRY_MIN_US, RETRY_MAX_US));
+}
+
+static int on_resolver_job(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
+        const sd_bus_error *error = sd_bus_message_get_error(reply);
+
+        (void)ret_error;
+        if (systemd_reply_is_void(userdata) || !error)
+                return 0;
+        /* Other errors pass, such as a conflict with a stop. */
+        if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.UnitMasked"))
+                set_fault(userdata, strdup(NAMES_REASON "it is masked; run 'systemctl unmask "
+                                                        "fleet-dns.socket fleet-dns.service'"));
+        start_resolver_later(userdata);
+        return 0;
+}
+
+static void on_resolver_timer(LoopTimer *timer) {
+        HostSystemd *host = container_of(timer, HostSystemd, resolver_timer);
+
+        if (host->connection != SYSTEMD_CONNECTION_READY || host->use_user_manager)
+                return;
+        if (!is_resolver_needed(host)) {
+                set_fault(host, NULL);
+                return;
+        }
+        host->n_resolver_tries++;
+        if (ask_job(host, "StartUnit", systemd_resolver, on_resolver_job) < 0)
+                start_resolver_later(host);
+}
+
+/* NULL if the last try of the socket has not found the port taken. */
+static char *explain_port(void) {
+        _cleanup_(freep) char *owner = NULL;
+
+        if (file_read(port_owner_path, OWNER_MAX_BYTES, &owner, NULL) < 0)
+                return NULL;
+        return text_format(NAMES_REASON "%s has port 53; have it listen only on its own addresses "
+                                        "(for dnsmasq, add the line bind-dynamic)",
+                           owner);
+}
+
+void systemd_names_on_resolver(HostSystemd *host, const char *active) {
+        if (streq_optional(active, "inactive") || streq_optional(active, "failed"))
+                start_resolver_later(host);
+}
+
+void systemd_names_on_job(HostSystemd *host, const char *name, const char *result) {
+        const HostUnit *unit = host_entry_unit(&host->base, name);
+
+        if (!streq(name, systemd_resolver)) {
+                /* A resolver that is masked gets no job of its own. */
+                if ((unit && unit->needs_resolver) || streq(name, host_service))
+                        start_resolver_later(host);
+        } else if (systemd_job_succeeded(result))
+                set_fault(host, NULL);
+        else {
+                if (!streq(result, "canceled"))
+                        set_fault(host,
+                                  explain_port()
+                                          ?: strdup(NAMES_REASON "see 'journalctl -u "
+                                                                 "fleet-dns.socket -u fleet-dns'"));
+                start_resolver_later(host);
+        }
+}
+
+void systemd_names_clear(HostSystemd *host) {
+        timer_clear(&host->resolver_timer);
+        free(TAKE(host->base.resolver_fault));
+}
+
+/* The whole machine */
 
 static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_error) {
         const sd_bus_error *error = sd_bus_message_get_error(reply);
@@ -44,8 +191,7 @@ static int on_answer(sd_bus_message *reply, void *userdata, sd_bus_error *ret_er
         return 0;
 }
 
-void systemd_names_set_for_host(HostSystemd *host) {
-        _cleanup_(sd_bus_message_unrefp) sd_bus_message *call = NULL;
+static void set_for_host(HostSystemd *host) {
         int r;
 
         if (host->use_user_manager && host->has_names)
@@ -54,13 +200,28 @@ void systemd_names_set_for_host(HostSystemd *host) {
             (!host->has_names && access(host_service_directory, F_OK) < 0))
                 return;
 
-        /* "fail" never cancels a shutdown. */
-        r = systemd_manager_call(host, host->has_names ? "StartUnit" : "StopUnit", &call);
-        if (r >= 0)
-                r = sd_bus_message_append(call, "ss", host_service, "fail");
-        if (r >= 0)
-                r = sd_bus_call_async(host->bus, NULL, call, on_answer, host,
-                                      SYSTEMD_CALL_TIMEOUT_US);
+        r = ask_job(host, host->has_names ? "StartUnit" : "StopUnit", host_service, on_answer);
         if (r < 0)
                 log_line(LOG_ERR, "Cannot apply host_names: %s", strerror(-r));
+}
+
+static void adopt_unit(const HostSystemd *host, HostEntry *entry) {
+        _cleanup_(freep) char *generated = NULL;
+        size_t n_bytes;
+
+        if (host_origin_of(&host->base, entry->unit.name))
+                (void)unit_directory_read(&host->directory, entry->unit.name, &generated, &n_bytes);
+        note_need(host, entry, generated);
+}
+
+void systemd_names_connect(HostSystemd *host) {
+        if (!host->is_adopted && !host->use_user_manager) {
+                /* Else the units would be reported as healthy until the next try has failed. */
+                if (!host->base.resolver_fault)
+                        host->base.resolver_fault = explain_port();
+                FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
+                        adopt_unit(host, entry);
+        }
+        set_for_host(host);
+        on_resolver_timer(&host->resolver_timer);
 }

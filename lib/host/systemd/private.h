@@ -18,6 +18,7 @@
  *                files.c     unit files changed by others
  *                facts.c     how runs have ended, and when timers fire
  *                checks.c    health checks
+ *                names.c     the names of units, and keeping their resolver running
  *                timer.c     keeping timers from firing because of a reload
  *   calls        call.c      sending calls, and what their errors mean
  */
@@ -215,6 +216,9 @@ struct HostSystemd {
         sd_bus_slot *timer_slot; /* owned; the call in flight of timer.c, or NULL */
         char *timer_name;        /* owned; the timer that it asks about, or NULL */
         uint64_t startup_us;     /* when systemd started, on the monotonic clock; 0 = not asked */
+
+        LoopTimer resolver_timer;  /* names.c: starts the resolver if it is needed */
+        unsigned n_resolver_tries; /* since it last ran */
 
         sd_bus_message *own_signal; /* owned; the first of a unit's two signals, or NULL */
         StrList unchecked;          /* units whose facts must be asked for, from the last one */

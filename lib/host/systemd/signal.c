@@ -9,7 +9,7 @@
  * watches systemd's own connection: when that appears or vanishes (a re-execution, a restarted
  * bus), signals may have been lost, so we treat it as a lost connection.
  *
- *   JobRemoved         a job has ended: job.c
+ *   JobRemoved         a job has ended: job.c, names.c
  *   PropertiesChanged  ActiveState and SubState of a unit, and its facts: facts.c
  *   Reloading          any reload may change LoadState: all states are read again
  */
@@ -17,6 +17,7 @@
 #include <errno.h>
 
 #include "lib/host/systemd/facts.h"
+#include "lib/host/systemd/names.h"
 #include "lib/host/systemd/private.h"
 #include "lib/host/systemd/proof.h"
 #include "lib/unit/unit-name.h"
@@ -85,7 +86,8 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         if (!unit_name_from_path(sd_bus_message_get_path(signal), name))
                 return;
         entry = host_entry_find(&host->base, name);
-        if (!entry || sd_bus_message_read_basic(signal, 's', &interface) <= 0)
+        if ((!entry && !streq(name, systemd_resolver)) ||
+            sd_bus_message_read_basic(signal, 's', &interface) <= 0)
                 return;
         /* The properties of the unit's type come first. Most changes need none of them. */
         if (!streq(interface, systemd_unit_interface)) {
@@ -94,6 +96,10 @@ static void on_properties_changed(HostSystemd *host, sd_bus_message *signal) {
         }
         if (systemd_read_properties(signal, wanted, ELEMENTSOF(wanted)) < 0)
                 return;
+        if (!entry) {
+                systemd_names_on_resolver(host, active);
+                return;
+        }
         if (own && !streq(sd_bus_message_get_path(own), sd_bus_message_get_path(signal)))
                 own = sd_bus_message_unref(own);
 
@@ -120,8 +126,10 @@ static void on_manager_signal(HostSystemd *host, sd_bus_message *signal) {
                 return;
 
         if (streq(member, "JobRemoved")) {
-                if (sd_bus_message_read(signal, "uoss", &id, NULL, &unit, &result) >= 0)
-                        systemd_on_job_removed(host, id, unit, result);
+                if (sd_bus_message_read(signal, "uoss", &id, NULL, &unit, &result) < 0)
+                        return;
+                systemd_names_on_job(host, unit, result);
+                systemd_on_job_removed(host, id, unit, result);
         } else if (streq(member, "Reloading")) {
                 if (sd_bus_message_read(signal, "b", &is_active) < 0 || is_active)
                         return;

@@ -67,8 +67,8 @@ static void connection_ready(HostSystemd *host) {
         for (HashNode *node = host->is_adopted ? NULL : hash_map_first(&host->base.units); node;
              node = hash_map_next(&host->base.units, node))
                 host_entry_changed(&host->base, container_of(node, HostEntry, unit.node));
+        systemd_names_connect(host);
         host->is_adopted = true;
-        systemd_names_set_for_host(host);
         host_set_ready(&host->base, true, NULL);
 }
 
@@ -515,6 +515,7 @@ static void host_systemd_close(Host *base) {
         timer_clear(&host->retry);
         directory_watch_stop(&host->files);
         systemd_checks_clear(host);
+        systemd_names_clear(host);
         connection_drop(host);
         for (HashNode *node = hash_map_first(&base->units); node;
              node = hash_map_next(&base->units, node))
@@ -527,6 +528,7 @@ static void host_systemd_free(Host *base) {
         connection_drop(host);
         directory_watch_stop(&host->files);
         systemd_checks_clear(host);
+        systemd_names_clear(host);
         timer_clear(&host->retry);
         if (host->given_fd >= 0)
                 (void)close(host->given_fd);

@@ -188,7 +188,7 @@ static UnitFacts failed_run(SystemdOp *op) {
         return unit_result_is_failure(facts.result) ? facts : (UnitFacts){ 0 };
 }
 
-/* `line` is podman's, or empty. */
+/* `line` is podman's, another cause, or empty. */
 static void end_with_line(SystemdOp *op, const char *line) {
         const char *name = host_op_user_name(&op->base), *colon = *line ? ": " : "";
         char text[256] = "it did not become healthy in time (TimeoutStartSec=)";
@@ -217,7 +217,20 @@ static void on_explained(SystemdOp *op, const char *result) {
         end_with_line(op, line ?: "");
 }
 
+/* The likely cause of a failed start, or "". */
+static const char *resolver_fault(SystemdOp *op) {
+        const SystemdUnit *unit = systemd_op_unit(op);
+
+        return unit && unit->base.unit.needs_resolver && op->base.verb != HOST_VERB_STOP
+                       ? systemd_of_op(op)->base.resolver_fault ?: ""
+                       : "";
+}
+
 static void explain_end(SystemdOp *op) {
+        if (*resolver_fault(op)) {
+                end_with_line(op, resolver_fault(op));
+                return;
+        }
         if (end_by_check(op))
                 return;
         if (op->base.origin && op->base.verb != HOST_VERB_STOP &&

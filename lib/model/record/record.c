@@ -483,6 +483,7 @@ static const Field report_fields[] = {
         { "late", MEMBER(ReportRecord, n_late), FIELD_ALWAYS },
         { "memory", MEMBER_ARRAY(ReportRecord, memory.items, memory.n_items) },
         { "openStore", MEMBER(ReportRecord, open_store) },
+        { "resolverFault", MEMBER(ReportRecord, resolver_fault) },
         { "stateFault", MEMBER(ReportRecord, state_fault) },
         { "stateRemedy", MEMBER(ReportRecord, state_remedy) },
         { "store", MEMBER(ReportRecord, store) },

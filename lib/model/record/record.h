@@ -237,18 +237,19 @@ DECLARE_RECORD(DoctorRecord, doctor_record)
 /* report/<machine>/<lease>: a daemon's answer to a doctor run. On the daemon's lease, which
  * distinguishes two daemons with the same machine ID; written by that daemon. */
 typedef struct ReportRecord {
-        uint64_t asked;            /* revision of the doctor run that it answers */
-        uint64_t wall_ms;          /* its wall clock when it answers, since 1970 */
-        const char *hostname;      /* may be NULL, like all strings here */
-        const char *address;       /* address at which others reach it */
-        const char *version;       /* of fleetd */
-        const char *store;         /* store endpoint that it is connected to */
-        const char *store_version; /* version of that store member */
-        const char *why;           /* why it is not a cluster member; NULL if it is */
-        const char *state_fault;   /* what is wrong with its state on disk... */
-        const char *state_remedy;  /* ...and what to do there */
-        bool is_host_lost;         /* its systemd does not answer */
-        uint64_t n_units;          /* scheduled to the machine or present on it */
+        uint64_t asked;             /* revision of the doctor run that it answers */
+        uint64_t wall_ms;           /* its wall clock when it answers, since 1970 */
+        const char *hostname;       /* may be NULL, like all strings here */
+        const char *address;        /* address at which others reach it */
+        const char *version;        /* of fleetd */
+        const char *store;          /* store endpoint that it is connected to */
+        const char *store_version;  /* version of that store member */
+        const char *why;            /* why it is not a cluster member; NULL if it is */
+        const char *state_fault;    /* what is wrong with its state on disk... */
+        const char *state_remedy;   /* ...and what to do there */
+        const char *resolver_fault; /* see host_resolver_fault() */
+        bool is_host_lost;          /* its systemd does not answer */
+        uint64_t n_units;           /* scheduled to the machine or present on it */
         uint64_t n_late;    /* how many of them have had an outdated stored state for seconds */
         const char *access; /* hash of the rules of its access.conf; NULL without any */
         const char *access_fault; /* what is wrong with that file, api_listen or a certificate */
