@@ -211,7 +211,7 @@ static void refuse(SystemdOp *op, const char *where) {
         systemd_op_abandon(op);
         host_op_end(&op->base, HOST_E_TAKEN,
                     "this machine runs a unit of its own of this name (%s): rename the unit, or "
-                    "stop and disable the machine's",
+                    "stop and disable the machine's and run 'fleetctl start'",
                     where);
 }
 
