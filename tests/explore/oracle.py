@@ -186,6 +186,9 @@ class Scene:
                 self._judge_placed(app, unit)
         if app.state in ("loaded", "launched") and not app.is_global and not self._has_machines(app):
             self.wrong.append(f"{app} has no machine")
+        # Whether a job that has ended still needs the machine of its MachineOf= is not promised.
+        if app.kind == "job" and (leader := self.world.partner(app, "MachineOf")) and leader.state != "launched":
+            self.is_open = True
         if app.kind in ("job", "timer"):
             self._judge_run(app)
         if app.kind == "delay":
