@@ -60,9 +60,9 @@ static void choose_former(Candidate *candidate) {
                 candidate->former = &versions->versions[number];
 }
 
-/* Sets `former` to the present content if a release before had that. */
-static int find_released(Client *client, const ReleasesRecord *record, Candidate *candidate,
-                         Diag *diag) {
+/* Sets `former` to the present content if a release had that; unless `only` is 0, the one of that number. */
+static int find_released(Client *client, const ReleasesRecord *record, uint64_t only,
+                         Candidate *candidate, Diag *diag) {
         const Unit *unit = candidate->unit;
         int r = 0;
 
@@ -70,8 +70,7 @@ static int find_released(Client *client, const ReleasesRecord *record, Candidate
                 _cleanup_(folder_done) Folder contents = { 0 };
                 const UnitFile *file;
 
-                if (record->releases[i].outcome != RELEASE_COMPLETE &&
-                    record->releases[i].outcome != RELEASE_ROLLED_BACK)
+                if (only > 0 && record->releases[i].number != only)
                         continue;
                 r = contents_read(client, candidate->versions.set, record->releases[i].number,
                                   &contents, diag);
@@ -101,6 +100,7 @@ static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
         _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
         const Unit *unit = candidate->unit;
         const bool is_split = has_two_contents(candidate);
+        bool is_open;
         int r;
 
         if (!candidate->versions.set || (!is_split && !unit_name_is_template(unit->name)))
@@ -108,10 +108,12 @@ static int find_unfinished(Client *client, Candidate *candidate, Diag *diag) {
         r = releases_get(client, candidate->versions.set, 0, &record, diag);
         if (r < 0)
                 return r == -EOPNOTSUPP ? 0 : r;
-        candidate->is_applied = record.command && record.outcome != RELEASE_COMPLETE &&
-                                strlist_has(&record.services, candidate->service.text);
-        return is_split && !candidate->is_applied ? find_released(client, &record, candidate, diag)
-                                                  : 0;
+        is_open = record.outcome != RELEASE_COMPLETE &&
+                  strlist_has(&record.services, candidate->service.text);
+        candidate->is_applied = is_open && record.command;
+        return is_split && !candidate->is_applied
+                       ? find_released(client, &record, is_open ? record.to : 0, candidate, diag)
+                       : 0;
 }
 
 static int candidate_read(const Cli *cli, const Unit *unit, Candidate *ret_candidate, Diag *diag) {

@@ -373,6 +373,10 @@ static void step_apply(Story *story, const ModelService *before) {
                 if (code != CTL_KILLED && !is_canary && s != bad)
                         expect_program(story, s, story->site.services[s].program);
                 is_done &= runs_everywhere(&story->services[s], story->site.services[s].program);
+                /* It is not said whether canaries finish a global unit that a killed apply has brought everywhere. */
+                story->is_lost |= is_canary && is_global(story, s) && before[s].was_stopped &&
+                                  runs_everywhere(&story->services[s],
+                                                  story->site.services[s].program);
                 note_former(story, before, s, code != CTL_KILLED && s != bad);
         }
         if (release)
