@@ -51,6 +51,7 @@ endif
 sysconfdir = get_option('prefix') / get_option('sysconfdir')
 module_dir = get_option('prefix') / get_option('libdir') / 'fleet'
 guard_dir = get_option('prefix') / 'lib' / 'fleet'
+await_args = '-DFLEET_AWAIT="@0@"'.format(guard_dir / 'fleet-await')
 unitdir = get_option('prefix') / 'lib' / 'systemd' / 'system'
 user_unitdir = get_option('prefix') / 'lib' / 'systemd' / 'user'
 

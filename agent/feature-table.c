@@ -37,6 +37,7 @@ const AgentFeature *const agent_features[] = {
         &pod_feature,         /* units/dependencies.c: starts a pod's containers after it */
         &tries_feature,       /* moves/try-elsewhere.c: refuses a unit that systemd gave up on */
         &provisional_feature, /* health/provisional.c: times the healthy period */
+        &check_wait_feature,  /* health/check-wait.c: after that, says why the check holds it up */
 
         /* Last: the lock lifts AgentUnit.bar, which jobs and timers must have seen by then. */
         &lock_feature,      /* units/exclusive.c: takes and releases the lock */

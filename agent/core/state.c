@@ -226,6 +226,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
                 host_adopt_facts(unit->agent->host, unit->name, &state->facts, state->active);
                 free(TAKE(unit->why));
                 unit->why = state->why && !begins_with(state->why, HEALTH_CHECK_REASON) &&
+                                            !begins_with(state->why, ENDPOINT_REASON) &&
                                             !begins_with(state->why, NAMES_REASON)
                                     ? strdup(state->why)
                                     : NULL;

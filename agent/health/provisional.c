@@ -4,7 +4,7 @@
  * until the unit has been up for that long without a pause. The report that follows says that this
  * machine is alive and the unit still up.
  *
- *   up --healthy_ms--> ping systemd --it has answered--> report
+ *   up --healthy_ms--> ping systemd, and probe --it has answered, and a probe has passed--> report
  *
  * A systemd that hangs does not report units that end, so without its answer nothing is reported. The
  * assignment is read when the period begins: one that is rewritten meanwhile changes nothing.
@@ -55,6 +55,13 @@ static void unit_confirm(AgentUnit *unit) {
         agent_mark_state(unit);
 }
 
+static bool awaits_check(const AgentUnit *unit) {
+        const HostUnit *host_unit = agent_host_unit(unit);
+
+        return host_unit && host_unit->check != HOST_CHECK_NONE &&
+               host_unit->check != HOST_CHECK_PASSING;
+}
+
 /* A host that is ready again after a lost connection has read all states again. */
 static void on_timer(LoopTimer *timer) {
         AgentPeriod *period = container_of(timer, AgentPeriod, timer);
@@ -62,8 +69,10 @@ static void on_timer(LoopTimer *timer) {
 
         if (period->wait_us == 0) {
                 host_ping(agent->host);
+                host_renew_check(agent->host, period->unit->name);
                 period->wait_us = PING_WAIT_MIN_US;
-        } else if (host_is_ready(agent->host) && host_silence_us(agent->host) == 0) {
+        } else if (host_is_ready(agent->host) && host_silence_us(agent->host) == 0 &&
+                   !awaits_check(period->unit)) {
                 unit_confirm(period->unit);
                 return;
         } else if (period->wait_us * 2 <= PING_WAIT_MAX_US)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The agent: a unit with Port= is announced while it is up and its check is not failing. state.c writes
- * the record together with the unit's state.
+/* The agent: a unit with Port= is announced while it is up, its check is not failing, and it can be reached.
+ * state.c writes the record together with the unit's state.
  *
  * Before the agent stops or restarts a unit, it withdraws that unit and those that systemd stops with
  * it, and gives their clients time to notice:
@@ -25,9 +25,12 @@
 #include "agent/core/state.h"
 #include "agent/feature-table.h"
 #include "agent/units/dependencies.h"
+#include "agent/units/reach.h"
 #include "agent/units/socket.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
+#include "lib/unit/sandbox.h"
 
 enum {
         /* For the watches of other machines, the TTL in DNS, and a balancer's next query. */
@@ -35,6 +38,8 @@ enum {
         WITHDRAW_STORE_US = 5 * US_PER_S, /* longest wait for the store before that */
         WITHDRAW_POLL_US = 100 * US_PER_MS,
         ANNOUNCE_REREAD_US = US_PER_S, /* after a file could not be read */
+        LOOK_MIN_US = 25 * US_PER_MS,  /* between looks at ports that are not open to others yet */
+        LOOK_MAX_US = 10 * US_PER_S,
 };
 
 typedef enum Withdrawal {
@@ -57,6 +62,10 @@ typedef struct Announcement {
         RegistryRead read;          /* of the name's endpoints */
         char hash[UNIT_HASH_BYTES]; /* of the file that `ports` are from */
         EndpointPorts ports;        /* `address` is also that of a container */
+        const char *own_network;    /* static; see sandbox_own_network() */
+        Reach reach;
+        unsigned n_looks; /* since the unit last changed */
+        char *reason;     /* owned; of `reach`, or NULL */
 } Announcement;
 
 typedef struct Announcer {
@@ -121,7 +130,7 @@ bool agent_knows_down(const Agent *agent, const char *name) {
 
 static bool can_announce(const Announcement *announcement) {
         return announcement && announcement->ports.n_items > 0 && *address_of(announcement) &&
-               is_healthy(announcement->unit);
+               announcement->reach != REACH_NONE && is_healthy(announcement->unit);
 }
 
 static bool announce_endpoint(const AgentUnit *unit, AgentEndpoint *ret_endpoint) {
@@ -161,7 +170,8 @@ static Announcement *announcement_new(AgentUnit *unit) {
         return *announcement_slot(unit) = announcement;
 }
 
-static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports) {
+static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports,
+                      const char **ret_own_network) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         Diag diag;
         int r = agent_unit_read(unit, &file);
@@ -169,6 +179,7 @@ static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports) {
         *ret_ports = (EndpointPorts){ 0 };
         if (r < 0 || !endpoint_has_ports(file))
                 return r == -ENOMEM || r == -EMFILE || r == -ENFILE ? r : 0;
+        *ret_own_network = sandbox_own_network(file);
         r = endpoint_check(file, unit->name, &diag);
         if (r != -EINVAL)
                 return r < 0 ? r : endpoint_ports_read(file, unit->name, ret_ports, NULL);
@@ -191,20 +202,52 @@ static void read_address(Announcement *announcement) {
                                  : "this machine knows no IP address of its own; set public_ip");
 }
 
+/* A unit without a check may still be setting itself up, as databases do on the loopback. */
+static bool has_failed(const Announcement *announcement) {
+        return announcement->reach == REACH_NONE &&
+               agent_host_unit(announcement->unit)->check != HOST_CHECK_NONE;
+}
+
+/* A program may open its ports at any time after its start. */
+static void look_at_ports(Announcement *announcement) {
+        const AgentUnit *unit = announcement->unit;
+        Diag reason = { 0 };
+
+        announcement->reach = reach_find(unit->agent->host, &announcement->ports,
+                                         address_of(announcement), announcement->own_network,
+                                         &reason);
+        if (*reason.message)
+                (void)diag_wrap(&reason, 0, "%s",
+                                has_failed(announcement) ? ENDPOINT_REASON
+                                : announcement->reach == REACH_NONE
+                                        ? "waits to be announced"
+                                        : "waits for a port that is announced");
+        if (*reason.message && !streq_optional(reason.message, announcement->reason))
+                log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, reason.message);
+        free(announcement->reason);
+        announcement->reason = *reason.message ? strdup(reason.message) : NULL;
+        if (announcement->reach != REACH_ALL)
+                timer_set_in(unit->agent->loop, &announcement->reread,
+                             backoff_us(++announcement->n_looks, LOOK_MIN_US, LOOK_MAX_US));
+}
+
 /* A unit whose file was removed by hand keeps its ports. */
-static void announce_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         Announcement *announcement = announcement_of(unit);
+        const char *own_network = NULL;
         EndpointPorts ports;
         int r;
 
         if (!active_state_is_up(host_unit->active) || !*host_unit->hash)
                 return;
         if (announcement && streq(announcement->hash, host_unit->hash)) {
-                read_address(announcement);
+                if (announcement->n_looks == 0)
+                        read_address(announcement);
+                look_at_ports(announcement);
                 return;
         }
 
-        r = read_ports(unit, &ports);
+        r = read_ports(unit, &ports, &own_network);
         if (!announcement && r == 0 && ports.n_items == 0)
                 return;
         announcement = announcement ?: announcement_new(unit);
@@ -216,15 +259,23 @@ static void announce_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         else {
                 announcement->ports = ports;
                 memcpy(announcement->hash, host_unit->hash, sizeof(announcement->hash));
+                announcement->own_network = own_network;
                 read_address(announcement);
+                look_at_ports(announcement);
         }
+}
+
+static void announce_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+        if (announcement_of(unit))
+                announcement_of(unit)->n_looks = 0;
+        read_announcement(unit, host_unit);
 }
 
 static void on_reread(LoopTimer *timer) {
         AgentUnit *unit = container_of(timer, Announcement, reread)->unit;
 
         if (agent_host_unit(unit))
-                announce_on_host_unit(unit, agent_host_unit(unit));
+                read_announcement(unit, agent_host_unit(unit));
         agent_mark_state(unit);
 }
 
@@ -373,6 +424,12 @@ static void announce_report(const AgentUnit *unit, StateRecord *state) {
         if (!state->waits && announcement && announcement->withdrawal >= WITHDRAWAL_WRITING &&
             is_waiting(announcement->withdrawal))
                 state->waits = "waits for its clients to turn to other endpoints before it stops";
+        if (!announcement || !announcement->reason || !is_healthy(unit))
+                return;
+        if (has_failed(announcement))
+                state->why = state->why ?: announcement->reason;
+        else
+                state->waits = state->waits ?: announcement->reason;
 }
 
 static unsigned announce_uses(const AgentUnit *unit) {
@@ -400,6 +457,7 @@ static void announce_free(AgentUnit *unit) {
                 agent_mark_work(announcement_of(unit)->stopper);
         announce_close(unit);
         announcer_of(unit->agent)->n_units--;
+        free(announcement_of(unit)->reason);
         free(TAKE(*announcement_slot(unit)));
 }
 

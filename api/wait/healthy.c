@@ -53,6 +53,13 @@ WaitOutcome wait_time_health(WaitUnit *unit, WaitOutcome outcome, const char **r
                 return outcome;
 
         unit->up_generation = state->generation;
+        /* A machine that says what it waits for is not silent. */
+        if (state->is_provisional && state->waits && !state->is_stale) {
+                unit->up_since_us = 0;
+                unit->machine_timed_ms = machine_period_ms(unit);
+                *ret_why = state->waits;
+                return WAIT_HELD_UP;
+        }
         if (state->is_provisional)
                 return await_report(unit, ret_why);
         return unit->machine_timed_ms >= unit->healthy_ms || has_lasted(unit, unit->healthy_ms)

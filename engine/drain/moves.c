@@ -30,6 +30,7 @@ static void copy_take(MoveCopy *copy, const StateRecord *state) {
         copy->health = started.health;
         copy->running = running.health;
         copy->was_up |= health_is_up(started.health);
+        copy->is_held_up = state->waits && !state->is_stale;
         copy->generation = state->generation;
         (void)snprintf(copy->why, sizeof(copy->why), "%s", why ?: "");
         (void)snprintf(copy->why_down, sizeof(copy->why_down), "%s", running.why ?: "");
@@ -182,7 +183,9 @@ static void update_timers(Move *move, const ClusterUnit *unit) {
         /* A state that is missing does not end the period: its machine may be lost. */
         if (!move->to.has_state || !assignment)
                 return;
-        if (!is_answered(move, unit))
+        /* A machine that says what it waits for is not silent. */
+        if (!is_answered(move, unit) ||
+            (move->to.running == HEALTH_PROVISIONAL && move->to.is_held_up))
                 move->period = PERIOD_AHEAD;
         else if (move->to.running == HEALTH_UP)
                 move->period = PERIOD_PASSED;

@@ -34,10 +34,11 @@ typedef enum MoveStage {
 typedef struct MoveCopy {
         const ClusterMachine *machine; /* borrowed */
         bool has_state;
-        bool is_stuck;  /* it cannot be stopped */
-        Health health;  /* with EXPECT_START */
-        Health running; /* with EXPECT_RUNNING */
-        bool was_up;    /* at any time since it is watched */
+        bool is_stuck;   /* it cannot be stopped */
+        Health health;   /* with EXPECT_START */
+        Health running;  /* with EXPECT_RUNNING */
+        bool is_held_up; /* its machine waits for something, such as its check */
+        bool was_up;     /* at any time since it is watched */
         uint64_t generation;
         char why[MOVE_WHY_BYTES];      /* why it fails or waits; may be empty */
         char why_down[MOVE_WHY_BYTES]; /* why `running` is HEALTH_FAILED */

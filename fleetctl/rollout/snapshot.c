@@ -94,7 +94,9 @@ const UnitState *states_find(const Page *states, const char *name, const char *m
 
 HealthVerdict unit_state_health(const UnitState *state, Expectation expectation) {
         /* The list has one member for both reasons. */
-        const bool waits = wait_for_is_reason(state->why);
+        const bool waits = wait_for_is_reason(state->why) ||
+                           (state->why && begins_with(state->why, "waits ") &&
+                            streq_optional(state->active, "active"));
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
                                      .why = state->is_differing || waits ? NULL : state->why,

@@ -21,6 +21,7 @@
 #include "lib/unit/health-check.h"
 #include "lib/unit/names.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/ports.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
 #include "lib/unit/secret.h"
@@ -369,6 +370,19 @@ static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
         return 0;
 }
 
+static int check_health(const char *name, const UnitFile *file, StrList *ret_warnings) {
+        _cleanup_(health_check_done) HealthCheck check = { 0 };
+        Diag warning = { 0 };
+        int r = 0;
+
+        if (ports_find_unreachable(file, name, &warning) ||
+            (health_check_read(file, name, &check, NULL) == 0 &&
+             health_check_find_obstacle(file, &check, &warning)))
+                r = add(ret_warnings, &warning);
+        return r == 0 && health_check_find_side_effect(file, &warning) ? add(ret_warnings, &warning)
+                                                                       : r;
+}
+
 int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
@@ -378,6 +392,8 @@ int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_war
 
         if (r == 0)
                 r = check_labels(name, file, ret_warnings);
+        if (r == 0)
+                r = check_health(name, file, ret_warnings);
         if (r == 0 && kind == QUADLET_NONE)
                 r = check_file_access(file, ret_warnings);
         if (r == 0 && names_hide_credentials(file, &warning))

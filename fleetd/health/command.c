@@ -21,7 +21,10 @@
 #include "lib/base/file.h"
 #include "lib/unit/unit-name.h"
 
-enum { COMPANION_NAME_BYTES = sizeof(check_companion_prefix) + UNIT_NAME_MAX_BYTES };
+enum {
+        COMPANION_NAME_BYTES = sizeof(check_companion_prefix) + UNIT_NAME_MAX_BYTES,
+        UID_NOBODY = 65534
+};
 
 static const char *companion_of(const Checked *unit, char room[COMPANION_NAME_BYTES]) {
         (void)snprintf(room, COMPANION_NAME_BYTES, "%s%s", check_companion_prefix, unit->name);
@@ -60,6 +63,15 @@ static int add_drop_ins(UnitFile *settings, sd_bus_message *properties, Diag *di
         return r;
 }
 
+/* With DynamicUser=, systemd 257 leaves a directory to nobody, and maps that to the user. */
+static int mapped_mode(const char *path) {
+        struct stat status;
+
+        return stat(path, &status) == 0 && status.st_uid == UID_NOBODY
+                       ? (int)(status.st_mode & ALLPERMS)
+                       : -1;
+}
+
 int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
         _cleanup_(buf_done) Buf text = buf_make((size_t)4 * UNIT_FILE_MAX_BYTES);
         _cleanup_(unit_file_freep) UnitFile *settings = NULL;
@@ -69,7 +81,8 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
                                 .user = "",
                                 .slice = "",
                                 .output = output_of(unit, output),
-                                .main_pid = unit->spec.container ? 0 : unit->main_pid };
+                                .main_pid = unit->spec.container ? 0 : unit->main_pid,
+                                .mapped_mode = mapped_mode };
         const char *fragment = "";
         const SystemdProperty wanted[] = { { "FragmentPath", "s", &fragment },
                                            { "User", "s", &companion.user },
@@ -86,7 +99,7 @@ int command_prepare(Checked *unit, sd_bus_message *properties, Diag *diag) {
                 r = add_drop_ins(settings, properties, diag);
         companion.settings = settings;
         if (r == 0)
-                r = companion_print(&companion, &text);
+                r = companion_print(&companion, &text, &unit->has_modes);
         (void)check_path(unit->checker->link_directory, check_companion_prefix, unit->name, path);
         if (r == 0)
                 r = file_write(path, text.data, text.n_bytes, 0644);
@@ -203,8 +216,11 @@ void command_on_job(Checked *unit, uint32_t id, const char *result) {
                                probe->exit_status == 203 ? " (its program cannot be executed)"
                                                          : "");
         else if (probe->exit_code != 0)
-                (void)snprintf(what, sizeof(what), "the command was killed by signal %d",
-                               probe->exit_status);
+                (void)snprintf(what, sizeof(what), "the command was killed by signal %d%s",
+                               probe->exit_status,
+                               probe->exit_status == SIGSYS
+                                       ? " (SystemCallFilter= forbids a call that it makes)"
+                                       : "");
         else
                 (void)snprintf(what, sizeof(what), "systemd did not run the command (%.20s)",
                                result);

@@ -17,7 +17,10 @@ typedef struct Companion {
         const char *slice;
         const char *output; /* path of the FIFO */
         pid_t main_pid;     /* 0 = none */
+        /* The mode of a directory whose owner systemd maps to the dynamic user; else -1. */
+        int (*mapped_mode)(const char *path);
 } Companion;
 
-/* Append its unit file. Errors as buf_append(). */
-int companion_print(const Companion *companion, Buf *out);
+/* Append its unit file. `ret_has_modes`: it has the present mode of a directory, so it is good for one run
+ * only. Errors as buf_append(). */
+int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes);

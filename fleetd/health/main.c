@@ -14,6 +14,7 @@
 #include "fleetd/health/private.h"
 #include "fleetd/notify.h"
 #include "lib/base/file.h"
+#include "lib/base/foreach.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 
@@ -69,6 +70,19 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret
                  (unit = find_by_companion(userdata, name)))
                 command_on_job(unit, id, result);
         return 0;
+}
+
+/* fleetd's requests */
+
+static void on_result(DirectoryWatch *watch, const char *name) {
+        Checker *checker = container_of(watch, Checker, results);
+        Checked *unit = name ? checked_find(checker, name) : NULL;
+
+        if (unit)
+                checked_on_result(unit);
+        else if (!name)
+                FOREACH_IN_MAP (Checked, each, &checker->units, node)
+                        checked_on_result(each);
 }
 
 /* The beginning */
@@ -157,6 +171,13 @@ int main(int argc, char *argv[]) {
         r = make_folders(&checker, argv[1]);
         if (r >= 0)
                 r = loop_new(&checker.loop, env_system());
+        /* Without the watch, a request waits for the next probe. */
+        if (r >= 0 &&
+            directory_watch_start(&checker.results, checker.loop, checker.directory, on_result) < 0)
+                log_line(LOG_WARNING,
+                         "Cannot watch %s, so updates take longer; raise "
+                         "fs.inotify.max_user_instances",
+                         checker.directory);
         if (r >= 0)
                 r = connect_systemd(&checker, argv[1]);
         if (r >= 0)

@@ -3,7 +3,7 @@
 /* A probe by TCP or HTTP, at the address where clients find the unit.
  *
  *   connect ──> (send the request ──> read the status ──> read the rest)
- *      └─ fails ──> connect to the loopback: for a port that is not announced that is as good; for
+ *      └─ fails ──> connect to the loopbacks: for a port that is not announced that is as good; for
  *                   one that is, it explains the failure
  */
 
@@ -16,7 +16,7 @@
 #include "fleetd/health/reply.h"
 #include "lib/base/file.h"
 
-static const char loopback[] = "127.0.0.1";
+static const char loopback[] = "127.0.0.1", loopback6[] = "::1";
 
 static HostAndPort target_of(const Checked *unit) {
         char text[ADDRESS_BYTES];
@@ -108,8 +108,7 @@ static bool is_stopped(Checked *unit) {
 static void on_connected(Checked *unit) {
         Probe *probe = &unit->probe;
 
-        if (probe->step == PROBE_CONNECTING_LOOPBACK &&
-            unit->spec.check.place == HEALTH_CHECK_ANNOUNCED)
+        if (probe->step != PROBE_CONNECTING && unit->spec.check.place == HEALTH_CHECK_ANNOUNCED)
                 end(unit, PROBE_FAILED,
                     "it answers on the loopback only; let it listen at this address, which is the "
                     "one that is announced");
@@ -136,14 +135,20 @@ static int connect_to(Checked *unit, const Address *address, ProbeStep step) {
 }
 
 static void on_refused(Checked *unit, int error) {
-        const AddressList local = address_list_parse(loopback, unit->spec.check.port);
+        const HealthCheck *check = &unit->spec.check;
         Probe *probe = &unit->probe;
 
-        if (probe->step == PROBE_CONNECTING) {
+        if (probe->step == PROBE_CONNECTING)
                 probe->error = error;
-                if (unit->spec.check.place != HEALTH_CHECK_CONTAINER &&
-                    !address_is_same(&probe->address, local.items) &&
-                    connect_to(unit, local.items, PROBE_CONNECTING_LOOPBACK) == 0)
+        while (check->place != HEALTH_CHECK_CONTAINER &&
+               probe->step != PROBE_CONNECTING_LOOPBACK6) {
+                const bool is_first = probe->step == PROBE_CONNECTING;
+                const AddressList local = address_list_parse(is_first ? loopback : loopback6,
+                                                             check->port);
+
+                probe->step = is_first ? PROBE_CONNECTING_LOOPBACK : PROBE_CONNECTING_LOOPBACK6;
+                if (!address_is_same(&probe->address, local.items) &&
+                    connect_to(unit, local.items, probe->step) == 0)
                         return;
         }
         end_by_errno(unit, probe->error);

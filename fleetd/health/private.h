@@ -18,6 +18,7 @@
 #include "lib/base/rate-limit.h"
 #include "lib/host/bus/bus-glue.h"
 #include "lib/host/bus/bus-read.h"
+#include "lib/host/files/directory-watch.h"
 #include "lib/loop/loop.h"
 
 enum { PROBE_BUFFER_BYTES = 2048 /* kept of a reply, or of output */ };
@@ -29,10 +30,11 @@ typedef struct Checker {
         Loop *loop;
         sd_bus *bus;
         BusGlue glue;
-        char *runtime;        /* fleetd's runtime directory */
-        char *directory;      /* the folder of checks in it */
-        char *link_directory; /* of systemd */
-        HashMap units;        /* Checked.node */
+        char *runtime;          /* fleetd's runtime directory */
+        char *directory;        /* the folder of checks in it */
+        char *link_directory;   /* of systemd */
+        DirectoryWatch results; /* of `directory` */
+        HashMap units;          /* Checked.node */
 } Checker;
 
 /* How a probe has ended. */
@@ -47,7 +49,8 @@ typedef enum ProbeOutcome {
 typedef enum ProbeStep {
         PROBE_IDLE,
         PROBE_CONNECTING,
-        PROBE_CONNECTING_LOOPBACK, /* after the machine's address has refused */
+        PROBE_CONNECTING_LOOPBACK,  /* after the machine's address has refused */
+        PROBE_CONNECTING_LOOPBACK6, /* after that, too */
         PROBE_READING,
         PROBE_DRAINING, /* it has ended; a server would log a connection that is closed early */
         PROBE_RUNNING,  /* systemd's job for the command */
@@ -97,9 +100,10 @@ struct Checked {
         LoopTimer timer;   /* the next probe, the end of this one, or the end of the object */
         uint64_t due_us;   /* of the timer */
         uint64_t began_us; /* the last probe */
-        uint64_t start_us; /* of the phase UNIT_STARTING */
+        uint64_t start_us; /* since when it waits for a first pass */
         sd_bus_slot *slot; /* owned; the call in flight, or NULL */
         char invocation[SD_ID128_STRING_MAX]; /* empty until systemd has told the rest, too */
+        bool has_modes;                       /* see companion_print() */
         uint64_t start_timeout_us;
         pid_t main_pid;
         pid_t container_pid; /* its first process; 0 = not looked for yet */
@@ -113,6 +117,9 @@ Checked *checked_find(const Checker *checker, const char *name);
 
 /* systemd has reported the states of a service, which may have no check. */
 void checked_on_states(Checker *checker, const char *name, const char *active, const char *sub);
+
+/* Its result file was written, perhaps by fleetd to ask for a new probe. */
+void checked_on_result(Checked *unit);
 
 /* network.c */
 

@@ -40,6 +40,9 @@ void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...) 
         va_start(args, format);
         (void)vsnprintf(bytes, sizeof(bytes), format, args);
         va_end(args);
+        if (unit->spec.obstacle)
+                (void)snprintf(bytes + strnlen(bytes, CHECK_TEXT_BYTES / 2), CHECK_TEXT_BYTES,
+                               "; %s", unit->spec.obstacle);
         check_clean_text(bytes, strlen(bytes), text);
         unit->probe.done(unit, outcome, text);
 }

@@ -40,10 +40,19 @@ static void become_failing(Tally *tally, uint64_t now_us) {
                                                                      : CHECK_FAILING;
 }
 
+void tally_renew(Tally *tally, uint64_t now_us) {
+        tally->verdict = CHECK_STARTING;
+        tally->n_failures = 0;
+        tally->passed_us = now_us;
+}
+
 void tally_fail(Tally *tally, const HealthCheck *check, bool has_timed_out, uint64_t now_us) {
         if (tally->is_reloading)
                 return;
-        tally->n_failures += tally->n_failures < check->n_failures;
+        if (tally->verdict != CHECK_STARTING)
+                tally->n_failures += tally->n_failures < check->n_failures;
+        else if (now_us + US_PER_S >= limit_us(tally, check))
+                tally->n_failures = check->n_failures;
         if (tally->n_failures >= check->n_failures ||
             (has_timed_out && now_us + TALLY_TIMEOUT_MIN_US > limit_us(tally, check)))
                 become_failing(tally, now_us);

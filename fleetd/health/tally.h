@@ -31,7 +31,11 @@ uint64_t tally_deadline_us(const Tally *tally, const HealthCheck *check, uint64_
 /* A probe has passed. */
 void tally_pass(Tally *tally, uint64_t now_us);
 
-/* A probe of a started unit has failed. */
+/* What has passed or failed so far is about an earlier version of the started unit. */
+void tally_renew(Tally *tally, uint64_t now_us);
+
+/* A probe of a started unit has failed. Until the first pass, probes come more often than the interval, so
+ * then their time counts, and not their number. */
 void tally_fail(Tally *tally, const HealthCheck *check, bool has_timed_out, uint64_t now_us);
 
 /* Say whether the unit is reloading. TimeoutStartSec= limits that, so failures do not count meanwhile.

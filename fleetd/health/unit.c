@@ -5,7 +5,8 @@
  *   STARTING   often, until the first pass, which lets fleet-await end the start
  *   UP         at its interval; the results are counted (tally.h)
  *
- * The check is read from its drop-in before each probe, so new times apply at once. A timer that fires
+ * After a reload, a change of the check, or when fleetd resets the result, only a new probe counts: one
+ * begins at once, and they come as often as in a start until one passes. A timer that fires
  * late shows that this process did not run; that time does not count against the unit. */
 
 #include <inttypes.h>
@@ -152,11 +153,27 @@ static void pause_start(Checked *unit) {
 
 /* Probes */
 
+/* Has fleetd asked for a new probe? */
+static bool is_reset(const Checked *unit) {
+        CheckResult result;
+
+        return unit->phase == UNIT_UP && unit->tally.verdict != CHECK_STARTING &&
+               check_result_read(unit->checker->directory, unit->name, &result) == 0 &&
+               result.verdict == CHECK_STARTING;
+}
+
+static void begin_anew(Checked *unit) {
+        tally_renew(&unit->tally, now_of(unit));
+        unit->start_us = now_of(unit);
+        set_text(unit, NULL);
+}
+
 static uint64_t next_probe_us(const Checked *unit) {
         const uint64_t interval_us = (uint64_t)unit->spec.check.interval_ms * US_PER_MS;
         uint64_t us = STARTING_MIN_US + (now_of(unit) - unit->start_us) / 4;
 
-        if (unit->phase == UNIT_UP || unit->tally.verdict == CHECK_PASSING)
+        if (unit->tally.verdict == CHECK_PASSING ||
+            (unit->phase == UNIT_UP && tally_is_failing(&unit->tally)))
                 return unit->began_us + interval_us;
         if (unit->spec.check.kind == HEALTH_CHECK_EXEC)
                 us *= 2;
@@ -168,6 +185,11 @@ static uint64_t next_probe_us(const Checked *unit) {
 static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         const uint64_t now_us = now_of(unit);
 
+        if (is_reset(unit)) {
+                begin_anew(unit);
+                wake_at(unit, 0);
+                return;
+        }
         if (outcome == PROBE_PASSED)
                 tally_pass(&unit->tally, now_us);
         else if (outcome == PROBE_VOID) {
@@ -187,6 +209,8 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         if (outcome != PROBE_VOID && unit->phase == UNIT_UP &&
             tally_wants_restart(&unit->tally, &unit->spec.check, now_us))
                 restart(unit);
+        if (unit->has_modes)
+                unit->invocation[0] = '\0';
         wake_at(unit, next_probe_us(unit));
 }
 
@@ -257,7 +281,9 @@ static int on_properties(sd_bus_message *reply, void *userdata, sd_bus_error *re
 
         unit->main_pid = (pid_t)pid;
         unit->container_pid = 0;
-        unit->began_us = unit->tally.passed_us = now_of(unit);
+        unit->began_us = now_of(unit);
+        if (!unit->has_modes)
+                unit->tally.passed_us = now_of(unit);
         if (unit->spec.check.kind == HEALTH_CHECK_EXEC && command_prepare(unit, reply, &diag) < 0) {
                 probe_report(unit, PROBE_VOID, "%s", diag.message);
                 return 0;
@@ -395,18 +421,36 @@ static void begin_invocation(Checked *unit) {
 static void end_invocation(Checked *unit) {
         probe_cancel(unit);
         unit->invocation[0] = '\0';
+        unit->has_modes = false;
         if (unit->tally.verdict == CHECK_PASSING)
                 unit->tally.verdict = CHECK_STARTING;
 }
 
-/* A probe that began during a reload does not count either. */
+/* A failing unit stays so until a probe passes, unless fleetd has reset its result. */
+static void probe_again(Checked *unit) {
+        if (unit->tally.verdict == CHECK_PASSING || is_reset(unit))
+                begin_anew(unit);
+        probe_cancel(unit);
+        wake_at(unit, 0);
+}
+
 static void follow_reload(Checked *unit, const char *active) {
         const bool is_reloading = active_state_is_up(active) && !streq(active, "active");
 
-        if (tally_set_reloading(&unit->tally, is_reloading, now_of(unit)) && is_probing(unit)) {
-                probe_cancel(unit);
-                wake_at(unit, 0);
+        if (tally_set_reloading(&unit->tally, is_reloading, now_of(unit)) &&
+            streq(active, "active")) {
+                probe_again(unit);
+                publish(unit);
         }
+}
+
+void checked_on_result(Checked *unit) {
+        const HealthCheck former = unit->spec.check, *check = &unit->spec.check;
+
+        if (unit->phase == UNIT_UP &&
+            (!renew_spec(unit) || is_reset(unit) || check->interval_ms != former.interval_ms ||
+             check->timeout_ms != former.timeout_ms || check->n_failures != former.n_failures))
+                probe_again(unit);
 }
 
 void checked_on_states(Checker *checker, const char *name, const char *active, const char *sub) {

@@ -590,6 +590,26 @@ const char *host_resolver_fault(const Host *host) {
         return host->resolver_fault;
 }
 
+char *host_check_last_failure(const Host *host, const char *name) {
+        QuadletName room;
+
+        return host->vtable->last_failure
+                       ? host->vtable->last_failure(host, quadlet_service(name, &room))
+                       : NULL;
+}
+
+void host_renew_check(Host *host, const char *name) {
+        QuadletName room;
+
+        if (host->vtable->renew_check)
+                host->vtable->renew_check(host, quadlet_service(name, &room));
+}
+
+HostListening host_find_listener(const Host *host, uint16_t port, bool is_udp) {
+        return host->vtable->find_listener ? host->vtable->find_listener(port, is_udp)
+                                           : HOST_LISTENING_UNKNOWN;
+}
+
 int host_read(const Host *host, const char *name, UnitFile **ret_file) {
         _cleanup_(freep) char *text = NULL;
         size_t n_bytes;

@@ -138,6 +138,23 @@ const char *host_check_reason(const Host *host, const char *name);
  * When this changes, the units that need it are reported. Borrowed until then. */
 const char *host_resolver_fault(const Host *host);
 
+/* How the unit's latest probe has failed, which the caller frees; NULL if it has not. */
+char *host_check_last_failure(const Host *host, const char *name);
+
+/* Have the unit's check probe it now. Until that or a later probe has passed, it is not HOST_CHECK_PASSING. */
+void host_renew_check(Host *host, const char *name);
+
+/* Where a port of this machine is open. */
+typedef enum HostListening {
+        HOST_LISTENING_UNKNOWN,
+        HOST_LISTENING_NOWHERE,
+        HOST_LISTENING_LOOPBACK, /* and at no other address */
+        HOST_LISTENING_OUTSIDE,
+} HostListening;
+
+/* Ask the kernel that. */
+HostListening host_find_listener(const Host *host, uint16_t port, bool is_udp);
+
 /* The address that a running container or pod has for itself, if it has Port= or HealthCheck=. Returns
  * 0; or a negative errno, -ENOENT if it has none, and leaves the text empty. */
 int host_unit_address(const Host *host, const char *name, char ret_address[INET6_ADDRSTRLEN]);

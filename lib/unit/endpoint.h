@@ -12,6 +12,9 @@
 #define ENDPOINT_DOMAIN   "fleet.internal"
 #define ENDPOINT_MACHINES "machine" /* HOST.machine.fleet.internal; no unit has this name */
 
+/* How the reason of a unit begins that cannot be reached. A daemon recognises that of its predecessor by it. */
+#define ENDPOINT_REASON "it is not announced"
+
 enum {
         ENDPOINT_LABEL_BYTES = 64,     /* a DNS label, with its NUL */
         ENDPOINT_PORT_NAME_BYTES = 16, /* a service name of RFC 6335, with its NUL */

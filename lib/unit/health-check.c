@@ -8,6 +8,8 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <strings.h>
 
 #include "lib/base/boolean.h"
@@ -17,6 +19,7 @@
 #include "lib/unit/once.h"
 #include "lib/unit/ports.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/specifier.h"
 
 enum {
@@ -115,6 +118,17 @@ static bool is_service_or_container(const UnitFile *file, const char *name) {
         return true;
 }
 
+/* Returns 0, or -EINVAL with the setting to change. */
+static int check_path(const UnitFile *file, const char *path, bool executes, Diag *diag) {
+        const SandboxRule *rule = sandbox_forbids(file, path, executes);
+
+        if (!rule)
+                return 0;
+        return diag_set(diag, -EINVAL, "HealthCheck= needs %.200s, which %s= forbids: %s %s=", path,
+                        rule->setting, rule->exception ? "add it to" : "take it out of",
+                        rule->exception ?: rule->setting);
+}
+
 static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
         if (!is_service_or_container(file, name))
                 return diag_set(diag, -EINVAL,
@@ -127,12 +141,14 @@ static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
         if (has_commands_under_root(file))
                 return diag_set(diag, -EINVAL,
                                 "HealthCheck= needs RootDirectoryStartOnly=yes in a service that "
-                                "has its own root and commands other than ExecStart=");
+                                "has its own root and commands other than ExecStart=; these then "
+                                "run outside that root");
         if (name && strlen(name) > HEALTH_CHECK_NAME_MAX_BYTES)
                 return diag_set(diag, -EINVAL,
                                 "the name of a unit with HealthCheck= can have %d bytes",
                                 HEALTH_CHECK_NAME_MAX_BYTES);
-        return 0;
+        return check_path(file, FLEET_AWAIT, true, diag)
+                       ?: check_path(file, "/run/fleet/checks", false, diag);
 }
 
 /* Commands */
@@ -318,6 +334,63 @@ int health_check_validate(const UnitFile *file, const char *name, Diag *diag) {
         _cleanup_(health_check_done) HealthCheck check = { 0 };
 
         return health_check_read(file, name, &check, diag);
+}
+
+bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint) {
+        const char *own_network = sandbox_own_network(file), *command = check->argument;
+        char program[PATH_MAX];
+
+        if (check->kind == HEALTH_CHECK_EXEC) {
+                /* A container's command is not under the sandbox of its service. */
+                (void)snprintf(program, sizeof(program), "%s%.*s",
+                               *command == '/' ? "" : "/usr/bin/",
+                               (int)strcspn(command, " \t\r\n\\"), command);
+                return !unit_file_has_section(file, "Container") && *command != '%' &&
+                       check_path(file, program, true, ret_hint) < 0;
+        }
+        if (check->kind == HEALTH_CHECK_NONE)
+                return false;
+        if (own_network)
+                (void)diag_set(ret_hint, 0,
+                               "%s= keeps HealthCheck= from connecting, unless a socket unit "
+                               "listens for the service: use HealthCheck=exec",
+                               own_network);
+        else if (sandbox_denies_network(file))
+                (void)diag_set(ret_hint, 0,
+                               "IPAddressDeny= keeps HealthCheck= from connecting at the machine's "
+                               "address: add that to IPAddressAllow=, or use HealthCheck=exec");
+        return own_network || sandbox_denies_network(file);
+}
+
+/* fleet's command in ExecStartPost= is one more before which systemd sets the modes, and opens the output. */
+bool health_check_find_side_effect(const UnitFile *file, Diag *ret_hint) {
+        const char *start = unit_file_get_last(file, "Service", "ExecStart") ?: "";
+
+        if (!health_check_is_set(file) || unit_file_get_last(file, "Service", "ExecStartPost"))
+                return false;
+        if (begins_with(unit_file_get_last(file, "Service", "StandardOutput") ?: "", "truncate:") ||
+            begins_with(unit_file_get_last(file, "Service", "StandardError") ?: "", "truncate:")) {
+                (void)diag_set(ret_hint, 0,
+                               "with HealthCheck=, systemd empties the file of truncate: again "
+                               "just after the start: use append:");
+                return true;
+        }
+        for (size_t i = 0; strstr(start, "chmod ") && i < SANDBOX_DIRECTORIES - 1; i++) {
+                char mode[sizeof(sandbox_directories->setting) + sizeof("Mode")];
+
+                (void)snprintf(mode, sizeof(mode), "%.23sMode", sandbox_directories[i].setting);
+                if (!unit_file_get_last(file, "Service", sandbox_directories[i].setting) ||
+                    unit_file_get_last(file, "Service", mode) ||
+                    (!strstr(start, sandbox_directories[i].variable) &&
+                     !strstr(start, sandbox_directories[i].parent)))
+                        continue;
+                (void)diag_set(ret_hint, 0,
+                               "with HealthCheck=, systemd sets the mode of %s= again just after "
+                               "the start: set %s= instead of running chmod",
+                               sandbox_directories[i].setting, mode);
+                return true;
+        }
+        return false;
 }
 
 void health_check_done(HealthCheck *check) {

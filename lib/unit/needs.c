@@ -27,6 +27,18 @@ int unit_read_words(const UnitFile *file, const char *section, const char *key, 
         return r;
 }
 
+int unit_read_list(const UnitFile *file, const char *section, const char *key, const char *name,
+                   StrList *ret_words) {
+        UnitFile rest = { .options = file->options, .n_options = file->n_options };
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (!*file->options[i].value && streq(file->options[i].name, key) &&
+                    streq(file->options[i].section, section))
+                        rest = (UnitFile){ .options = file->options + i,
+                                           .n_options = file->n_options - i };
+        return unit_read_words(&rest, section, key, name, ret_words);
+}
+
 /* A socket with Accept=yes starts an instance for each connection, and needs no service at first. */
 static int add_activated(const UnitFile *file, const char *name, StrList *ret_names) {
         _cleanup_(freep) char *other = NULL;

@@ -12,6 +12,7 @@
 #include "lib/base/array.h"
 #include "lib/base/boolean.h"
 #include "lib/unit/quadlet.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/specifier.h"
 
 enum {
@@ -151,7 +152,7 @@ static int add_declared(Ports *ports, const UnitFile *file, const char *name) {
         return 0;
 }
 
-int ports_read(Ports *ports, const UnitFile *file, const char *name) {
+static int add_bound(Ports *ports, const UnitFile *file, const char *name) {
         size_t n_read = 0;
         int r = 0;
 
@@ -170,12 +171,60 @@ int ports_read(Ports *ports, const UnitFile *file, const char *name) {
                     streq(option->name, "ListenDatagram"))
                         r = add_option(ports, file, option, name);
         }
-        return r < 0 ? r : add_declared(ports, file, name);
+        return r;
+}
+
+int ports_read(Ports *ports, const UnitFile *file, const char *name) {
+        return add_bound(ports, file, name) ?: add_declared(ports, file, name);
 }
 
 static bool is_loopback(const PortRange *range) {
         return range->families == IPV4 ? range->address[0] == 127
                                        : memcmp(range->address, &in6addr_loopback, 16) == 0;
+}
+
+/* A container's Port= may name the inner side of a mapping, so there any range counts. */
+static bool is_only_on_loopback(const Ports *bound, const EndpointPort *port, bool is_container) {
+        bool is_found = false;
+
+        for (const PortRange *range = bound->ranges; range < bound->ranges + bound->n_ranges;
+             range++) {
+                const bool has_port = range->first <= port->number && port->number <= range->last &&
+                                      range->protocols & (port->is_udp ? UDP : TCP);
+
+                if (has_port && !is_loopback(range))
+                        return false;
+                is_found |= (has_port || is_container) && is_loopback(range);
+        }
+        return is_found;
+}
+
+bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hint) {
+        _cleanup_(ports_done) Ports bound = { 0 };
+        EndpointPorts declared;
+
+        if (endpoint_ports_read(file, name, &declared, NULL) < 0 || declared.n_items == 0 ||
+            declared.place == ENDPOINT_PUBLISHED ||
+            add_bound(&bound, file, unit_name_is_template(name) ? NULL : name) < 0)
+                return false;
+        for (const EndpointPort *port = declared.items; port < declared.items + declared.n_items;
+             port++)
+                if (is_only_on_loopback(&bound, port, declared.place == ENDPOINT_IN_CONTAINER))
+                        return diag_set(ret_hint, -EINVAL,
+                                        "other machines cannot reach Port=%u: take the loopback "
+                                        "address out of %s=",
+                                        port->number,
+                                        declared.place == ENDPOINT_IN_CONTAINER ? "PublishPort"
+                                        : port->is_udp                          ? "ListenDatagram"
+                                                       : "ListenStream") < 0;
+        if (sandbox_own_network(file) && !unit_file_get_last(file, "Service", "Sockets"))
+                return diag_set(ret_hint, -EINVAL,
+                                "other machines cannot reach Port=: remove %s=, or put Port= into "
+                                "a socket unit that listens for the service",
+                                sandbox_own_network(file)) < 0;
+        return sandbox_denies_network(file) && diag_set(ret_hint, -EINVAL,
+                                                        "other machines cannot reach Port=: add "
+                                                        "their addresses to IPAddressAllow=") < 0;
 }
 
 /* `ret_inner` = the container's side. */

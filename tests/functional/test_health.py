@@ -5,7 +5,7 @@ from harness import ClusterTest, service, wait_for
 
 # Answers with the status in /run/status.
 SERVER = """import socket, sys
-server = socket.create_server((sys.argv[1], 8080))
+server = socket.create_server((sys.argv[1], 8080), family=socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET)
 while True:
     try:
         with server.accept()[0] as client:
@@ -43,6 +43,14 @@ class Health(ClusterTest):
 
     def reason(self, unit):
         return (self.cluster.record(f"state/{self.machine.id}/{unit}") or {}).get("why", "")
+
+    def apply(self, files):
+        for name, text in files.items():
+            self.put(f"root/site/{name}", text)
+        return self.machine.fleetctl("apply", "/root/site", timeout_s=120)
+
+    def is_announced(self, unit):
+        return self.cluster.record(f"endpoint/{unit.split('.')[0]}/{self.machine.id}/{unit}") is not None
 
     def wait_replaced(self, unit, pid):
         wait_for(lambda: self.machine.main_pid(unit) not in (0, pid) and self.machine.is_active(unit), 60, "another process has passed the check")
@@ -119,3 +127,57 @@ class Health(ClusterTest):
         first = wait_for(lambda: self.machine.exec("pgrep", "-xf", "sleep 4242").out.split(), 30)
         self.put("run/status", "200")
         wait_for(lambda: self.machine.exec("test", "-e", f"/proc/{first[0]}").rc != 0 and not self.reason("box.service"), 60, "it was killed")
+
+    def test_only_a_probe_of_the_present_version_counts(self):
+        """As with a signal to nginx, the former version answers for a moment after the reload has ended."""
+        copy = "cp /run/fleet/files/%n/status /run/status"
+        lines = ["HealthCheck=http /", "HealthCheckAction=mark", "File=status", "ReloadOn=status", "HealthCheckFailures=1"]
+        reload = [f"ExecStartPre={copy}", f"ExecReload=sh -c '$$(cat /run/how) {copy}'"]
+        self.put("run/how", "")
+        self.apply({"web.service": web(*lines, "HealthCheckInterval=10min", "HealthyFor=0", service_lines=reload), "status": "200 OK"}).ok()
+        pid = self.machine.main_pid("web.service")
+        self.apply({"web.service": web(*lines, "HealthCheckInterval=1s", "HealthyFor=0", service_lines=reload)}).ok()
+        self.put("run/status", "500 Broken")
+        wait_for(lambda: "500 Broken" in self.reason("web.service"), 30, "the new interval applies")
+
+        self.apply({"status": "200 Repaired"}).ok()
+        done = self.apply({"status": "502 At once"})
+        self.assertRegex(done.err, "the reload failed: its health check did not pass: .*502 At once")
+        self.apply({"web.service": web(*lines, "HealthCheckInterval=5s", "HealthyFor=1s", service_lines=reload), "status": "200 Repaired"}).ok()
+        self.put("run/how", "systemd-run --on-active=300ms --timer-property=AccuracySec=1ms")
+        done = self.apply({"status": "502 Later"})
+        self.assertEqual(done.rc, 1, str(done))
+        self.assertRegex(done.out + done.err, "(?s)waits for its health check to pass: .*502 Later.*its health check fails")
+        self.assertEqual((self.machine.root / "run/status").read_text(), "200 Repaired")
+        self.assertEqual(self.machine.main_pid("web.service"), pid)
+
+    def test_a_command_uses_the_directories_and_changes_none(self):
+        self.put("run/check", 'for d in $STATE_DIRECTORY $RUNTIME_DIRECTORY $CACHE_DIRECTORY; do echo >>$d/probes || exit; done\n')
+        owners = {"plain": ["User=daemon"], "strict": ["User=daemon", "ProtectSystem=strict"], "dynamic": ["DynamicUser=yes"]}
+        self.cluster.start({f"{name}.service": service(
+            service_lines=[*lines, *(f"{kind}Directory=%p" for kind in ("State", "Runtime", "Cache"))],
+            fleet_lines=["HealthCheck=exec sh /run/check", "HealthCheckInterval=200ms"]) for name, lines in owners.items()}).ok()
+        folders = [self.machine.root / parent / name for name in owners for parent in ("var/lib", "run", "var/cache")]
+        sizes = {}
+        for folder in folders:
+            folder.chmod(0o700)
+            sizes[folder] = (folder / "probes").stat().st_size
+        wait_for(lambda: all((folder / "probes").stat().st_size > sizes[folder] + 1 for folder in folders), 60, "two more probes have run")
+        self.assertEqual([folder for folder in folders if folder.stat().st_mode & 0o77], [])
+
+    def test_what_cannot_be_reached_is_not_announced(self):
+        port = "ListenStream=127.0.0.1:8093\nAccept=yes\n[X-Fleet]\nPort=8093\n"
+        done = self.apply({"lo.socket": f"[Socket]\n{port}", "lo@.service": service("/bin/true"),
+                           "web.service": web(address="::1"),
+                           "box.service": service(service_lines=["PrivateNetwork=yes"], fleet_lines=["Port=8094"])})
+        self.assertEqual(done.rc, 0, str(done))
+        self.assertRegex(done.err, "loopback address out of ListenStream=")
+        for unit, words in ("lo.socket", "8093 is open on the loopback"), ("web.service", "8080 is open on the loopback"), ("box.service", "PrivateNetwork="):
+            wait_for(lambda: words in self.cluster.record(f"state/{self.machine.id}/{unit}").get("waits", ""), 30, f"{unit} says why")
+            self.assertFalse(self.is_announced(unit), unit)
+
+        self.apply({"web.service": web("HealthCheck=http /")}).ok()
+        self.assertTrue(self.is_announced("web.service"))
+        done = self.apply({"web.service": web("HealthCheck=exec bash -c ': </dev/tcp/127.0.0.1/8080'", address="127.0.0.1")})
+        self.assertRegex(done.err, "it is not announced: port 8080 is open on the loopback only")
+        self.assertTrue(self.is_announced("web.service"))

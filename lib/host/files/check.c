@@ -92,6 +92,7 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                          Buf *out) {
         const bool has_root = service_value(service, "RootDirectory") ||
                               service_value(service, "RootImage");
+        Diag obstacle = { 0 };
         int r = buf_printf(out,
                            "# Written by fleet: the unit has HealthCheck= (fleet.unit(5)).\n"
                            "[Unit]\nWants=fleet-health.service\n"
@@ -109,6 +110,8 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                                spec_section, check->kind, check->place, check->port, check->address,
                                check->argument ?: "", check->interval_ms, check->timeout_ms,
                                check->n_failures, check->restarts);
+        if (r == 0 && health_check_find_obstacle(source, check, &obstacle))
+                r = buf_printf(out, "Obstacle=%s\n", obstacle.message);
         return r == 0 && source != service ? print_container(service, out) : r;
 }
 
@@ -154,6 +157,7 @@ static uint32_t spec_number(const UnitFile *file, const char *name) {
 static int spec_take(const UnitFile *file, CheckSpec *spec) {
         const char *argument = unit_file_get_last(file, spec_section, "Argument");
         const char *container = unit_file_get_last(file, spec_section, "Container");
+        const char *obstacle = unit_file_get_last(file, spec_section, "Obstacle");
         HealthCheck *check = &spec->check;
 
         *check = (HealthCheck){ .kind = spec_number(file, "Kind"),
@@ -167,6 +171,7 @@ static int spec_take(const UnitFile *file, CheckSpec *spec) {
         (void)snprintf(check->address, sizeof(check->address), "%s",
                        unit_file_get_last(file, spec_section, "Address") ?: "");
         spec->container = container ? strdup(container) : NULL;
+        spec->obstacle = obstacle ? strdup(obstacle) : NULL;
         if (!check->argument || (container && !spec->container))
                 return -ENOMEM;
         return check->kind == HEALTH_CHECK_NONE || check->kind > HEALTH_CHECK_EXEC ||
@@ -193,6 +198,7 @@ int check_spec_read(const char *link_directory, const char *name, CheckSpec *ret
 void check_spec_done(CheckSpec *spec) {
         health_check_done(&spec->check);
         free(TAKE(spec->container));
+        free(TAKE(spec->obstacle));
 }
 
 /* Results: "VERDICT RESTARTS TEXT". The usual one, of a unit that has always passed, is an empty file,

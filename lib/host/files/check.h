@@ -8,7 +8,8 @@
  *   <link_directory>/fleet-check-NAME              fleet-health: the service that runs a command
  *   <runtime>/checks/address       fleetd: the machine's address
  *   <runtime>/checks/running       fleet-health: exists while it runs; results count only then
- *   <runtime>/checks/NAME          fleet-health: the result; fleetd removes it before a start
+ *   <runtime>/checks/NAME          fleet-health: the result; fleetd removes it before a start, and
+ *                                  resets it to CHECK_STARTING to ask for a new probe
  *   <runtime>/checks/passed/NAME   fleet-health: the invocation that has passed, until it is active
  *   <runtime>/checks/pause/NAME    fleet-health: the time (env_now_us()) before which it must not start,
  *                                  and how long one command may wait for that
@@ -48,6 +49,7 @@ const char *check_path(const char *directory, const char *prefix, const char *na
 typedef struct CheckSpec {
         HealthCheck check;
         char *container; /* owned; the command line that runs a command in it; NULL for a service */
+        char *obstacle;  /* owned; see health_check_find_obstacle(); or NULL */
 } CheckSpec;
 
 /* Append the drop-in for the service `name`, whose file has this text; nothing if it has no check.
@@ -63,7 +65,7 @@ void check_spec_done(CheckSpec *spec);
 
 /* What the results so far amount to. The numbers are in files that outlive an upgrade. */
 typedef enum CheckVerdict {
-        CHECK_STARTING, /* it has not passed yet */
+        CHECK_STARTING, /* its present version has not passed yet */
         CHECK_PASSING,
         CHECK_FAILING,
         CHECK_HOPELESS, /* it is failing, and several restarts in a row have not helped */

@@ -56,7 +56,12 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
 
         if (!entry)
                 return;
-        (void)check_result_read(host->checks_directory, checked->name, &result);
+        /* A failing unit whose result was reset is not announced before it passes. */
+        if (check_result_read(host->checks_directory, checked->name, &result) == 0 &&
+            result.verdict == CHECK_STARTING && entry->unit.check == HOST_CHECK_FAILING &&
+            result.n_restarts == checked->n_restarts &&
+            check_of(host, CHECK_FAILING) == HOST_CHECK_FAILING)
+                return;
         check = check_of(host, result.verdict);
         is_hopeless = check == HOST_CHECK_FAILING && result.verdict == CHECK_HOPELESS;
         if (check == HOST_CHECK_FAILING)
@@ -143,7 +148,8 @@ uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name) {
         return checked ? checked->n_restarts : 0;
 }
 
-char *systemd_checks_last_failure(const HostSystemd *host, const char *name) {
+char *systemd_checks_last_failure(const Host *base, const char *name) {
+        const HostSystemd *host = container_of(base, const HostSystemd, base);
         CheckResult result;
 
         if (!checked_find(host, name) ||
@@ -161,6 +167,41 @@ void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result) 
         if (!has_result)
                 (void)unlink(check_path(host->checks_directory, "", name, path));
         systemd_checks_read(host, name);
+}
+
+/* A failing result is written as it is, which makes fleet-health read the check again. */
+static void checked_renew(HostSystemd *host, CheckedUnit *checked, bool resets_failure) {
+        CheckResult result;
+
+        if (check_result_read(host->checks_directory, checked->name, &result) < 0)
+                return;
+        if (result.verdict == CHECK_PASSING || resets_failure)
+                result = (CheckResult){ CHECK_STARTING, result.n_restarts };
+        (void)check_result_write(host->checks_directory, checked->name, &result);
+        checked_read(host, checked);
+}
+
+void systemd_checks_renew(Host *base, const char *name) {
+        HostSystemd *host = container_of(base, HostSystemd, base);
+        CheckedUnit *checked = checked_find(host, name);
+
+        if (checked)
+                checked_renew(host, checked, false);
+}
+
+bool systemd_checks_forget(HostSystemd *host, const char *name) {
+        CheckedUnit *checked = checked_find(host, name);
+
+        if (checked)
+                checked_renew(host, checked, true);
+        return checked;
+}
+
+CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name) {
+        CheckResult result;
+
+        (void)check_result_read(host->checks_directory, name, &result);
+        return result.verdict;
 }
 
 void host_systemd_set_address(Host *base, const char *address) {
@@ -251,8 +292,11 @@ int systemd_checks_bind(HostSystemd *host, const char *name, const char *text) {
         if (!host->checks_directory)
                 return -ENOTDIR;
         r = checked_add(host, name);
-        return r < 0 ? r
-                     : drop_in_write(host->link_directory, name, check_drop_in_name, drop_in.data);
+        if (r >= 0)
+                r = drop_in_write(host->link_directory, name, check_drop_in_name, drop_in.data);
+        if (r >= 0)
+                systemd_checks_renew(&host->base, name);
+        return r;
 }
 
 bool systemd_checks_refuse(SystemdOp *op) {

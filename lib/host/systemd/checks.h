@@ -3,6 +3,7 @@
 
 /* The health checks of the systemd backend. Names are those of services. */
 
+#include "lib/host/files/check.h"
 #include "lib/host/systemd/private.h"
 
 /* Find the units that an earlier daemon has given a check. Returns 0 or -ENOMEM. */
@@ -23,12 +24,20 @@ void systemd_checks_read(HostSystemd *host, const char *name);
 void systemd_checks_reset(HostSystemd *host, const char *name, bool has_result);
 
 /* How the unit's check has failed last, which the caller frees; NULL if it has not. */
-char *systemd_checks_last_failure(const HostSystemd *host, const char *name);
+char *systemd_checks_last_failure(const Host *base, const char *name);
 
 /* How many restarts its check has asked for, by a fresh read of the result; 0 if it has none. */
 uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name);
 
+/* The unit runs another version: reset its result, even a failing one, and have it probed at once. Returns
+ * false if it has no check. */
+bool systemd_checks_forget(HostSystemd *host, const char *name);
+
+/* What the probes since then amount to. */
+CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name);
+
 /* See HostVtable. */
+void systemd_checks_renew(Host *base, const char *name);
 const char *systemd_checks_reason(const Host *base, const char *name);
 
 /* Stop following the results, and free all. */

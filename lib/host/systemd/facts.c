@@ -60,7 +60,7 @@ static UnitResult result_of(HostSystemd *host, const HostUnit *unit, const char 
                 return UNIT_RESULT_SUCCESS;
         /* A start waits for the check to pass. */
         if (streq(word, "timeout") && !unit->was_active)
-                check = systemd_checks_last_failure(host, unit->name);
+                check = systemd_checks_last_failure(&host->base, unit->name);
         return check ? UNIT_RESULT_HEALTH_CHECK : unit_result_from_string(word);
 }
 

@@ -132,7 +132,7 @@ struct SystemdOp {
         SystemdEarlyJob early[SYSTEMD_EARLY_JOBS];
         unsigned n_early;        /* how many were stored so far; the oldest is replaced */
         LoopTimer proof;         /* proof.c: when to check next */
-        uint64_t proof_until_us; /* when to stop waiting for the program */
+        uint64_t proof_until_us; /* when to stop waiting for the program, or its check */
         uint32_t main_pid;       /* of the started service; 0 = not noted */
         bool is_late;            /* its process had not executed the program at the last check */
         SystemdFailure failure;

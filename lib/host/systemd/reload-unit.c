@@ -3,9 +3,9 @@
 /* Giving a running service new attached files (ReloadOn=). Here a reload is that of the service, as by
  * `systemctl reload`, and not that of systemd.
  *
- *   mark ─> the new files ─> the job ─> is it still up? ─┬─> as any other load (load.c) ─> unmark
- *                                                        └─> the former files ─> (the job again)
- *                                                            ─> unmark ─> failed
+ *   mark ─> the new files ─> the job ─> is it still up, and ─┬─> as any other load (load.c) ─> unmark
+ *                                       does its check pass? └─> the former files ─> (the job again)
+ *                                                                ─> unmark ─> failed
  *
  * The unit's file, and with it its hash, changes only when the service has taken the new files. Until
  * then the former contents stay in its folder, without names. The second job is for a service that has
@@ -27,6 +27,7 @@
 
 /* `ExecReload=kill -HUP` succeeds even if the signal ends the service, which shows a moment later. */
 enum { SURVIVAL_US = 50 * US_PER_MS };
+enum { CHECK_POLL_US = 50 * US_PER_MS };
 
 static const char mark_name[] = "fleet-reloading";
 
@@ -126,16 +127,11 @@ static void load(SystemdOp *op) {
         systemd_load_begin(op);
 }
 
-/* systemd has sent the changes of the unit's state before this answer. */
-static void on_result(SystemdOp *op, sd_bus_message *reply) {
-        const char *job_result = op->failure.job_result, *result = "unknown";
+/* Returns whether it has ended the operation, because the service has not kept running. */
+static bool fail_if_down(SystemdOp *op) {
         const uint32_t n_check_restarts = systemd_checks_count_restarts(systemd_of_op(op),
                                                                         host_op_name(&op->base));
         const SystemdUnit *unit = systemd_op_unit(op);
-
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "s", &result);
-        op->failure.result = intern_word(&systemd_of_op(op)->intern, result);
 
         if (n_check_restarts > op->n_check_restarts)
                 fail(op, strdup("the service was restarted, because its health check failed"));
@@ -143,6 +139,55 @@ static void on_result(SystemdOp *op, sd_bus_message *reply) {
                 fail(op, strdup("the service ended, and systemd restarts it"));
         else if (!unit || !active_state_is_up(unit->base.unit.active))
                 fail(op, strdup("the service ended"));
+        else
+                return false;
+        return true;
+}
+
+static void on_check(LoopTimer *timer) {
+        SystemdOp *op = container_of(timer, SystemdOp, proof);
+        HostSystemd *host = systemd_of_op(op);
+        const CheckVerdict verdict = systemd_checks_verdict(host, host_op_name(&op->base));
+        const bool is_late = loop_now_us(host->base.loop) >= op->proof_until_us;
+        _cleanup_(freep) char *last = NULL;
+
+        if (verdict >= CHECK_FAILING || (verdict == CHECK_STARTING && is_late)) {
+                last = systemd_checks_last_failure(&host->base, host_op_name(&op->base));
+                fail(op, text_format("its health check did not pass%s: %s",
+                                     verdict == CHECK_STARTING ? " in time (TimeoutStartSec=)" : "",
+                                     last ?: "there is no result; see fleet-health.service"));
+        } else if (fail_if_down(op))
+                return;
+        else if (verdict == CHECK_PASSING)
+                load(op);
+        else
+                timer_set_in(host->base.loop, timer, CHECK_POLL_US);
+}
+
+static void on_time_limit(SystemdOp *op, sd_bus_message *reply) {
+        const uint64_t now_us = loop_now_us(systemd_of_op(op)->base.loop);
+        uint64_t limit_us = UINT64_MAX;
+
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "v", "t", &limit_us);
+        op->proof_until_us = limit_us < UINT64_MAX - now_us ? now_us + limit_us : UINT64_MAX;
+        op->proof.fn = on_check;
+        on_check(&op->proof);
+}
+
+/* systemd has sent the changes of the unit's state before this answer. */
+static void on_result(SystemdOp *op, sd_bus_message *reply) {
+        const char *job_result = op->failure.job_result, *result = "unknown";
+
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "v", "s", &result);
+        op->failure.result = intern_word(&systemd_of_op(op)->intern, result);
+
+        if (fail_if_down(op))
+                return;
+        if (systemd_job_succeeded(job_result) &&
+            systemd_checks_forget(systemd_of_op(op), host_op_name(&op->base)))
+                systemd_op_get(op, NULL, "TimeoutStartUSec", on_time_limit);
         else if (systemd_job_succeeded(job_result))
                 load(op);
         else if (!streq(job_result, "failed"))

@@ -39,6 +39,7 @@
 #include "lib/host/files/names.h"
 #include "lib/host/files/secret-files.h"
 #include "lib/host/files/stamp.h"
+#include "lib/host/listener.h"
 #include "lib/host/systemd/checks.h"
 #include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/names.h"
@@ -596,6 +597,9 @@ static const HostVtable host_systemd_vtable = {
         .address = systemd_address,
         .resolve_alias = systemd_resolve_alias,
         .check_reason = systemd_checks_reason,
+        .last_failure = systemd_checks_last_failure,
+        .renew_check = systemd_checks_renew,
+        .find_listener = listener_find,
         .check_facts = systemd_facts_check,
         .stamp_us = host_systemd_stamp_us,
         .set_stamp = host_systemd_set_stamp,

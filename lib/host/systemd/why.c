@@ -167,7 +167,7 @@ static bool end_by_check(SystemdOp *op) {
 
         if (op->base.verb != HOST_VERB_STOP &&
             (streq(result, "timeout") || streq(result, "success")))
-                last = systemd_checks_last_failure(systemd_of_op(op), name);
+                last = systemd_checks_last_failure(op->base.request->host, name);
         if (last)
                 host_op_end(&op->base, HOST_E_JOB,
                             "the %s job failed: its health check did not pass%s: %s; see: "

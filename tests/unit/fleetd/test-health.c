@@ -84,6 +84,20 @@ START_TEST(test_failures_during_a_reload_do_not_count) {
 }
 END_TEST
 
+START_TEST(test_a_new_version_has_as_long_as_its_failures_would_take) {
+        const HealthCheck check = { .interval_ms = 5000, .timeout_ms = 5000, .n_failures = 3 };
+        Tally tally = { 0 };
+
+        tally_pass(&tally, 0);
+        tally_renew(&tally, 100 * second_us);
+        for (uint64_t s = 100; s < 115; s++)
+                tally_fail(&tally, &check, false, s * second_us);
+        ck_assert_int_eq(tally.verdict, CHECK_STARTING);
+        tally_fail(&tally, &check, false, 115 * second_us);
+        ck_assert_int_eq(tally.verdict, CHECK_FAILING);
+}
+END_TEST
+
 START_TEST(test_pauses_grow_until_the_unit_is_stable) {
         static const unsigned pauses_s[] = { 0, 2, 4, 8, 16, 30, 30 };
         Tally tally = { 0 };
@@ -181,10 +195,11 @@ START_TEST(test_companion_has_the_settings_but_not_the_commands) {
                 "\nRestrictRealtime=yes\n",
                 "\nNewRestriction=a@1 %%n %i\n",
                 "\nUser=u\n",
-                "\nRuntimeDirectory=\nEnvironment=RUNTIME_DIRECTORY=%t/a:%t/c\n",
+                "\nEnvironment=RUNTIME_DIRECTORY=%t/a:%t/c\n",
                 "\nExecStart=check a@1.service\n",
         };
-        static const char *const unwanted[] = { "OnFailure", "=one\n", "two", "Restart=" };
+        static const char *const unwanted[] = { "OnFailure", "=one\n",     "two",
+                                                "Restart=",  "Directory=", "Bind" };
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(buf_done) Buf out = buf_make(4096);
         const CheckSpec spec = { .check.argument = (char[]){ "check %n" } };
@@ -192,7 +207,7 @@ START_TEST(test_companion_has_the_settings_but_not_the_commands) {
         ck_assert_int_eq(unit_file_parse(text, strlen(text), &file, NULL), 0);
         ck_assert_int_eq(
                 companion_print(&(Companion){ "a@1.service", &spec, file, "u", "s.slice", "/o" },
-                                &out),
+                                &out, &(bool){ 0 }),
                 0);
         for (size_t i = 0; i < ELEMENTSOF(wanted); i++)
                 ck_assert_msg(strstr(out.data, wanted[i]), "%s", wanted[i]);
@@ -201,16 +216,58 @@ START_TEST(test_companion_has_the_settings_but_not_the_commands) {
 }
 END_TEST
 
+static int mapped_mode(const char *path) {
+        return streq(path, "/var/lib/private/mapped") ? 0710 : -1;
+}
+
+START_TEST(test_companion_sees_the_directories_and_leaves_them_alone) {
+        static const struct {
+                const char *lines, *has, *lacks;
+        } rows[] = {
+                { "StateDirectory=a\nStateDirectoryMode=0700\nRemoveIPC=yes",
+                  "STATE_DIRECTORY=%S/a\n", "Remove" },
+                { "LogsDirectory=a\nLogsDirectory=\nLogsDirectory=b\nProtectSystem=strict",
+                  "BindPaths=-%L/b\n", "%L/a" },
+                { "CacheDirectory=a::ro\nRootDirectory=/r", "BindReadOnlyPaths=-%C/a\n",
+                  "CacheDirectory" },
+                { "StateDirectory=a\nDynamicUser=yes", "=%S/private:ro\nBindPaths=-%S/private/a\n",
+                  "StateDirectory" },
+                { "RuntimeDirectory=a\nDynamicUser=yes", "BindPaths=-%t/a\n", "private" },
+                { "StateDirectory=mapped\nDynamicUser=yes",
+                  "StateDirectory=mapped\nStateDirectoryMode=0710\n", "Bind" },
+        };
+        const CheckSpec spec = { .check.argument = (char[]){ "check" } };
+
+        for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
+                _cleanup_(buf_done) Buf text = buf_make(4096), out = buf_make(4096);
+                _cleanup_(unit_file_freep) UnitFile *file = NULL;
+                bool has_modes;
+
+                ck_assert_int_eq(buf_printf(&text, "[Service]\n%s\n", rows[i].lines), 0);
+                ck_assert_int_eq(unit_file_parse(text.data, text.n_bytes, &file, NULL), 0);
+                ck_assert_int_eq(companion_print(&(Companion){ "a.service", &spec, file, "", "",
+                                                               "/o", 0, mapped_mode },
+                                                 &out, &has_modes),
+                                 0);
+                ck_assert_msg(strstr(out.data, rows[i].has) && !strstr(out.data, rows[i].lacks),
+                              "row %zu: %s", i, out.data);
+                ck_assert_int_eq(has_modes, strstr(out.data, "DirectoryMode=") != NULL);
+        }
+}
+END_TEST
+
 int main(void) {
         const TTest *const tests[] = { test_silence_is_noticed_whatever_the_timeout,
                                        test_only_failures_in_a_row_count,
                                        test_failures_during_a_reload_do_not_count,
+                                       test_a_new_version_has_as_long_as_its_failures_would_take,
                                        test_pauses_grow_until_the_unit_is_stable,
                                        test_status_lines,
                                        test_results_are_plain_text,
                                        test_drop_in_lets_systemd_restart,
                                        test_drop_in_of_a_container,
-                                       test_companion_has_the_settings_but_not_the_commands };
+                                       test_companion_has_the_settings_but_not_the_commands,
+                                       test_companion_sees_the_directories_and_leaves_them_alone };
 
         return tests_run("fleet-health", tests, ELEMENTSOF(tests));
 }

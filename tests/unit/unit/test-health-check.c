@@ -71,6 +71,9 @@ START_TEST(test_invalid_checks) {
                 { "a.service", "[Service]\nType=oneshot\n" CHECK "tcp 1\n", "with a job" },
                 { "a.service", "[Service]\nRootImage=/a\nExecStop=a\n" CHECK "tcp 1\n",
                   "own root" },
+                { "a.service", "[Service]\nNoExecPaths=/\nExecPaths=/opt\n" CHECK "tcp 1\n", "add it to ExecPaths=" },
+                { "a.service", "[Service]\nTemporaryFileSystem=%t:ro\n" CHECK "tcp 1\n", "TemporaryFileSystem= forbids" },
+                { "a.service", "[Service]\nInaccessiblePaths=-/run/fleet/\n" CHECK "tcp 1\n", "out of InaccessiblePaths=" },
                 { "a.socket", CHECK "tcp 1\n", "only for services and containers" },
                 { "a.pod", CHECK "tcp 1\n", "only for services and containers" },
         };

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The agent: says what a start, or the end of a healthy period, is held up by if the unit's check takes long
+ * to pass. Most pass sooner, and cost no write. */
+
+#include "agent/feature-table.h"
+#include "lib/base/text.h"
+#include "lib/unit/active-state.h"
+
+enum {
+        CHECK_WAIT_FIRST_US = 3 * US_PER_S, /* less than HEALTH_OVERDUE_MS */
+        CHECK_WAIT_AGAIN_US = 10 * US_PER_S,
+};
+
+/* A unit that runs, and whose check has no result. */
+typedef struct CheckWait {
+        AgentUnit *unit; /* back pointer */
+        LoopTimer timer;
+        char *text; /* owned; NULL until the timer has fired */
+} CheckWait;
+
+DEFINE_UNIT_OBJECT(wait, CheckWait, check_wait_feature)
+
+static void on_timer(LoopTimer *timer) {
+        CheckWait *wait = container_of(timer, CheckWait, timer);
+        AgentUnit *unit = wait->unit;
+        _cleanup_(freep) char *last = host_check_last_failure(unit->agent->host, unit->name);
+
+        free(wait->text);
+        wait->text = text_format("waits for its health check to pass%s%s", last ? ": " : "",
+                                 last ?: "");
+        timer_set_in(unit->agent->loop, timer, CHECK_WAIT_AGAIN_US);
+        agent_mark_state(unit);
+}
+
+static void check_wait_free(AgentUnit *unit) {
+        if (!wait_of(unit))
+                return;
+        timer_clear(&wait_of(unit)->timer);
+        free(wait_of(unit)->text);
+        free(TAKE(*wait_slot(unit)));
+}
+
+/* Without memory, the reason is missing. */
+static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
+        if (host_unit->check != HOST_CHECK_UNKNOWN ||
+            (!active_state_is_up(host_unit->active) && !streq(host_unit->sub, "start-post")))
+                check_wait_free(unit);
+        else if (!wait_of(unit) && (*wait_slot(unit) = malloc(sizeof(CheckWait)))) {
+                *wait_of(unit) = (CheckWait){ .unit = unit, .timer.fn = on_timer };
+                timer_set_in(unit->agent->loop, &wait_of(unit)->timer, CHECK_WAIT_FIRST_US);
+        }
+}
+
+/* Nothing waits for the result of a unit that has been confirmed. */
+static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
+        if (wait_of(unit) && !state->waits &&
+            (state->is_provisional || !active_state_is_up(state->active)))
+                state->waits = wait_of(unit)->text;
+}
+
+const AgentFeature check_wait_feature = {
+        .unit_bytes = sizeof(CheckWait *),
+        .on_host_unit = check_wait_on_host_unit,
+        .report = check_wait_report,
+        .close = check_wait_free,
+        .free = check_wait_free,
+};

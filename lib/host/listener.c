@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/host/listener.h"
+
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { REPLY_BYTES = 8192 /* the least that a dump needs (netlink(7)) */ };
+
+static bool is_loopback(const struct inet_diag_msg *socket) {
+        struct in6_addr address;
+
+        memcpy(&address, socket->id.idiag_src, sizeof(address));
+        if (socket->idiag_family == AF_INET)
+                return address.s6_addr[0] == IN_LOOPBACKNET;
+        return IN6_IS_ADDR_LOOPBACK(&address) ||
+               (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == IN_LOOPBACKNET);
+}
+
+/* `found` is what earlier replies have said. */
+static HostListening read_replies(int fd, uint16_t port, HostListening found) {
+        _Alignas(struct nlmsghdr) char bytes[REPLY_BYTES];
+        ssize_t n;
+
+        while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0)
+                for (const struct nlmsghdr *reply = (struct nlmsghdr *)bytes;
+                     NLMSG_OK(reply, (size_t)n); n -= (ssize_t)NLMSG_ALIGN(reply->nlmsg_len),
+                                           reply = (struct nlmsghdr *)((char *)reply +
+                                                                       NLMSG_ALIGN(
+                                                                               reply->nlmsg_len))) {
+                        const struct inet_diag_msg *socket = NLMSG_DATA(reply);
+
+                        /* A kernel without the module for the protocol ends with an error. */
+                        if (reply->nlmsg_type != SOCK_DIAG_BY_FAMILY)
+                                return reply->nlmsg_type == NLMSG_DONE &&
+                                                       *(int *)NLMSG_DATA(reply) == 0
+                                               ? found
+                                               : HOST_LISTENING_UNKNOWN;
+                        if (ntohs(socket->id.idiag_sport) != port)
+                                continue;
+                        if (!is_loopback(socket))
+                                return HOST_LISTENING_OUTSIDE;
+                        found = HOST_LISTENING_LOOPBACK;
+                }
+        return HOST_LISTENING_UNKNOWN;
+}
+
+HostListening listener_find(uint16_t port, bool is_udp) {
+        static const uint8_t families[] = { AF_INET, AF_INET6 };
+        const int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
+                              NETLINK_SOCK_DIAG);
+        struct {
+                struct nlmsghdr header;
+                struct inet_diag_req_v2 body;
+        } request = {
+                { sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP },
+                { .sdiag_protocol = is_udp ? IPPROTO_UDP : IPPROTO_TCP,
+                  /* So the kernel calls a UDP socket that is not connected. */
+                  .idiag_states = 1U << (is_udp ? TCP_CLOSE : TCP_LISTEN),
+                  .id.idiag_sport = htons(port) },
+        };
+        HostListening found = HOST_LISTENING_NOWHERE;
+
+        if (fd < 0)
+                return HOST_LISTENING_UNKNOWN;
+        for (size_t i = 0; i < ELEMENTSOF(families) &&
+                           (found == HOST_LISTENING_NOWHERE || found == HOST_LISTENING_LOOPBACK);
+             i++) {
+                request.body.sdiag_family = families[i];
+                found = send(fd, &request, sizeof(request), 0) < 0 ? HOST_LISTENING_UNKNOWN
+                                                                   : read_replies(fd, port, found);
+        }
+        (void)close(fd);
+        return found;
+}

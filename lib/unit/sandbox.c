@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/unit/sandbox.h"
+
+#include "lib/base/boolean.h"
+#include "lib/unit/needs.h"
+
+const SandboxDirectory sandbox_directories[SANDBOX_DIRECTORIES] = {
+        { "RuntimeDirectory", "RUNTIME_DIRECTORY", 't', "/run" },
+        { "StateDirectory", "STATE_DIRECTORY", 'S', "/var/lib" },
+        { "CacheDirectory", "CACHE_DIRECTORY", 'C', "/var/cache" },
+        { "LogsDirectory", "LOGS_DIRECTORY", 'L', "/var/log" },
+        { "ConfigurationDirectory", "CONFIGURATION_DIRECTORY", 'E', "/etc" },
+};
+
+/* The number of bytes of `path` that the folder covers, plus one; 0 if it is not below it. */
+static size_t cover(const char *folder, size_t n_bytes, const char *path) {
+        while (n_bytes > 0 && folder[n_bytes - 1] == '/')
+                n_bytes--;
+        return strncmp(folder, path, n_bytes) == 0 && (!path[n_bytes] || path[n_bytes] == '/')
+                       ? n_bytes + 1
+                       : 0;
+}
+
+/* /bin, /sbin and /lib are links into /usr, and %t is /run. */
+static size_t cover_word(const char *word, const char *path) {
+        const size_t n_bytes = strcspn(word, ":");
+        const bool is_linked = begins_with(word, "/bin") || begins_with(word, "/sbin") ||
+                               begins_with(word, "/lib");
+        const char *above = is_linked ? "/usr" : begins_with(word, "%t") ? "/run" : "";
+        const size_t n_skipped = *word == '%' && *above ? 2 : 0;
+        const size_t n = begins_with(path, above) && n_bytes > 0
+                                 ? cover(word + n_skipped, n_bytes - n_skipped,
+                                         path + strlen(above))
+                                 : 0;
+
+        return n > 0 ? n + strlen(above) : 0;
+}
+
+/* The same for the closest path in a setting. A bind mount is "SOURCE[:DESTINATION[:OPTIONS]]". */
+static size_t cover_setting(const UnitFile *file, const char *setting, const char *path) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        size_t n_most = 0;
+
+        (void)unit_read_list(file, "Service", setting, NULL, &words);
+        for (size_t i = 0; i < words.n_items; i++) {
+                const char *word = words.items[i] + strspn(words.items[i], "-+"),
+                           *colon = strchr(word, ':');
+                const size_t n = cover_word(
+                        colon && begins_with(setting, "Bind") ? colon + 1 : word, path);
+
+                n_most = n > n_most ? n : n_most;
+        }
+        return n_most;
+}
+
+const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool executes) {
+        static const SandboxRule inaccessible = { "InaccessiblePaths" },
+                                 temporary = { "TemporaryFileSystem", "BindReadOnlyPaths" },
+                                 no_exec = { "NoExecPaths", "ExecPaths" };
+        const size_t n_temporary = cover_setting(file, temporary.setting, path);
+
+        if (cover_setting(file, inaccessible.setting, path) > 0)
+                return &inaccessible;
+        if (n_temporary > cover_setting(file, temporary.exception, path) &&
+            n_temporary > cover_setting(file, "BindPaths", path))
+                return &temporary;
+        return executes && cover_setting(file, no_exec.setting, path) >
+                                       cover_setting(file, no_exec.exception, path)
+                       ? &no_exec
+                       : NULL;
+}
+
+const char *sandbox_own_network(const UnitFile *file) {
+        if (unit_file_get_last(file, "Service", "NetworkNamespacePath"))
+                return "NetworkNamespacePath";
+        return boolean_parse(unit_file_get_last(file, "Service", "PrivateNetwork") ?: "") > 0
+                       ? "PrivateNetwork"
+                       : NULL;
+}
+
+bool sandbox_denies_network(const UnitFile *file) {
+        _cleanup_(strlist_done) StrList denied = { 0 }, allowed = { 0 };
+
+        return unit_read_list(file, "Service", "IPAddressDeny", NULL, &denied) == 0 &&
+               unit_read_list(file, "Service", "IPAddressAllow", NULL, &allowed) == 0 &&
+               strlist_has(&denied, "any") && allowed.n_items == strlist_has(&allowed, "localhost");
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What the sandbox of a service (systemd.exec(5)) keeps from its commands, and from its clients, as far as
+ * its file tells. In doubt, and without memory, nothing is found. Pure. */
+
+#include "lib/unit/unit-file.h"
+
+/* A setting that is in the way. */
+typedef struct SandboxRule {
+        const char *setting;   /* such as "NoExecPaths" */
+        const char *exception; /* the setting that lets a path through; NULL if there is none */
+} SandboxRule;
+
+/* The rule that keeps a command from reading this absolute path, or from executing it; static, or NULL. */
+const SandboxRule *sandbox_forbids(const UnitFile *file, const char *path, bool executes);
+
+/* The name of the setting that gives the service a network of its own, or NULL. */
+const char *sandbox_own_network(const UnitFile *file);
+
+/* Does IPAddressDeny= drop all packets but, at most, those of the loopback? */
+bool sandbox_denies_network(const UnitFile *file);
+
+/* A kind of directory that systemd makes for a service. */
+typedef struct SandboxDirectory {
+        char setting[24];  /* such as "StateDirectory"; that of its mode adds "Mode" */
+        char variable[24]; /* in the environment */
+        char specifier;    /* of the parent */
+        char parent[12];   /* for the system's service manager */
+} SandboxDirectory;
+
+enum { SANDBOX_DIRECTORIES = 5 };
+
+/* All kinds. systemd sets their modes before each command, except for ConfigurationDirectory=. */
+extern const SandboxDirectory sandbox_directories[SANDBOX_DIRECTORIES];
