@@ -1,11 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The recipes for packaged servers. tests/soak/servers tries all of packaged.py."""
+"""Three servers of this host, from their packaged unit files. tests/soak/servers tries all of packaged.py."""
 
 import re
 import unittest
 
-from harness import TOP
-from packaged import SERVERS
+from harness import TOP, ClusterTest
+from packaged import OPTIONS, SERVERS, TTL_S, try_servers
+
+
+class Servers(ClusterTest):
+    options = OPTIONS
+    ttl_s = TTL_S
+
+    def test_haproxy_postgresql_and_prometheus(self):
+        servers = [server for server in SERVERS if server.name in ("haproxy", "postgresql", "prometheus")]
+        self.assertEqual(len(servers), 3)
+        faults = try_servers(self.cluster, servers, lambda line: None)
+        self.assertFalse(faults, "\n".join(faults))
 
 
 class Recipes(unittest.TestCase):
