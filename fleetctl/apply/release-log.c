@@ -441,6 +441,15 @@ static int find_present(Edit *edit, const Folder *present) {
         return r;
 }
 
+/* A global unit that has two contents is as no release says. */
+static bool has_split_unit(const Snapshot *cluster, const char *set) {
+        for (size_t i = 0; i < cluster->units.n_units; i++)
+                if (cluster->units.units[i].former &&
+                    streq_optional(cluster->units.units[i].set, set))
+                        return true;
+        return false;
+}
+
 static int edit_review(Edit *edit) {
         const ReleaseLog *log = edit->log;
         const Release *complete = releases_complete(&edit->record, 0);
@@ -452,7 +461,7 @@ static int edit_review(Edit *edit) {
                 return EDIT_NEEDLESS;
         r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster, &edit->diag)
                     ?: contents_of_cluster(&cluster, log->set, &present)
-                    ?: find_present(edit, &present);
+                    ?: has_split_unit(&cluster, log->set) ? 0 : find_present(edit, &present);
         if (r != 0 || !complete)
                 return r > 0 ? 0 : r ?: EDIT_NEEDLESS;
         return contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag)

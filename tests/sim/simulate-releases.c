@@ -261,6 +261,7 @@ static unsigned newest_complete(const Story *story, unsigned last) {
 }
 
 static void arrive(Story *story, unsigned number) {
+        site_trace(&story->site, "the model is at release %u of %u", number, story->n_releases);
         story->releases[number].outcome = COMPLETE;
         for (unsigned i = number + 1; i <= story->n_releases; i++)
                 if (story->releases[i].outcome != FAILED)
