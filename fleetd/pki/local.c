@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -72,12 +73,25 @@ static void find_socket(struct sockaddr_un *address) {
                        given ?: "/run/fleet.sock");
 }
 
+/* A connection would start fleetd again after `systemctl stop fleet`. That is for people, not for fleet's own
+ * services, whose units set the variable. systemd has the link from the beginning of a start to the end of a stop. */
+static bool must_stay_stopped(void) {
+        struct stat status;
+
+        return getenv("FLEET_PKI_IS_SERVICE") &&
+               lstat("/run/systemd/units/invocation:fleet.service", &status) < 0 &&
+               errno == ENOENT && access("/run/systemd/units", F_OK) == 0;
+}
+
 int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
                Buf *body, Diag *diag) {
         _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
         struct sockaddr_un address = { .sun_family = AF_UNIX };
-        int r, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        int r, fd;
 
+        if (must_stay_stopped())
+                return diag_set(diag, -ECONNREFUSED, "fleet.service is stopped on this machine");
+        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
         if (fd < 0)
                 return diag_set(diag, -errno, "cannot make a socket: %s", strerror(errno));
         find_socket(&address);
