@@ -29,6 +29,7 @@ typedef struct SandboxDirectory {
         char parent[12];   /* for the system's service manager */
 } SandboxDirectory;
 
+/* The number of kinds. */
 enum { SANDBOX_DIRECTORIES = 5 };
 
 /* All kinds. systemd sets their modes before each command, except for ConfigurationDirectory=. */

@@ -96,14 +96,26 @@ START_TEST(test_warnings) {
                 { "a.container",
                   "[Container]\nImage=a:1.build\nExec=date +%%h %\nVolume=%t/a:/a\n" },
                 { "a.service", "[Service]\nExecStart=%h/a\n" },
-                { "a.socket", "[Socket]\nListenStream=[::1]:80\n[X-Fleet]\nPort=80\n", "ListenStream=" },
-                { "a.socket", "[Socket]\nListenStream=[::1]:80\nListenStream=10.0.0.1:80\n[X-Fleet]\nPort=80\n" },
-                { "a.container", "[Container]\nPublishPort=127.0.0.1:88:80\n[X-Fleet]\nPort=80\n", "PublishPort=" },
-                { "a.service", "[Service]\nIPAddressDeny=any\n[X-Fleet]\nPort=80\n", "IPAddressAllow=" },
-                { "a.service", "[Service]\nPrivateNetwork=yes\n[X-Fleet]\nHealthCheck=tcp 80\n", "PrivateNetwork=" },
-                { "a.service", "[Service]\nNoExecPaths=/\nExecPaths=/usr/lib /bin/b\n[X-Fleet]\nHealthCheck=exec bb\n", "NoExecPaths=" },
-                { "a.service", "[Service]\nNoExecPaths=/\nExecPaths=/usr/lib /bin/b\n[X-Fleet]\nHealthCheck=exec b c\n" },
-                { "a.service", "[Service]\nStateDirectory=a\nExecStart=sh -c 'chmod 700 /var/lib/a; a'\n[X-Fleet]\nHealthCheck=tcp 80\n", "StateDirectoryMode=" },
+                { "a.socket", "[Socket]\nListenStream=[::1]:80\n[X-Fleet]\nPort=80\n",
+                  "ListenStream=" },
+                { "a.socket", "[Socket]\nListenStream=[::1]:80\nListenStream=10.0.0.1:80\n[X-Fleet]"
+                              "\nPort=80\n" },
+                { "a.container", "[Container]\nPublishPort=127.0.0.1:88:80\n[X-Fleet]\nPort=80\n",
+                  "PublishPort=" },
+                { "a.service", "[Service]\nIPAddressDeny=any\n[X-Fleet]\nPort=80\n",
+                  "IPAddressAllow=" },
+                { "a.service", "[Service]\nPrivateNetwork=yes\n[X-Fleet]\nHealthCheck=tcp 80\n",
+                  "PrivateNetwork=" },
+                { "a.service",
+                  "[Service]\nNoExecPaths=/\nExecPaths=/usr/lib "
+                  "/bin/b\n[X-Fleet]\nHealthCheck=exec bb\n",
+                  "NoExecPaths=" },
+                { "a.service", "[Service]\nNoExecPaths=/\nExecPaths=/usr/lib "
+                               "/bin/b\n[X-Fleet]\nHealthCheck=exec b c\n" },
+                { "a.service",
+                  "[Service]\nStateDirectory=a\nExecStart=sh -c 'chmod 700 /var/lib/a; "
+                  "a'\n[X-Fleet]\nHealthCheck=tcp 80\n",
+                  "StateDirectoryMode=" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
