@@ -184,6 +184,7 @@ static uint64_t next_probe_us(const Checked *unit) {
 
 static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         const uint64_t now_us = now_of(unit);
+        const CheckVerdict former = unit->tally.verdict;
 
         if (is_reset(unit)) {
                 begin_anew(unit);
@@ -206,7 +207,8 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
                 put_file(unit, check_passed_folder, unit->invocation);
-        if (outcome != PROBE_VOID && unit->phase == UNIT_UP &&
+        /* A version that has never passed gets one more interval, in which fleetd can reload the former. */
+        if (outcome != PROBE_VOID && unit->phase == UNIT_UP && former != CHECK_STARTING &&
             tally_wants_restart(&unit->tally, &unit->spec.check, now_us))
                 restart(unit);
         if (unit->has_modes)
