@@ -100,7 +100,7 @@ struct Checked {
         LoopTimer timer;   /* the next probe, the end of this one, or the end of the object */
         uint64_t due_us;   /* of the timer */
         uint64_t began_us; /* the last probe */
-        uint64_t start_us; /* since when it waits for a first pass */
+        uint64_t start_us; /* when its present version began */
         sd_bus_slot *slot; /* owned; the call in flight, or NULL */
         char invocation[SD_ID128_STRING_MAX]; /* empty until systemd has told the rest, too */
         bool has_modes;                       /* see companion_print() */

@@ -207,8 +207,10 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
                 put_file(unit, check_passed_folder, unit->invocation);
-        /* A version that has never passed gets one more interval, in which fleetd can reload the former. */
+        /* A version that has never passed gets one more interval, in which fleetd can reload the former. So
+         * does one that was just reloaded. */
         if (outcome != PROBE_VOID && unit->phase == UNIT_UP && former != CHECK_STARTING &&
+            now_us - unit->start_us >= STARTING_MAX_US &&
             tally_wants_restart(&unit->tally, &unit->spec.check, now_us))
                 restart(unit);
         if (unit->has_modes)
@@ -432,6 +434,7 @@ static void end_invocation(Checked *unit) {
 static void probe_again(Checked *unit) {
         if (unit->tally.verdict == CHECK_PASSING || is_reset(unit))
                 begin_anew(unit);
+        unit->start_us = now_of(unit);
         probe_cancel(unit);
         wake_at(unit, 0);
 }
