@@ -32,6 +32,7 @@ _VARIABLE = [
     (re.compile(r"\b\d+(\.\d+)? m?s\b"), "TIME"),
     (re.compile(r"\b\w{3} \w{3} +\d+ [\d:]+ .*\d{4}$"), "DATE"),
     (re.compile(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\b"), "DATE"),
+    (re.compile(r"\b(to|yester)day \d\d:\d\d\b"), "DATE"),
     (re.compile(r"\s+"), " "),
 ]
 
