@@ -17,6 +17,7 @@
 #include <errno.h>
 
 #include "agent/order/sweep.h"
+#include "lib/base/foreach.h"
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
@@ -145,8 +146,7 @@ static void member_query(Member *member) {
         Agent *agent = member->set->agent;
         const Copy *next = NULL;
 
-        for (const Copy *copy = member->copies; copy < member->copies + member->machines.n_items;
-             copy++)
+        FOREACH_IN_ARRAY (const Copy, copy, member->copies, member->machines.n_items)
                 if (copy->exists && !is_believed(member, copy) &&
                     (!next || copy->queried_us < next->queried_us))
                         next = copy;

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "api/list.h"
+#include "lib/base/foreach.h"
 
 static void scan_done(ApiCall *call) {
         list_call_done(container_of(call, ListCall, call));
@@ -25,7 +26,7 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
-        for (const Record *record = page->records; record < page->records + n_records; record++) {
+        FOREACH_IN_ARRAY (const Record, record, page->records, n_records) {
                 if (record->is_bad || !begins_with(record->key.unit, list->unit_prefix))
                         continue;
                 states[n_states] = list_state_of(record);

@@ -195,8 +195,8 @@ static void on_texts(ApiCall *call, int status) {
                 api_call_retry(call, status);
                 return;
         }
-        for (size_t n = call->write.n_ops; n > 0; n--)
-                unit_file_free(TAKE(self->record.of_one.contents[self->n_texts++].options));
+        for (size_t n = call->write.n_ops; n > 0; n--, self->n_texts++)
+                unit_file_free(TAKE(self->record.of_one.contents[self->n_texts].options));
         write_texts(call);
 }
 

@@ -14,6 +14,7 @@
 #include <errno.h>
 
 #include "lib/base/array.h"
+#include "lib/base/foreach.h"
 
 void versions_read_done(VersionsRead *read) {
         for (size_t i = 0; i < read->n_formers; i++)
@@ -255,7 +256,7 @@ int versions_decide(UnitWrite *changes, size_t n_changes, uint64_t now_s) {
 
 void versions_write_index(RegistryWrite *txn, const UnitWrite *changes, size_t n_changes,
                           bool has_index) {
-        for (const UnitWrite *change = changes; change < changes + n_changes; change++) {
+        FOREACH_IN_ARRAY (const UnitWrite, change, changes, n_changes) {
                 const char *name = change->asked.name, *former = change->former_set;
 
                 if (!change->changes_set)

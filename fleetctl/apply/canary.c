@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "lib/base/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* How suitable an instance is as a canary, best first. */
@@ -106,7 +107,7 @@ int canaries_choose(Changes *changes, size_t n_canaries) {
                         continue;
                 choose(sorted + i, n, n_canaries);
         }
-        for (Change *change = changes->items; change < changes->items + changes->n_items; change++)
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
                 if (change->kind == CHANGE_PRUNE || change->predecessors.n_items > 0 ||
                     (change->kind == CHANGE_CONTENT && unit_name_is_template(change->name)))
                         change->kind = CHANGE_LATER;

@@ -14,6 +14,7 @@
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
 #include "lib/base/array.h"
+#include "lib/base/foreach.h"
 #include "lib/base/text.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/activation.h"
@@ -151,8 +152,8 @@ static int decide_states(const Comparison *comparison) {
         Changes *changes = comparison->changes;
         int r = changes_examine(changes, comparison->cluster);
 
-        for (Change *change = changes->items; r == 0 && change < changes->items + changes->n_items;
-             change++) {
+        for (Change *change = changes->items;
+             r == 0 && change && change < changes->items + changes->n_items; change++) {
                 if (change->kind == CHANGE_NONE)
                         change->kind = decide_state(comparison, change);
                 if (comparison->options->has_gates && change->kind >= CHANGE_STATE &&
@@ -169,7 +170,7 @@ static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         const UnitState *states = states_of_unit(&cluster->states, changes->items[i].name,
                                                  &n_states);
 
-        for (const UnitState *state = states; state < states + n_states; state++) {
+        FOREACH_IN_ARRAY (const UnitState, state, states, n_states) {
                 Change *change = &changes->items[i];
 
                 if (!state->is_differing && !health_is_failing(change_health(change, state)))

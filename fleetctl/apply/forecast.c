@@ -9,6 +9,7 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/predict/predict.h"
+#include "lib/base/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/podman-version.h"
 #include "lib/unit/requirements.h"
@@ -63,8 +64,7 @@ static int warn_of_podman(const Page *machines, const Change *change, const Snap
 static size_t make_items(const Changes *changes, Prediction *items) {
         size_t n_items = 0;
 
-        for (const Change *change = changes->items; change < changes->items + changes->n_items;
-             change++)
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items)
                 if (change->kind > CHANGE_SET && change->kind != CHANGE_RESTART)
                         items[n_items++] = (Prediction){ change->name, change->file,
                                                          change->desired };

@@ -52,7 +52,7 @@ int contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_co
         int r = 0;
 
         for (const Unit *unit = cluster->units.units;
-             r == 0 && unit < cluster->units.units + cluster->units.n_units; unit++)
+             r == 0 && unit && unit < cluster->units.units + cluster->units.n_units; unit++)
                 if (unit->options && streq_optional(unit->set, set))
                         r = add(ret_contents, unit->name, unit->options);
         return r;
@@ -63,8 +63,8 @@ int contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
         int r = add_all(ret_contents, &intent->folder);
 
-        for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
-             unit++)
+        for (const Unit *unit = units->units;
+             r == 0 && unit && unit < units->units + units->n_units; unit++)
                 if (unit->options && streq_optional(unit->set, intent->set) &&
                     !changes_get(&intent->changes, unit->name))
                         r = add(ret_contents, unit->name, unit->options);
@@ -79,8 +79,8 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
         int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
 
         r = r ?: add_all(ret_contents, &formers);
-        for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
-             unit++)
+        for (const Unit *unit = units->units;
+             r == 0 && unit && unit < units->units + units->n_units; unit++)
                 if (unit->options && !folder_find(&formers, unit->name) &&
                     (streq_optional(unit->set, intent->set) ||
                      changes_get(&intent->changes, unit->name)))

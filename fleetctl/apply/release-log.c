@@ -13,6 +13,7 @@
 #include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/ssh/argv.h"
 #include "lib/base/env.h"
+#include "lib/base/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/secret.h"
 
@@ -85,8 +86,7 @@ static int set_update(ReleasesRecord *record, const ReleasesRecord *update) {
 
 /* The units are as this release says. A rollback that went to one of the later ones would go forward. */
 static int arrive(ReleasesRecord *record, uint64_t number) {
-        for (Release *release = record->releases; release < record->releases + record->n_releases;
-             release++)
+        FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
                 if (release->number == number)
                         release->outcome = RELEASE_COMPLETE;
                 else if (release->number > number && release->outcome != RELEASE_FAILED)
@@ -148,7 +148,7 @@ static int begin_update(Edit *edit, uint64_t number) {
 
         log->number = number;
         for (const Change *item = changes->items;
-             r == 0 && item < changes->items + changes->n_items; item++)
+             r == 0 && item && item < changes->items + changes->n_items; item++)
                 if (item->kind != CHANGE_NONE && item->kind != CHANGE_SET)
                         r = strlist_add_once(&services, service_name(item->name).text);
         releases_record_done(&log->before);
@@ -224,7 +224,7 @@ static char *make_command(const Options *options, const char *source) {
 
 /* Finishing the rotation of a secret, or starting a unit again, makes no release. */
 static bool changes_contents(const Changes *changes) {
-        for (const Change *item = changes->items; item < changes->items + changes->n_items; item++)
+        FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind == CHANGE_CREATE || item->kind == CHANGE_PRUNE ||
                     item->changes_set ||
                     (item->kind == CHANGE_CONTENT &&
@@ -412,11 +412,11 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         _cleanup_(strlist_done) StrList elsewhere = { 0 };
         const size_t n_before = services->n_items;
 
-        for (FolderUnit *unit = present->units; unit < present->units + present->n_units; unit++)
+        FOREACH_IN_ARRAY (FolderUnit, unit, present->units, present->n_units)
                 if (!contents_match(release, &(Folder){ .units = unit, .n_units = 1 }, false) &&
                     strlist_add_once(&elsewhere, service_name(unit->name).text) < 0)
                         return -ENOMEM;
-        for (const Change *item = changes->items; item < changes->items + changes->n_items; item++)
+        FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind == CHANGE_CONTENT &&
                     !strlist_has(&elsewhere, service_name(item->name).text))
                         strlist_remove(services, service_name(item->name).text);
@@ -430,7 +430,7 @@ static int find_present(Edit *edit, const Folder *present) {
         int r = 0;
 
         for (const Release *release = record->releases;
-             r == 0 && release < record->releases + record->n_releases; release++) {
+             r == 0 && release && release < record->releases + record->n_releases; release++) {
                 if (release->outcome == RELEASE_COMPLETE ||
                     release->outcome == RELEASE_ROLLED_BACK ||
                     (release->number == record->to && edit->log->intent->name))

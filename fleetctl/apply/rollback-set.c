@@ -67,7 +67,7 @@ static int want_contents(const Folder *contents, const StrList *scaled, const ch
         int r = 0;
 
         for (const Unit *unit = cluster->units.units;
-             r == 0 && unit < cluster->units.units + cluster->units.n_units; unit++) {
+             r == 0 && unit && unit < cluster->units.units + cluster->units.n_units; unit++) {
                 const UnitFile *file = contents_get(contents, unit->name);
 
                 if (file)

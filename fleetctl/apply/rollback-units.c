@@ -280,8 +280,8 @@ static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluste
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         int r = 0;
 
-        for (const Unit *unit = found->units; r == 0 && unit < found->units + found->n_units;
-             unit++) {
+        for (const Unit *unit = found->units;
+             r == 0 && unit && unit < found->units + found->n_units; unit++) {
                 if (unit_desired(unit) == JOB_STATE_LOADED ||
                     quadlet_kind(unit->name) == QUADLET_POD)
                         return snapshot_read(cli->client, NULL, ret_cluster, diag);

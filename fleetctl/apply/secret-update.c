@@ -16,6 +16,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/rollout/run.h"
+#include "lib/base/foreach.h"
 #include "lib/unit/secret.h"
 
 /* Others may add an instance from a template that has not had its turn yet. */
@@ -96,7 +97,7 @@ static int want(Folder *folder, const Unit *unit, Target target) {
 static bool leave_settled(Changes *changes) {
         bool has_work = false;
 
-        for (Change *change = changes->items; change < changes->items + changes->n_items; change++)
+        FOREACH_IN_ARRAY (Change, change, changes->items, changes->n_items)
                 if (change->kind == CHANGE_CONTENT || change->is_unconfirmed)
                         has_work |= change->kind != CHANGE_NONE;
                 else

@@ -95,8 +95,8 @@ static int find_hint(const Changes *changes, const Snapshot *cluster, Change *ch
 int wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings) {
         int r = 0;
 
-        for (Change *change = changes->items; r == 0 && change < changes->items + changes->n_items;
-             change++)
+        for (Change *change = changes->items;
+             r == 0 && change && change < changes->items + changes->n_items; change++)
                 if (change->file && change->desired != JOB_STATE_INACTIVE)
                         r = find_hint(changes, cluster, change, ret_warnings);
         return r;

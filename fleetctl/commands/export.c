@@ -18,6 +18,7 @@
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/set.h"
 #include "lib/base/array.h"
+#include "lib/base/foreach.h"
 #include "lib/base/text.h"
 #include "lib/unit/secret.h"
 #include "lib/unit/unit-name.h"
@@ -152,7 +153,7 @@ static int note_scaled(Run *run, const Unit *template) {
         const Page *units = &run->cluster.units;
         size_t n_all = 0, n_left = 0;
 
-        for (const Unit *unit = units->units; unit < units->units + units->n_units; unit++)
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units)
                 if (instances_number(template->name, unit->name) > 0) {
                         n_all++;
                         n_left += !export_set_of(&run->cluster, unit);
@@ -194,8 +195,8 @@ static int add_notes(Run *run, const char *only) {
         const Page *units = &run->cluster.units;
         int r = note_lacking(run);
 
-        for (const Unit *unit = units->units; r == 0 && unit < units->units + units->n_units;
-             unit++) {
+        for (const Unit *unit = units->units;
+             r == 0 && unit && unit < units->units + units->n_units; unit++) {
                 if (!unit->options || (only && !streq(unit->set ? unit->set : "", only)))
                         continue;
                 if (unit_name_is_template(unit->name))

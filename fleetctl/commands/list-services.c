@@ -7,6 +7,7 @@
 
 #include "fleetctl/client/sets.h"
 #include "fleetctl/commands/listing.h"
+#include "lib/base/foreach.h"
 
 enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };
 
@@ -63,8 +64,7 @@ static bool is_named(const Filter *filter, const char *name) {
         const size_t n_stem = strchr(name, '@') ? strcspn(name, "@")
                                                 : (size_t)((strrchr(name, '.') ?: name) - name);
 
-        for (const UnitPattern *word = filter->names; word < filter->names + filter->n_names;
-             word++)
+        FOREACH_IN_ARRAY (const UnitPattern, word, filter->names, filter->n_names)
                 if (unit_pattern_matches(word, name) ||
                     streq(service_name(word->service ?: word->glob).text, name) ||
                     (strncmp(word->glob, name, n_stem) == 0 &&

@@ -12,6 +12,7 @@
 #include "fleetctl/export/disk.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/states.h"
+#include "lib/base/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* A folder that is being written. */
@@ -80,7 +81,7 @@ static size_t count_instances(const Writer *writer, const char *template) {
         bool has[INSTANCES_MAX + 2] = { false };
         size_t n = 0;
 
-        for (const Unit *unit = units->units; unit < units->units + units->n_units; unit++) {
+        FOREACH_IN_ARRAY (const Unit, unit, units->units, units->n_units) {
                 const size_t number = instances_number(template, unit->name);
 
                 if (number > 0)

@@ -14,6 +14,7 @@
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/file.h"
+#include "lib/base/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
 
@@ -137,8 +138,7 @@ static int add_directory(Naming *naming, const char *source, const char *name) {
 static bool has_namesake(const UnitFile *file, const UnitOption *option) {
         bool found = false;
 
-        for (const UnitOption *other = file->options; other < file->options + file->n_options;
-             other++) {
+        FOREACH_IN_ARRAY (const UnitOption, other, file->options, file->n_options) {
                 if (!attached_is_option(other) || other == option)
                         continue;
                 if (!*other->value && other > option)

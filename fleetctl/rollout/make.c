@@ -8,6 +8,7 @@
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/rollout.h"
 #include "lib/base/array.h"
+#include "lib/base/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -262,8 +263,7 @@ static bool must_be_staged(const Rollout *rollout, const Step *step) {
 static void find_staged(Rollout *rollout) {
         for (bool any = true; any;) {
                 any = false;
-                for (Step *step = rollout->steps; step < rollout->steps + rollout->n_steps;
-                     step++) {
+                FOREACH_IN_ARRAY (Step, step, rollout->steps, rollout->n_steps) {
                         if (step->is_staged || step->change->kind != CHANGE_CREATE ||
                             step->change->desired == JOB_STATE_INACTIVE ||
                             step->change->predecessors.n_items > 0 ||

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/rollout/copies.h"
+#include "lib/base/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* --- counting --- */
@@ -45,8 +46,7 @@ static void count_down(Service *group, const Change *change) {
 }
 
 static void count(Rollout *rollout) {
-        for (Service *service = rollout->services;
-             service < rollout->services + rollout->n_services; service++) {
+        FOREACH_IN_ARRAY (Service, service, rollout->services, rollout->n_services) {
                 memset(service->n_open, 0, sizeof(service->n_open));
                 service->n_up = service->n_busy = service->n_down = 0;
                 service->group->is_broken |= service->has_failed;

@@ -13,6 +13,7 @@
 #include "fleetctl/rollout/trace.h"
 #include "fleetctl/units/wait.h"
 #include "lib/base/env.h"
+#include "lib/base/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/secret.h"
 
@@ -204,8 +205,7 @@ static int prune(Run *run) {
 
         if (!units)
                 return cli_fail("Out of memory");
-        for (const Change *change = changes->items; change < changes->items + changes->n_items;
-             change++) {
+        FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind != CHANGE_PRUNE)
                         continue;
                 units[n_units++] = (Unit){ .name = change->name,
@@ -246,8 +246,7 @@ static void make_result(Run *run, bool is_pruned) {
                 if (is_paused || step->state != STEP_DONE)
                         (void)strlist_add_once(&result->unfinished, step->service->name);
         }
-        for (const Change *item = changes->items; item < changes->items + changes->n_items;
-             item++) {
+        FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items) {
                 result->has_more |= item->kind == CHANGE_LATER;
                 if (item->kind == CHANGE_LATER || (item->kind == CHANGE_PRUNE && !is_pruned))
                         (void)strlist_add_once(&result->unfinished, service_name(item->name).text);

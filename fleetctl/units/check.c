@@ -16,6 +16,7 @@
 #include "fleetctl/options/suggest.h"
 #include "lib/base/boolean.h"
 #include "lib/base/diag.h"
+#include "lib/base/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/unit/attached.h"
 #include "lib/unit/health-check.h"
@@ -354,8 +355,7 @@ static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
         if (user && *user ? streq(user, "root") || streq(user, "0")
                           : boolean_parse(dynamic ?: "") <= 0)
                 return 0;
-        for (const UnitOption *option = file->options; option < file->options + file->n_options;
-             option++) {
+        FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
                 if (!streq(option->section, "Service") || !begins_with(option->name, "Exec") ||
                     strspn(option->value, "-@:+!") > strspn(option->value, "-@:") ||
                     !strstr(option->value, "/run/fleet/files/"))

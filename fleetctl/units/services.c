@@ -17,6 +17,7 @@
 #include "fleetd/quadlet/podman.h"
 #include "fleetd/quadlet/task.h"
 #include "lib/base/file.h"
+#include "lib/base/foreach.h"
 #include "lib/host/files/generated.h"
 
 enum { SOURCES_E_UNUSABLE = 1 /* the generator need not be asked */ };
@@ -255,8 +256,7 @@ int services_report(const Services *services, const Folder *folder, const char *
         if (!own)
                 return strlist_add_once(ret_lines, line);
 
-        for (const FolderUnit *unit = folder->units; unit < folder->units + folder->n_units;
-             unit++) {
+        FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 QuadletName room;
                 const char *service = quadlet_service(unit->name, &room), *hint;
                 const char *rest = own + strlen("/fleetctl-XXXXXX/");

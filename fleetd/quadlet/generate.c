@@ -149,7 +149,7 @@ static int write_services(const Task *task, const char *output) {
         /* systemd creates this folder only with its first link. */
         (void)mkdir(task->link_directory, 0755);
         for (const Source *source = task->sources;
-             r == 0 && source < task->sources + task->n_sources; source++)
+             r == 0 && source && source < task->sources + task->n_sources; source++)
                 if (source->is_installed_here &&
                     access(task_join(task->link_directory, ".", source->service.text, path), F_OK) <
                             0)

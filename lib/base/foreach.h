@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Loops over the objects in an intrusive list or hash map. Each declares `item` as a pointer to `Type`,
- * whose node is `member`. The container is evaluated at every step. */
+/* Loops over the objects in an array, an intrusive list or a hash map. Each declares `item` as a pointer
+ * to `Type`, whose node is `member`. The container is evaluated at every step. */
 
 #include "lib/base/hash-map.h"
 #include "lib/base/list.h"
+
+/* An empty array may be NULL, to which C allows no addition, not even of 0. */
+#define FOREACH_IN_ARRAY(Type, item, all, n) \
+        for (Type *item = (all); item && item < (all) + (n); item++)
 
 /* The object that has the node at this offset; NULL for no node. */
 static inline void *foreach_item(void *node, size_t offset) {

@@ -5,6 +5,7 @@
  * old copy runs until the new one does. */
 
 #include "lib/model/stays.h"
+#include "lib/base/foreach.h"
 
 #include <errno.h>
 
@@ -113,7 +114,7 @@ static int compare_notes(const void *left, const void *right) {
 static bool was_here_before(const Stays *stays, const StayNote *first) {
         if (first->kind != NOTE_REPORTED)
                 return first->kind != NOTE_PLACED;
-        for (const StayNote *note = stays->notes; note < stays->notes + stays->n_notes; note++)
+        FOREACH_IN_ARRAY (const StayNote, note, stays->notes, stays->n_notes)
                 if (note->kind == NOTE_ELSEWHERE || note->kind == NOTE_MOVED)
                         return note > first;
         return false;

@@ -4,6 +4,7 @@
  * but a false one keeps a unit from running at all. */
 
 #include "lib/unit/ports.h"
+#include "lib/base/foreach.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -187,8 +188,7 @@ static bool is_loopback(const PortRange *range) {
 static bool is_only_on_loopback(const Ports *bound, const EndpointPort *port, bool is_container) {
         bool is_found = false;
 
-        for (const PortRange *range = bound->ranges; range < bound->ranges + bound->n_ranges;
-             range++) {
+        FOREACH_IN_ARRAY (const PortRange, range, bound->ranges, bound->n_ranges) {
                 const bool has_port = range->first <= port->number && port->number <= range->last &&
                                       range->protocols & (port->is_udp ? UDP : TCP);
 
