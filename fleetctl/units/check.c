@@ -373,14 +373,12 @@ static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
 static int check_health(const char *name, const UnitFile *file, StrList *ret_warnings) {
         _cleanup_(health_check_done) HealthCheck check = { 0 };
         Diag warning = { 0 };
-        int r = 0;
 
         if (ports_find_unreachable(file, name, &warning) ||
             (health_check_read(file, name, &check, NULL) == 0 &&
              health_check_find_obstacle(file, &check, &warning)))
-                r = add(ret_warnings, &warning);
-        return r == 0 && health_check_find_side_effect(file, &warning) ? add(ret_warnings, &warning)
-                                                                       : r;
+                return add(ret_warnings, &warning);
+        return 0;
 }
 
 int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {

@@ -82,7 +82,7 @@ typedef enum UnitPhase {
         UNIT_CHANGING, /* it is stopping, or its start has not reached ExecStartPost= */
         UNIT_FALLEN,   /* it waits for RestartSec= */
         UNIT_PAUSED,   /* in ExecCondition= */
-        UNIT_STARTING, /* in ExecStartPost=, where it waits for the first pass */
+        UNIT_STARTING, /* it waits for the first pass, usually in ExecStartPost= */
         UNIT_UP,
 } UnitPhase;
 

@@ -2,7 +2,7 @@
 
 /* One unit with a check. Its phase follows systemd's signals, and it is probed in two of them:
  *
- *   STARTING   often, until the first pass, which lets fleet-await end the start
+ *   STARTING   often, until the first pass, which lets fleet-await or fleetd end the start
  *   UP         at its interval; the results are counted (tally.h)
  *
  * After a reload, a change of the check, or when fleetd resets the result, only a new probe counts: one
@@ -182,6 +182,21 @@ static uint64_t next_probe_us(const Checked *unit) {
         return now_of(unit) + (us < interval_us ? us : interval_us);
 }
 
+static bool has_passed(const Checked *unit) {
+        return check_has_passed(unit->checker->directory, unit->checker->link_directory,
+                                unit->name);
+}
+
+/* systemd does not end the start of a unit that is active early. After its time limit, failures count. */
+static void follow_early_start(Checked *unit, ProbeOutcome outcome) {
+        if (outcome == PROBE_PASSED && !has_passed(unit))
+                put_file(unit, check_passed_folder, unit->invocation);
+        if (outcome == PROBE_PASSED || now_of(unit) - unit->start_us >= unit->start_timeout_us)
+                unit->phase = UNIT_UP;
+        else if (unit->phase == UNIT_STARTING)
+                unit->tally.passed_us = now_of(unit);
+}
+
 static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
         const uint64_t now_us = now_of(unit);
         const CheckVerdict former = unit->tally.verdict;
@@ -203,6 +218,8 @@ static void on_outcome(Checked *unit, ProbeOutcome outcome, const char *text) {
                 tally_fail(&unit->tally, &unit->spec.check, outcome == PROBE_TIMED_OUT, now_us);
         set_text(unit, outcome == PROBE_PASSED ? NULL : text);
 
+        if (unit->spec.is_active_early)
+                follow_early_start(unit, outcome);
         /* In this order, fleetd finds the result by the time the unit is active. */
         publish(unit);
         if (outcome == PROBE_PASSED && unit->phase == UNIT_STARTING)
@@ -412,8 +429,16 @@ static UnitPhase phase_of(const char *active, const char *sub) {
         return streq(sub, "start-post") ? UNIT_STARTING : UNIT_CHANGING;
 }
 
+/* Without fleet-await, the wait for the first pass follows the unit's own ExecStartPost=. */
+static UnitPhase early_phase_of(const Checked *unit, UnitPhase phase) {
+        if (phase != UNIT_UP)
+                return phase == UNIT_STARTING ? UNIT_CHANGING : phase;
+        if (is_probed(unit))
+                return unit->phase;
+        return has_passed(unit) ? UNIT_UP : UNIT_STARTING;
+}
+
 static void begin_invocation(Checked *unit) {
-        (void)renew_spec(unit);
         recall(unit);
         if (unit->phase == UNIT_STARTING && unit->tally.verdict == CHECK_PASSING)
                 unit->tally.verdict = CHECK_STARTING;
@@ -459,15 +484,20 @@ void checked_on_result(Checked *unit) {
 }
 
 void checked_on_states(Checker *checker, const char *name, const char *active, const char *sub) {
-        const UnitPhase phase = phase_of(active, sub);
+        UnitPhase phase = phase_of(active, sub);
         Checked *unit = checked_find(checker, name);
         UnitPhase former;
 
         if (!unit && phase != UNIT_DOWN && phase != UNIT_CHANGING)
                 unit = checked_new(checker, name);
-        if (unit)
-                follow_reload(unit, active);
-        if (!unit || unit->phase == phase)
+        if (!unit)
+                return;
+        follow_reload(unit, active);
+        if (!is_probed(unit) && (phase == UNIT_STARTING || phase == UNIT_UP))
+                (void)renew_spec(unit);
+        if (unit->spec.is_active_early)
+                phase = early_phase_of(unit, phase);
+        if (unit->phase == phase)
                 return;
 
         former = unit->phase;

@@ -105,7 +105,7 @@ typedef struct HostVtable {
         /* See host_check_last_failure(), host_renew_check() and host_find_listener(). NULL if the backend cannot. */
         char *(*last_failure)(const Host *host, const char *name);
         void (*renew_check)(Host *host, const char *name);
-        HostListening (*find_listener)(uint16_t port, bool is_udp);
+        HostListening (*find_listener)(int family, uint16_t port, bool is_udp);
 
         /* See host_check_facts(). NULL if the backend cannot find out. */
         void (*check_facts)(Host *host);

@@ -147,6 +147,7 @@ void host_entry_remove(Host *host, HostEntry *entry) {
         entry->unit.load = entry->unit.active = entry->unit.sub = "";
         entry->unit.hash[0] = '\0';
         entry->unit.check = HOST_CHECK_NONE;
+        entry->unit.is_active_early = false;
         host_facts_done(&entry->unit);
         host_entry_changed(host, entry);
         if (!list_node_is_linked(&entry->changed))
@@ -605,8 +606,8 @@ void host_renew_check(Host *host, const char *name) {
                 host->vtable->renew_check(host, quadlet_service(name, &room));
 }
 
-HostListening host_find_listener(const Host *host, uint16_t port, bool is_udp) {
-        return host->vtable->find_listener ? host->vtable->find_listener(port, is_udp)
+HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp) {
+        return host->vtable->find_listener ? host->vtable->find_listener(family, port, is_udp)
                                            : HOST_LISTENING_UNKNOWN;
 }
 

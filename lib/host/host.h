@@ -82,6 +82,8 @@ struct HostUnit {
         bool is_outdated; /* host_prepare() has generated a service that differs from the loaded one */
         HostCheck check : 2;
         bool is_hopeless : 1; /* its check is failing, and several restarts have not helped */
+        /* It is shown as starting until its check passes, but the service manager does not wait for that. */
+        bool is_active_early : 1;
         /* host_unit_reload() was interrupted, and there was no load since: what runs may have read
          * other attached files than the unit's file names. */
         bool is_reload_open : 1;
@@ -144,16 +146,17 @@ char *host_check_last_failure(const Host *host, const char *name);
 /* Have the unit's check probe it now. Until that or a later probe has passed, it is not HOST_CHECK_PASSING. */
 void host_renew_check(Host *host, const char *name);
 
-/* Where a port of this machine is open. */
+/* Where a port of this machine is open. Of several sockets, the one that is latest here counts. */
 typedef enum HostListening {
         HOST_LISTENING_UNKNOWN,
         HOST_LISTENING_NOWHERE,
-        HOST_LISTENING_LOOPBACK, /* and at no other address */
+        HOST_LISTENING_OTHER_FAMILY, /* only for IPv6 if IPv4 was asked for, or the reverse */
+        HOST_LISTENING_LOOPBACK,     /* and at no other address of the family */
         HOST_LISTENING_OUTSIDE,
 } HostListening;
 
-/* Ask the kernel that. */
-HostListening host_find_listener(const Host *host, uint16_t port, bool is_udp);
+/* Ask the kernel that, for clients of this family: AF_INET or AF_INET6. */
+HostListening host_find_listener(const Host *host, int family, uint16_t port, bool is_udp);
 
 /* The address that a running container or pod has for itself, if it has Port= or HealthCheck=. Returns
  * 0; or a negative errno, -ENOENT if it has none, and leaves the text empty. */

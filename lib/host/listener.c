@@ -4,6 +4,7 @@
 
 #include <linux/inet_diag.h>
 #include <linux/netlink.h>
+#include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -11,18 +12,36 @@
 
 enum { REPLY_BYTES = 8192 /* the least that a dump needs (netlink(7)) */ };
 
-static bool is_loopback(const struct inet_diag_msg *socket) {
+static bool is_v6_only(const struct nlmsghdr *reply) {
+        const size_t n_fixed = NLMSG_SPACE(sizeof(struct inet_diag_msg));
+        int n_left = (int)(reply->nlmsg_len - n_fixed);
+
+        for (const struct rtattr *attribute = (const void *)((const char *)reply + n_fixed);
+             RTA_OK(attribute, n_left); attribute = RTA_NEXT(attribute, n_left))
+                if (attribute->rta_type == INET_DIAG_SKV6ONLY)
+                        return *(const uint8_t *)RTA_DATA(attribute);
+        return false;
+}
+
+/* What one socket is to the clients of this family. */
+static HostListening judge(const struct nlmsghdr *reply, int family) {
+        const struct inet_diag_msg *socket = NLMSG_DATA(reply);
         struct in6_addr address;
+        bool is_v4 = socket->idiag_family == AF_INET;
 
         memcpy(&address, socket->id.idiag_src, sizeof(address));
-        if (socket->idiag_family == AF_INET)
-                return address.s6_addr[0] == IN_LOOPBACKNET;
-        return IN6_IS_ADDR_LOOPBACK(&address) ||
-               (IN6_IS_ADDR_V4MAPPED(&address) && address.s6_addr[12] == IN_LOOPBACKNET);
+        if (is_v4 ? address.s6_addr[0] == IN_LOOPBACKNET
+                  : IN6_IS_ADDR_LOOPBACK(&address) || (IN6_IS_ADDR_V4MAPPED(&address) &&
+                                                       address.s6_addr[12] == IN_LOOPBACKNET))
+                return HOST_LISTENING_LOOPBACK;
+        if (!is_v4 && IN6_IS_ADDR_UNSPECIFIED(&address) && !is_v6_only(reply))
+                return HOST_LISTENING_OUTSIDE;
+        is_v4 |= IN6_IS_ADDR_V4MAPPED(&address);
+        return is_v4 == (family == AF_INET) ? HOST_LISTENING_OUTSIDE : HOST_LISTENING_OTHER_FAMILY;
 }
 
 /* `found` is what earlier replies have said. */
-static HostListening read_replies(int fd, uint16_t port, HostListening found) {
+static HostListening read_replies(int fd, int family, uint16_t port, HostListening found) {
         _Alignas(struct nlmsghdr) char bytes[REPLY_BYTES];
         ssize_t n;
 
@@ -40,16 +59,15 @@ static HostListening read_replies(int fd, uint16_t port, HostListening found) {
                                                        *(int *)NLMSG_DATA(reply) == 0
                                                ? found
                                                : HOST_LISTENING_UNKNOWN;
-                        if (ntohs(socket->id.idiag_sport) != port)
-                                continue;
-                        if (!is_loopback(socket))
-                                return HOST_LISTENING_OUTSIDE;
-                        found = HOST_LISTENING_LOOPBACK;
+                        if (ntohs(socket->id.idiag_sport) == port && judge(reply, family) > found)
+                                found = judge(reply, family);
+                        if (found == HOST_LISTENING_OUTSIDE)
+                                return found;
                 }
         return HOST_LISTENING_UNKNOWN;
 }
 
-HostListening listener_find(uint16_t port, bool is_udp) {
+HostListening listener_find(int family, uint16_t port, bool is_udp) {
         static const uint8_t families[] = { AF_INET, AF_INET6 };
         const int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
                               NETLINK_SOCK_DIAG);
@@ -67,12 +85,13 @@ HostListening listener_find(uint16_t port, bool is_udp) {
 
         if (fd < 0)
                 return HOST_LISTENING_UNKNOWN;
-        for (size_t i = 0; i < ELEMENTSOF(families) &&
-                           (found == HOST_LISTENING_NOWHERE || found == HOST_LISTENING_LOOPBACK);
+        for (size_t i = 0; i < ELEMENTSOF(families) && found != HOST_LISTENING_UNKNOWN &&
+                           found != HOST_LISTENING_OUTSIDE;
              i++) {
                 request.body.sdiag_family = families[i];
-                found = send(fd, &request, sizeof(request), 0) < 0 ? HOST_LISTENING_UNKNOWN
-                                                                   : read_replies(fd, port, found);
+                found = send(fd, &request, sizeof(request), 0) < 0
+                                ? HOST_LISTENING_UNKNOWN
+                                : read_replies(fd, family, port, found);
         }
         (void)close(fd);
         return found;

@@ -6,4 +6,4 @@
 #include "lib/host/host.h"
 
 /* See host_find_listener(). It does not wait: the kernel has its answer when the request returns. */
-HostListening listener_find(uint16_t port, bool is_udp);
+HostListening listener_find(int family, uint16_t port, bool is_udp);

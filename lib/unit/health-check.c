@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "lib/base/boolean.h"
 #include "lib/base/env.h"
 #include "lib/unit/endpoint.h"
 #include "lib/unit/exclusive.h"
@@ -90,21 +89,6 @@ static int read_settings(const UnitFile *file, HealthCheck *check, Diag *diag) {
 
 /* Which units can have one */
 
-/* fleet adds commands to the service, and their program is not under its root. */
-static bool has_commands_under_root(const UnitFile *file) {
-        static const char commands[][14] = { "ExecCondition", "ExecStartPre", "ExecStartPost",
-                                             "ExecReload",    "ExecStop",     "ExecStopPost" };
-
-        if ((!unit_file_get_last(file, "Service", "RootDirectory") &&
-             !unit_file_get_last(file, "Service", "RootImage")) ||
-            boolean_parse(unit_file_get_last(file, "Service", "RootDirectoryStartOnly") ?: "") > 0)
-                return false;
-        for (size_t i = 0; i < ELEMENTSOF(commands); i++)
-                if (unit_file_get_last(file, "Service", commands[i]))
-                        return true;
-        return false;
-}
-
 static bool is_service_or_container(const UnitFile *file, const char *name) {
         static const char others[][8] = { "Timer",   "Socket", "Path", "Mount",
                                           "Network", "Volume", "Pod",  "Image" };
@@ -138,17 +122,11 @@ static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "HealthCheck= cannot be used with a job (Type=oneshot), whose exit "
                                 "status says whether it has succeeded");
-        if (has_commands_under_root(file))
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck= needs RootDirectoryStartOnly=yes in a service that "
-                                "has its own root and commands other than ExecStart=; these then "
-                                "run outside that root");
         if (name && strlen(name) > HEALTH_CHECK_NAME_MAX_BYTES)
                 return diag_set(diag, -EINVAL,
                                 "the name of a unit with HealthCheck= can have %d bytes",
                                 HEALTH_CHECK_NAME_MAX_BYTES);
-        return check_path(file, FLEET_AWAIT, true, diag)
-                       ?: check_path(file, "/run/fleet/checks", false, diag);
+        return 0;
 }
 
 /* Commands */
@@ -360,37 +338,6 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
                                "IPAddressDeny= keeps HealthCheck= from connecting at the machine's "
                                "address: add that to IPAddressAllow=, or use HealthCheck=exec");
         return own_network || sandbox_denies_network(file);
-}
-
-/* fleet's command in ExecStartPost= is one more before which systemd sets the modes, and opens the output. */
-bool health_check_find_side_effect(const UnitFile *file, Diag *ret_hint) {
-        const char *start = unit_file_get_last(file, "Service", "ExecStart") ?: "";
-
-        if (!health_check_is_set(file) || unit_file_get_last(file, "Service", "ExecStartPost"))
-                return false;
-        if (begins_with(unit_file_get_last(file, "Service", "StandardOutput") ?: "", "truncate:") ||
-            begins_with(unit_file_get_last(file, "Service", "StandardError") ?: "", "truncate:")) {
-                (void)diag_set(ret_hint, 0,
-                               "with HealthCheck=, systemd empties the file of truncate: again "
-                               "just after the start: use append:");
-                return true;
-        }
-        for (size_t i = 0; strstr(start, "chmod ") && i < SANDBOX_DIRECTORIES - 1; i++) {
-                char mode[sizeof(sandbox_directories->setting) + sizeof("Mode")];
-
-                (void)snprintf(mode, sizeof(mode), "%.23sMode", sandbox_directories[i].setting);
-                if (!unit_file_get_last(file, "Service", sandbox_directories[i].setting) ||
-                    unit_file_get_last(file, "Service", mode) ||
-                    (!strstr(start, sandbox_directories[i].variable) &&
-                     !strstr(start, sandbox_directories[i].parent)))
-                        continue;
-                (void)diag_set(ret_hint, 0,
-                               "with HealthCheck=, systemd sets the mode of %s= again just after "
-                               "the start: set %s= instead of running chmod",
-                               sandbox_directories[i].setting, mode);
-                return true;
-        }
-        return false;
 }
 
 void health_check_done(HealthCheck *check) {

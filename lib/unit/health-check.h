@@ -63,9 +63,6 @@ int health_check_validate(const UnitFile *file, const char *name, Diag *diag);
 /* Does the unit's sandbox seem to forbid its probes? Then `ret_hint` names the setting, and what to do. */
 bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, Diag *ret_hint);
 
-/* Does the unit seem to do something that having a check would undo? The same. */
-bool health_check_find_side_effect(const UnitFile *file, Diag *ret_hint);
-
 /* Free and zero. */
 void health_check_done(HealthCheck *check);
 

@@ -21,6 +21,10 @@ const char *sandbox_own_network(const UnitFile *file);
 /* Does IPAddressDeny= drop all packets but, at most, those of the loopback? */
 bool sandbox_denies_network(const UnitFile *file);
 
+/* Could one more command after ExecStart= undo what the program has done? Before each command, systemd
+ * resets the owners and modes of the service's directories, and empties a file of "truncate:". */
+bool sandbox_resets_files(const UnitFile *file);
+
 /* A kind of directory that systemd makes for a service. */
 typedef struct SandboxDirectory {
         char setting[24];  /* such as "StateDirectory"; that of its mode adds "Mode" */

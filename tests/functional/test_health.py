@@ -98,8 +98,14 @@ class Health(ClusterTest):
             "late.service": service(service_lines=["TimeoutStartSec=8"], fleet_lines=["HealthCheck=tcp 8099", "HealthCheckAction=mark"]),
             "dead.service": service("/bin/sh -c 'exit 3'", service_lines=["TimeoutStartSec=infinity"],
                                     fleet_lines=["HealthCheck=tcp 8099", "HealthCheckAction=mark"]),
+            "early-late.service": service(service_lines=["TimeoutStartSec=4", "StateDirectory=a"], fleet_lines=["HealthCheck=tcp 8099", *QUICK]),
+            "early-dead.service": service("/bin/sh -c 'sleep 1; exit 3'", service_lines=["StateDirectory=b"],
+                                          fleet_lines=["HealthCheck=tcp 8099", "HealthCheckAction=mark"]),
         })
         self.assertEqual(done.rc, 1, str(done))
+        self.assertRegex(done.err + done.out, r"early-late.*did not pass in time \(TimeoutStartSec=\): connect to")
+        self.assertRegex(done.err + done.out, r"early-dead.*exited with status 3")
+        wait_for(lambda: "early-late.service: Restarting it" in self.machine.journal("fleet-health.service"), 30)
         wait_for(lambda: "exited with status 3" in self.reason("dead.service"), 30)
         wait_for(lambda: "(TimeoutStartSec=)" in self.reason("late.service"), 30)
         self.assertRegex(self.reason("late.service"), r"connect to [\d.]+:8099: Connection refused")
@@ -167,14 +173,56 @@ class Health(ClusterTest):
         wait_for(lambda: all((folder / "probes").stat().st_size > sizes[folder] + 1 for folder in folders), 60, "two more probes have run")
         self.assertEqual([folder for folder in folders if folder.stat().st_mode & 0o77], [])
 
+    def test_a_start_waits_for_the_check_without_resetting_the_directories(self):
+        """As the entry point of a database does, the program gives its directory away, and drops its rights."""
+        self.put("run/entry", "touch $STATE_DIRECTORY/data; chown -R daemon $STATE_DIRECTORY; chmod 700 $STATE_DIRECTORY\n"
+                              "systemd-notify --ready; exec setpriv --reuid=daemon python3 -S /run/server.py 0.0.0.0\n")
+        self.put("run/status", "503 Not yet")
+        self.cluster.put_unit("db.service", service("/bin/sh /run/entry", service_lines=["StateDirectory=db", "Type=notify", "NotifyAccess=all"],
+                                                    fleet_lines=["Port=8080", "HealthCheck=http /", *QUICK]))
+        self.cluster.put_unit("app.service", "[Unit]\nRequires=db.service\nAfter=db.service\n" + service())
+        self.cluster.fleetctl("start", "--no-block", "db.service", "app.service").ok()
+
+        def state(unit):
+            return self.cluster.record(f"state/{self.machine.id}/{unit}") or {}
+
+        wait_for(lambda: "503 Not yet" in state("db.service").get("waits", ""), 30)
+        self.machine.end_daemon()
+        self.machine.begin_daemon()
+        wait_for(lambda: "db.service, which starts before it" in state("app.service").get("waits", ""), 30)
+        self.assertEqual(state("db.service")["active"], "activating")
+        self.assertFalse(self.is_announced("db.service") or self.machine.is_active("app.service"))
+        pid = self.machine.main_pid("db.service")
+        self.put("run/status", "200 OK")
+        self.cluster.wait_active("app.service", timeout_s=30)
+        wait_for(lambda: self.is_announced("db.service"), 30)
+        self.assertEqual(self.machine.main_pid("db.service"), pid)
+        self.assertEqual(self.machine.exec("stat", "-c", "%U %a", "/var/lib/db", "/var/lib/db/data").out.split(), ["daemon", "700", "daemon", "644"])
+
+        self.put("run/status", "503 Not yet")
+        self.machine.exec("systemctl", "restart", "db.service").ok()
+        wait_for(lambda: state("db.service").get("active") == "activating" and not self.is_announced("db.service"), 30, "it starts anew")
+        self.put("run/status", "200 OK")
+        wait_for(lambda: self.is_announced("db.service"), 30)
+
+    def test_a_unit_with_its_own_root_keeps_its_commands_there(self):
+        (self.machine.root / "srv/jail").mkdir(parents=True)
+        lines = ["RootDirectory=/srv/jail", "BindReadOnlyPaths=/usr /usr/bin:/bin /usr/lib:/lib -/usr/lib64:/lib64", "ExecStartPre=touch /prepared"]
+        self.cluster.start({"jail.service": service(service_lines=lines, fleet_lines=["HealthCheck=exec test -e /prepared"])}).ok()
+        self.assertTrue((self.machine.root / "srv/jail/prepared").exists())
+
     def test_what_cannot_be_reached_is_not_announced(self):
         port = "ListenStream=127.0.0.1:8093\nAccept=yes\n[X-Fleet]\nPort=8093\n"
         done = self.apply({"lo.socket": f"[Socket]\n{port}", "lo@.service": service("/bin/true"),
                            "web.service": web(address="::1"),
+                           "six.socket": "[Socket]\nListenStream=8095\nBindIPv6Only=ipv6-only\n[X-Fleet]\nPort=8095\n", "six.service": service(),
+                           "both.socket": "[Socket]\nListenStream=8096\nBindIPv6Only=both\n[X-Fleet]\nPort=8096\n", "both.service": service(),
                            "box.service": service(service_lines=["PrivateNetwork=yes"], fleet_lines=["Port=8094"])})
         self.assertEqual(done.rc, 0, str(done))
         self.assertRegex(done.err, "loopback address out of ListenStream=")
-        for unit, words in ("lo.socket", "8093 is open on the loopback"), ("web.service", "8080 is open on the loopback"), ("box.service", "PrivateNetwork="):
+        self.assertTrue(self.is_announced("both.socket"))
+        for unit, words in (("lo.socket", "8093 is open on the loopback"), ("web.service", "8080 is open on the loopback"),
+                            ("six.socket", "8095 is open for IPv6 only"), ("box.service", "PrivateNetwork=")):
             wait_for(lambda: words in self.cluster.record(f"state/{self.machine.id}/{unit}").get("waits", ""), 30, f"{unit} says why")
             self.assertFalse(self.is_announced(unit), unit)
 

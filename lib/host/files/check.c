@@ -4,12 +4,14 @@
  * a unit that is down was stopped: by fleet, by an admin or by the guard. fleet-health only restarts
  * units that are active, and sets the pause before systemd's next start.
  *
- * fleet-await runs with the unit's own rights: it gets the unit's environment, LD_PRELOAD included. */
+ * fleet-await runs with the unit's own rights: it gets the unit's environment, LD_PRELOAD included. It is
+ * left out where it cannot run, or where running it would change the unit's files. */
 
 #include "lib/host/files/check.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "lib/base/file.h"
 #include "lib/base/text.h"
@@ -19,9 +21,10 @@
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/requirements.h"
+#include "lib/unit/sandbox.h"
 #include "lib/unit/utf8.h"
 
-enum { PAUSES_MAX = 16 };
+enum { PAUSES_MAX = 16, INVOCATION_BYTES = 32 };
 
 static const char spec_section[] = "X-Fleet-Check";
 
@@ -36,6 +39,12 @@ const char *check_path(const char *directory, const char *prefix, const char *na
 
 static const char *service_value(const UnitFile *service, const char *name) {
         return unit_file_get_last(service, "Service", name);
+}
+
+static bool can_run_await(const UnitFile *service) {
+        return !service_value(service, "RootDirectory") && !service_value(service, "RootImage") &&
+               !sandbox_forbids(service, FLEET_AWAIT, true) &&
+               !sandbox_forbids(service, "/run/fleet/checks", false);
 }
 
 /* TimeoutStartSec= applies to each command of a start, so a short one takes several for a pause. */
@@ -55,16 +64,18 @@ static size_t count_pauses(const UnitFile *service) {
 static int print_restarts(const UnitFile *service, const UnitFile *source, Buf *out) {
         _cleanup_(requirements_freep) Requirements *wanted = NULL;
         const char *restart = service_value(service, "Restart") ?: "no";
+        const size_t n_pauses = can_run_await(service) ? count_pauses(service) : 0;
         int r = requirements_new(&wanted, source, NULL);
 
-        for (size_t i = count_pauses(service); r == 0 && i > 0; i--)
+        for (size_t i = n_pauses; r == 0 && i > 0; i--)
                 r = buf_printf(out, "ExecCondition=-" FLEET_AWAIT " pause %%t/fleet/checks/%s%%n\n",
                                check_pause_folder);
         if (r == 0 && !streq(restart, "always"))
                 r = buf_printf(out, "Restart=%s\n",
                                streq(restart, "on-success") ? "always" : "on-failure");
-        /* Leaves fleetd the time to ask why a start has failed. */
-        if (r == 0 && streq(restart, "no") && !service_value(service, "RestartSec"))
+        /* Leaves fleetd the time to ask why a start has failed, and may be the only pause. */
+        if (r == 0 && (streq(restart, "no") || n_pauses == 0) &&
+            !service_value(service, "RestartSec"))
                 r = buf_append_string(out, "RestartSec=1s\n");
         if (r == 0 && (!wanted->try_elsewhere || wanted->global || wanted->machine_id ||
                        unit_data_is_local(source)))
@@ -90,17 +101,16 @@ static int print_container(const UnitFile *service, Buf *out) {
 
 static int print_drop_in(const HealthCheck *check, const UnitFile *service, const UnitFile *source,
                          Buf *out) {
-        const bool has_root = service_value(service, "RootDirectory") ||
-                              service_value(service, "RootImage");
+        const bool is_active_early = !can_run_await(service) || sandbox_resets_files(service);
         Diag obstacle = { 0 };
-        int r = buf_printf(out,
-                           "# Written by fleet: the unit has HealthCheck= (fleet.unit(5)).\n"
-                           "[Unit]\nWants=fleet-health.service\n"
-                           "[Service]\n%sExecStartPost=" FLEET_AWAIT " %s %%t/fleet/checks/%s%%n\n",
-                           has_root ? "RootDirectoryStartOnly=yes\n" : "",
-                           unit_remains_after_exit(service) ? "pass" : "pass-or-exit",
-                           check_passed_folder);
+        int r = buf_append_string(out,
+                                  "# Written by fleet: the unit has HealthCheck= (fleet.unit(5)).\n"
+                                  "[Unit]\nWants=fleet-health.service\n[Service]\n");
 
+        if (r == 0 && !is_active_early)
+                r = buf_printf(out, "ExecStartPost=" FLEET_AWAIT " %s %%t/fleet/checks/%s%%n\n",
+                               unit_remains_after_exit(service) ? "pass" : "pass-or-exit",
+                               check_passed_folder);
         if (r == 0 && check->restarts)
                 r = print_restarts(service, source, out);
         if (r == 0)
@@ -110,6 +120,8 @@ static int print_drop_in(const HealthCheck *check, const UnitFile *service, cons
                                spec_section, check->kind, check->place, check->port, check->address,
                                check->argument ?: "", check->interval_ms, check->timeout_ms,
                                check->n_failures, check->restarts);
+        if (r == 0 && is_active_early)
+                r = buf_append_string(out, "ActiveEarly=1\n");
         if (r == 0 && health_check_find_obstacle(source, check, &obstacle))
                 r = buf_printf(out, "Obstacle=%s\n", obstacle.message);
         return r == 0 && source != service ? print_container(service, out) : r;
@@ -170,6 +182,7 @@ static int spec_take(const UnitFile *file, CheckSpec *spec) {
                                 .restarts = spec_number(file, "Restarts") > 0 };
         (void)snprintf(check->address, sizeof(check->address), "%s",
                        unit_file_get_last(file, spec_section, "Address") ?: "");
+        spec->is_active_early = spec_number(file, "ActiveEarly") > 0;
         spec->container = container ? strdup(container) : NULL;
         spec->obstacle = obstacle ? strdup(obstacle) : NULL;
         if (!check->argument || (container && !spec->container))
@@ -199,6 +212,18 @@ void check_spec_done(CheckSpec *spec) {
         health_check_done(&spec->check);
         free(TAKE(spec->container));
         free(TAKE(spec->obstacle));
+}
+
+/* systemd keeps that link for its journal. */
+bool check_has_passed(const char *directory, const char *link_directory, const char *name) {
+        _cleanup_(freep) char *passed = NULL;
+        char path[PATH_MAX], invocation[INVOCATION_BYTES + 1] = "";
+
+        return readlink(check_path(link_directory, "../units/invocation:", name, path), invocation,
+                        INVOCATION_BYTES) > 0 &&
+               file_read(check_path(directory, check_passed_folder, name, path), sizeof(invocation),
+                         &passed, NULL) == 0 &&
+               streq(passed, invocation);
 }
 
 /* Results: "VERDICT RESTARTS TEXT". The usual one, of a unit that has always passed, is an empty file,

@@ -10,7 +10,8 @@
  *   <runtime>/checks/running       fleet-health: exists while it runs; results count only then
  *   <runtime>/checks/NAME          fleet-health: the result; fleetd removes it before a start, and
  *                                  resets it to CHECK_STARTING to ask for a new probe
- *   <runtime>/checks/passed/NAME   fleet-health: the invocation that has passed, until it is active
+ *   <runtime>/checks/passed/NAME   fleet-health: the invocation that has passed; with fleet-await,
+ *                                  only until it is active
  *   <runtime>/checks/pause/NAME    fleet-health: the time (env_now_us()) before which it must not start,
  *                                  and how long one command may wait for that
  *   <runtime>/checks/output/NAME   fleet-health: a FIFO for the output of its command
@@ -50,6 +51,9 @@ typedef struct CheckSpec {
         HealthCheck check;
         char *container; /* owned; the command line that runs a command in it; NULL for a service */
         char *obstacle;  /* owned; see health_check_find_obstacle(); or NULL */
+        /* The service has no fleet-await in ExecStartPost=. So systemd calls it active at once, and
+         * fleetd and fleet-health take it for starting until check_has_passed(). */
+        bool is_active_early;
 } CheckSpec;
 
 /* Append the drop-in for the service `name`, whose file has this text; nothing if it has no check.
@@ -62,6 +66,9 @@ int check_spec_read(const char *link_directory, const char *name, CheckSpec *ret
 
 /* Free and zero. */
 void check_spec_done(CheckSpec *spec);
+
+/* Has the check passed since systemd last started the service? Only for CheckSpec.is_active_early. */
+bool check_has_passed(const char *directory, const char *link_directory, const char *name);
 
 /* What the results so far amount to. The numbers are in files that outlive an upgrade. */
 typedef enum CheckVerdict {

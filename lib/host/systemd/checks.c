@@ -15,12 +15,15 @@
 #include "lib/host/files/check.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/checks.h"
+#include "lib/unit/active-state.h"
 
 /* A unit that has a check. */
 typedef struct CheckedUnit {
         HashNode node;       /* in SystemdChecks.units */
         char *reason;        /* owned; while it is failing */
         uint32_t n_restarts; /* CheckResult.n_restarts, as read last */
+        /* Interned; systemd's own states while the unit is shown as starting, or else NULL. */
+        const char *early_active, *early_sub;
         char name[];
 } CheckedUnit;
 
@@ -34,6 +37,42 @@ static CheckedUnit *checked_find(const HostSystemd *host, const char *name) {
         HashNode *node = host->checks ? hash_map_get(&host->checks->units, name) : NULL;
 
         return node ? container_of(node, CheckedUnit, node) : NULL;
+}
+
+/* Units that are active early (CheckSpec.is_active_early) */
+
+static bool has_passed(const HostSystemd *host, const char *name) {
+        return check_has_passed(host->checks_directory, host->link_directory, name);
+}
+
+/* A unit that runs already does not return to its start, as when it is given a check. */
+void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
+                                const char **sub) {
+        CheckedUnit *checked = checked_find(host, unit->name);
+
+        if (!checked || !*active || !*sub)
+                return;
+        checked->early_active = checked->early_sub = NULL;
+        if (!unit->is_active_early || !active_state_is_up(*active) ||
+            active_state_is_up(unit->active) || has_passed(host, unit->name))
+                return;
+        checked->early_active = intern_word(&host->intern, *active);
+        checked->early_sub = intern_word(&host->intern, *sub);
+        *active = "activating";
+        *sub = "start-post";
+}
+
+static void end_early_start(HostSystemd *host, CheckedUnit *checked, HostEntry *entry) {
+        const char *active = TAKE(checked->early_active);
+
+        if (active)
+                host_entry_set_states(&host->base, entry, NULL, active, checked->early_sub);
+}
+
+bool systemd_checks_is_starting(const HostSystemd *host, const char *name) {
+        const CheckedUnit *checked = checked_find(host, name);
+
+        return checked && checked->early_active;
 }
 
 /* Results */
@@ -79,6 +118,8 @@ static void checked_read(HostSystemd *host, CheckedUnit *checked) {
                 is_changed = true;
         }
         checked->n_restarts = result.n_restarts;
+        if (checked->early_active && has_passed(host, checked->name))
+                end_early_start(host, checked, entry);
         entry->unit.is_hopeless = is_hopeless;
         if (!is_changed)
                 return;
@@ -197,6 +238,21 @@ bool systemd_checks_forget(HostSystemd *host, const char *name) {
         return checked;
 }
 
+static void on_time_limit(SystemdOp *op, sd_bus_message *reply) {
+        const uint64_t now_us = loop_now_us(systemd_of_op(op)->base.loop);
+        uint64_t limit_us = UINT64_MAX;
+
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "v", "t", &limit_us);
+        op->proof_until_us = limit_us < UINT64_MAX - now_us ? now_us + limit_us : UINT64_MAX;
+        op->proof.fn(&op->proof);
+}
+
+void systemd_checks_await(SystemdOp *op, void (*poll)(LoopTimer *timer)) {
+        op->proof.fn = poll;
+        systemd_op_get(op, NULL, "TimeoutStartUSec", on_time_limit);
+}
+
 CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name) {
         CheckResult result;
 
@@ -215,6 +271,17 @@ void host_systemd_set_address(Host *base, const char *address) {
 }
 
 /* Units */
+
+/* The drop-in has to be there. */
+static int checked_read_spec(HostSystemd *host, const char *name) {
+        _cleanup_(check_spec_done) CheckSpec spec = { 0 };
+        HostEntry *entry = host_entry_find(&host->base, name);
+        const int r = check_spec_read(host->link_directory, name, &spec);
+
+        if (entry && r == 0)
+                entry->unit.is_active_early = spec.is_active_early;
+        return r == -ENOMEM ? r : 0;
+}
 
 static int checked_add(HostSystemd *host, const char *name) {
         CheckedUnit *checked = checked_find(host, name);
@@ -273,8 +340,11 @@ static int checks_unbind(HostSystemd *host, const char *name) {
         (void)unlink(check_path(host->checks_directory, check_passed_folder, name, path));
         (void)unlink(check_path(host->checks_directory, check_output_folder, name, path));
         (void)unlink(check_path(host->link_directory, check_companion_prefix, name, path));
-        if (entry)
+        if (entry) {
                 entry->unit.check = HOST_CHECK_NONE;
+                entry->unit.is_active_early = false;
+                end_early_start(host, checked, entry);
+        }
         checked_free(host->checks, checked);
         if (host->checks->units.n_nodes == 0)
                 systemd_checks_clear(host);
@@ -294,6 +364,8 @@ int systemd_checks_bind(HostSystemd *host, const char *name, const char *text) {
         r = checked_add(host, name);
         if (r >= 0)
                 r = drop_in_write(host->link_directory, name, check_drop_in_name, drop_in.data);
+        if (r >= 0)
+                r = checked_read_spec(host, name);
         if (r >= 0)
                 systemd_checks_renew(&host->base, name);
         return r;
@@ -317,6 +389,7 @@ int systemd_checks_adopt(HostSystemd *host) {
         FOREACH_IN_MAP (HostEntry, entry, &host->base.units, unit.node)
                 if (r == 0 &&
                     drop_in_exists(host->link_directory, entry->unit.name, check_drop_in_name))
-                        r = checked_add(host, entry->unit.name);
+                        r = checked_add(host, entry->unit.name)
+                                    ?: checked_read_spec(host, entry->unit.name);
         return r;
 }

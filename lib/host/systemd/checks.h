@@ -6,6 +6,9 @@
 #include "lib/host/files/check.h"
 #include "lib/host/systemd/private.h"
 
+/* Between looks at a result that an operation waits for. */
+enum { CHECK_POLL_US = 50 * US_PER_MS };
+
 /* Find the units that an earlier daemon has given a check. Returns 0 or -ENOMEM. */
 int systemd_checks_adopt(HostSystemd *host);
 
@@ -33,8 +36,19 @@ uint32_t systemd_checks_count_restarts(HostSystemd *host, const char *name);
  * false if it has no check. */
 bool systemd_checks_forget(HostSystemd *host, const char *name);
 
+/* Set SystemdOp.proof_until_us by the unit's TimeoutStartSec=, then call `poll` with SystemdOp.proof. */
+void systemd_checks_await(SystemdOp *op, void (*poll)(LoopTimer *timer));
+
 /* What the probes since then amount to. */
 CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name);
+
+/* systemd reports these states, or NULL, of the unit. While it is active early and its check has yet to
+ * pass, replace them by the ones that it would have in fleet-await. */
+void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,
+                                const char **sub);
+
+/* Are its states replaced in that way? */
+bool systemd_checks_is_starting(const HostSystemd *host, const char *name);
 
 /* See HostVtable. */
 void systemd_checks_renew(Host *base, const char *name);

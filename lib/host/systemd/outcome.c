@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "lib/host/files/drop-in.h"
+#include "lib/host/systemd/checks.h"
 #include "lib/host/systemd/facts.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/once.h"
@@ -145,6 +146,7 @@ void systemd_set_states(HostSystemd *host, HostEntry *entry, const char *load, c
         if (is_new && streq(active, "failed") && has_time_limit(host, name) &&
             ask_cause(host, entry) >= 0)
                 active = sub = NULL;
+        systemd_checks_show_states(host, &entry->unit, &active, &sub);
         host_entry_set_states(&host->base, entry, load ? intern_word(&host->intern, load) : NULL,
                               active ? intern_word(&host->intern, active) : NULL,
                               sub ? intern_word(&host->intern, sub) : NULL);

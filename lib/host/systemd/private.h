@@ -136,8 +136,8 @@ struct SystemdOp {
         uint32_t main_pid;       /* of the started service; 0 = not noted */
         bool is_late;            /* its process had not executed the program at the last check */
         SystemdFailure failure;
-        char *reload_why;          /* owned; why the reload of the service has failed, or NULL */
-        uint32_t n_auto_restarts;  /* of the service, before that reload */
+        char *reload_why;         /* owned; why the reload of the service has failed, or NULL */
+        uint32_t n_auto_restarts; /* of the service, before that reload or the wait for its check */
         uint32_t n_check_restarts; /* those that its check has asked for */
         StrList aliases;           /* of the file to load */
         ListNode alias_node;       /* in HostSystemd.alias_loads */
@@ -452,6 +452,9 @@ const char *systemd_helper_path(SystemdOp *op, const char *file, char room[PATH_
 
 /* Find out why the job failed, then end the operation. `job_result` is interned or static. */
 void systemd_explain(SystemdOp *op, const char *job_result);
+
+/* The same for a start that has taken too long, although systemd takes it for done. */
+void systemd_explain_timeout(SystemdOp *op);
 
 /* The operations */
 

@@ -27,7 +27,6 @@
 
 /* `ExecReload=kill -HUP` succeeds even if the signal ends the service, which shows a moment later. */
 enum { SURVIVAL_US = 50 * US_PER_MS };
-enum { CHECK_POLL_US = 50 * US_PER_MS };
 
 static const char mark_name[] = "fleet-reloading";
 
@@ -164,17 +163,6 @@ static void on_check(LoopTimer *timer) {
                 timer_set_in(host->base.loop, timer, CHECK_POLL_US);
 }
 
-static void on_time_limit(SystemdOp *op, sd_bus_message *reply) {
-        const uint64_t now_us = loop_now_us(systemd_of_op(op)->base.loop);
-        uint64_t limit_us = UINT64_MAX;
-
-        if (!sd_bus_message_is_method_error(reply, NULL))
-                (void)sd_bus_message_read(reply, "v", "t", &limit_us);
-        op->proof_until_us = limit_us < UINT64_MAX - now_us ? now_us + limit_us : UINT64_MAX;
-        op->proof.fn = on_check;
-        on_check(&op->proof);
-}
-
 /* systemd has sent the changes of the unit's state before this answer. */
 static void on_result(SystemdOp *op, sd_bus_message *reply) {
         const char *job_result = op->failure.job_result, *result = "unknown";
@@ -187,7 +175,7 @@ static void on_result(SystemdOp *op, sd_bus_message *reply) {
                 return;
         if (systemd_job_succeeded(job_result) &&
             systemd_checks_forget(systemd_of_op(op), host_op_name(&op->base)))
-                systemd_op_get(op, NULL, "TimeoutStartUSec", on_time_limit);
+                systemd_checks_await(op, on_check);
         else if (systemd_job_succeeded(job_result))
                 load(op);
         else if (!streq(job_result, "failed"))

@@ -5,6 +5,8 @@
  *   (stop a timer) ─> (check what is loaded: renew.c) ─> the job (job.c) ─┬─> (proof.c) ─> done
  *                                                                         └─> why.c ─> failed
  *
+ * For a unit that is active early (checks.h), the wait for its check takes the place of proof.c.
+ *
  * If a load was given up between writing the file and the reload, or the reload was refused,
  * systemd may have other content loaded than the file. Then a start has systemd reload first, so
  * that it never runs the old content under the new hash. timer.c says why timers need the same.
@@ -14,8 +16,29 @@
 #include "lib/host/systemd/private.h"
 #include "lib/host/systemd/proof.h"
 #include "lib/host/systemd/slices.h"
+#include "lib/unit/active-state.h"
+
+static void on_check(LoopTimer *timer) {
+        SystemdOp *op = container_of(timer, SystemdOp, proof);
+        HostSystemd *host = systemd_of_op(op);
+        const char *name = host_op_name(&op->base);
+        const HostUnit *unit = host_entry_unit(&host->base, name);
+
+        systemd_checks_read(host, name);
+        if (unit && active_state_is_up(unit->active))
+                host_op_end(&op->base, 0, NULL);
+        else if (!unit || !systemd_checks_is_starting(host, name) ||
+                 unit->n_auto_restarts != op->n_auto_restarts)
+                systemd_explain(op, "failed");
+        else if (loop_now_us(host->base.loop) >= op->proof_until_us)
+                systemd_explain_timeout(op);
+        else
+                timer_set_in(host->base.loop, timer, CHECK_POLL_US);
+}
 
 static void on_job(SystemdOp *op, const char *result) {
+        const HostUnit *unit = host_entry_unit(op->base.request->host, host_op_name(&op->base));
+
         if (!systemd_job_succeeded(result)) {
                 systemd_explain(op, result);
                 return;
@@ -23,7 +46,10 @@ static void on_job(SystemdOp *op, const char *result) {
 
         systemd_checks_read(systemd_of_op(op), host_op_name(&op->base));
         systemd_outcome_finish(systemd_of_op(op), host_op_name(&op->base));
-        if (systemd_proof_is_needed(op))
+        if (unit && systemd_checks_is_starting(systemd_of_op(op), unit->name)) {
+                op->n_auto_restarts = unit->n_auto_restarts;
+                systemd_checks_await(op, on_check);
+        } else if (systemd_proof_is_needed(op))
                 systemd_proof_begin(op);
         else
                 host_op_end(&op->base, 0, NULL);

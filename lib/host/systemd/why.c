@@ -284,3 +284,9 @@ void systemd_explain(SystemdOp *op, const char *job_result) {
         else
                 explain_end(op);
 }
+
+void systemd_explain_timeout(SystemdOp *op) {
+        op->failure.job_result = "failed";
+        op->failure.result = "timeout";
+        explain_end(op);
+}

@@ -112,10 +112,6 @@ START_TEST(test_warnings) {
                   "NoExecPaths=" },
                 { "a.service", "[Service]\nNoExecPaths=/\nExecPaths=/usr/lib "
                                "/bin/b\n[X-Fleet]\nHealthCheck=exec b c\n" },
-                { "a.service",
-                  "[Service]\nStateDirectory=a\nExecStart=sh -c 'chmod 700 /var/lib/a; "
-                  "a'\n[X-Fleet]\nHealthCheck=tcp 80\n",
-                  "StateDirectoryMode=" },
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {

@@ -158,7 +158,19 @@ START_TEST(test_drop_in_lets_systemd_restart) {
                 { CHECKED "TryElsewhere=yes\nData=local\n", "StartLimitIntervalSec=0", "+" },
                 { CHECKED "HealthCheckAction=mark\n", "pass-or-exit", "\nRestart=" },
                 { CHECKED "[Service]\nRemainAfterExit=yes\n", " pass ", "pass-or-exit" },
-                { CHECKED "[Service]\nRootImage=/a\n", "RootDirectoryStartOnly=yes", "+" },
+#define ROW(lines, has, lacks) { CHECKED "[Service]\n" lines "\n", has, lacks }
+                ROW("RootImage=/a\nRestart=always", "RestartSec=1s", "await"),
+                ROW("NoExecPaths=/\nExecPaths=/opt", "ActiveEarly=1", "await"),
+                ROW("TemporaryFileSystem=%t:ro", "ActiveEarly=1", "await"),
+                ROW("InaccessiblePaths=-/run/fleet/", "ActiveEarly=1", "await"),
+                ROW("StandardOutput=truncate:/a", "await pause", "ExecStartPost"),
+                ROW("User=a\nLogsDirectory=a", "ActiveEarly=1", "ExecStartPost"),
+                ROW("LogsDirectory=a\nLogsDirectoryMode=700", "ActiveEarly=1", "ExecStartPost"),
+                ROW("User=a\nLogsDirectory=a\nLogsDirectoryMode=700", "ExecStartPost", "Early"),
+                ROW("User=a\nLogsDirectory=a\nLogsDirectoryMode=700\nExecStart=-+a",
+                    "ActiveEarly=1", "ExecStartPost"),
+                ROW("ConfigurationDirectory=a", "ExecStartPost", "Early"),
+#undef ROW
         };
 
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
