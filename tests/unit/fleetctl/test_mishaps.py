@@ -61,6 +61,15 @@ def in_order(requests):
     return [request for is_parallel, run in runs for request in (sorted(run) if is_parallel else run)]
 
 
+class Requests(list):
+    """A wait asks for the time that is left, which is less on a busy host."""
+
+    def append(self, request):
+        if request[2] and request[2].get("timeoutMs"):
+            request[2]["timeoutMs"] += -request[2]["timeoutMs"] % 60000
+        super().append(request)
+
+
 class Handler(stub_api.Handler):
     """Spoils the request that `server.mishap` names. A wait is answered in one piece, so that its outcomes arrive together."""
 
@@ -101,6 +110,7 @@ class Mishaps(RequestTest):
     def take(self, command, units, mishap=(None, 0, None)):
         self.cluster = self.stub.server.cluster = stub_api.Cluster()
         self.cluster.page_size = 100
+        self.cluster.requests = Requests()
         del self.cluster.machines[2:]
         self.stub.server.mishap = mishap
         shutil.rmtree(self.directory + "/f", ignore_errors=True)
