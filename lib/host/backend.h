@@ -123,10 +123,6 @@ typedef struct HostVtable {
         /* Ask for a sign of life, and keep Host.pinged_us. NULL if the manager cannot hang. */
         void (*ping)(Host *host);
 
-        /* The same at regular intervals: at less cost, and Host.pinged_us may be set only by the
-         * next call. Only called while the host is ready and no ping is unanswered. */
-        void (*watch)(Host *host);
-
         /* Ask for a reboot, and call Host.reboot_refused later if it is refused. Returns as
          * host_reboot(). Only called with Host.owns_machine. */
         int (*reboot)(Host *host);

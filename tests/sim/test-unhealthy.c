@@ -46,7 +46,7 @@ static void set_up(Sim *sim) {
         sick = (typeof(sick)){ .fake = sim->machines[0].host->vtable };
         sick.vtable = *sick.fake;
         sick.vtable.begin = sick_begin;
-        sick.vtable.watch = sick.vtable.ping = sick_watch;
+        sick.vtable.ping = sick_watch;
         sick.vtable.check_writable = sick_check_writable;
         sim->machines[0].host->vtable = &sick.vtable;
 }

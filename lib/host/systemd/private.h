@@ -209,7 +209,6 @@ struct HostSystemd {
         unsigned end_step;     /* which of the calls that is */
         bool is_end_asked;     /* a host_ask_end() waits for the answer */
 
-        uint64_t quiet_ping_us;   /* when the last one was sent; 0 = systemd has spoken since */
         sd_bus_slot *ping_slot;   /* owned; the call in flight of ping.c, or NULL */
         sd_bus_slot *reboot_slot; /* likewise for reboot.c */
 
@@ -485,7 +484,6 @@ void systemd_unload_end(SystemdOp *op);
 /* See HostVtable. */
 void systemd_end_begin(Host *base);
 void systemd_ping(Host *base);
-void systemd_watch(Host *base);
 int systemd_reboot(Host *base);
 
 /* Stop waiting for the answer to one of those. */

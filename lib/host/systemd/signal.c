@@ -144,7 +144,6 @@ static int on_message(sd_bus_message *message, void *userdata, sd_bus_error *ret
         const char *path = sd_bus_message_get_path(message);
 
         (void)ret_error;
-        host->quiet_ping_us = 0;
         if (systemd_reply_is_void(host) || !path || !sd_bus_message_is_signal(message, NULL, NULL))
                 return 0;
 

@@ -606,7 +606,6 @@ static const HostVtable host_systemd_vtable = {
         .ask_end = systemd_end_begin,
         .check_writable = systemd_check_writable,
         .ping = systemd_ping,
-        .watch = systemd_watch,
         .reboot = systemd_reboot,
         .close = host_systemd_close,
         .free = host_systemd_free,
