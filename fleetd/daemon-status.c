@@ -25,7 +25,7 @@ enum {
          * them. */
         STATUS_WINDOW_US = 10000 * US_PER_MS,
         STATUS_REST_TURNS = 200,
-        STATUS_TRIM_TURNS = 40, /* of a window, at most, end with memory_rest() */
+        STATUS_TRIM_TURNS = 40, /* of a window, at most, end with memory_trim() */
 
         /* By then the work of starting is done, and its memory can be released. */
         STATUS_SETTLED_US = 1000 * US_PER_MS,
@@ -112,16 +112,16 @@ static void note_turn(Daemon *daemon) {
         daemon->n_turns += uses_tls ? STATUS_REST_TURNS + 1 : 1;
         daemon->n_tls_uses = n_tls_uses;
         daemon->n_tls_clients = n_tls_clients;
-        if (!daemon->was_busy && daemon->n_turns <= STATUS_TRIM_TURNS)
-                memory_rest();
+        if (n_tls_uses > 0 && !daemon->was_busy && daemon->n_turns <= STATUS_TRIM_TURNS)
+                memory_trim();
         if (now_us - daemon->window_us < STATUS_WINDOW_US)
                 return;
 
         is_busy = daemon->n_turns > STATUS_REST_TURNS;
         if (daemon->was_busy && !is_busy)
                 memory_release();
-        else
-                memory_settle(!is_busy);
+        else if (!is_busy)
+                memory_trim();
         daemon->was_busy = is_busy;
         daemon->window_us = now_us;
         daemon->n_turns = 0;

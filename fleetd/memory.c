@@ -16,17 +16,13 @@
  * the pages around each touch. Most of them (compression, cryptography) are never used again.
  * Read-only segments hold nothing but the file's contents, so their pages are dropped, and the page
  * cache brings back those still in use. On Debian 12 this saves half of 4 MB.
- *
- * With each page in use, the kernel brings back the 64 kB around it, as far as the mapping goes. The
- * few functions that a TLS connection needs lie so far apart that this is a megabyte. So a daemon with
- * TLS divides its mappings into small ones while those pages come back, and then joins them again,
- * since each mapping costs the kernel memory.
  */
 
 #include "fleetd/memory.h"
 
 #include <link.h>
 #include <malloc.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -50,18 +46,8 @@ enum {
         HEAP_MAPPED_BYTES = 64 * 1024,    /* larger allocations get a mapping of their own */
         STACK_MARGIN_BYTES = 1024,        /* for release_stack() itself, and its call */
         STACK_RELEASE_BYTES = 128 * 1024, /* less than the kernel keeps free below a stack */
-        DIVISION_BYTES = 16 * 1024,       /* of a divided mapping; at least a page */
-        DIVIDED_CALLS = 7, /* of memory_settle(): some idle work is done once a minute */
-        HEADERS_MAX = 16,  /* of an object; those of its segments are among the first */
+        HEADERS_MAX = 16, /* of an object; those of its segments are among the first */
 };
-
-/* What to do with a read-only segment. */
-typedef struct SegmentAction {
-        void (*fn)(uintptr_t start, uintptr_t end);
-} SegmentAction;
-
-static unsigned n_calls_left; /* until the mappings are joined; 0 = they are not divided */
-static bool has_tls;          /* as of the last release */
 
 void memory_save(void) {
         (void)mallopt(M_ARENA_MAX, 1);
@@ -100,34 +86,14 @@ static bool has_changed_code(const struct dl_phdr_info *object) {
         return false;
 }
 
-/* Neighbours with different advice are separate mappings. */
-static void release_segment(uintptr_t start, uintptr_t end) {
-        const uintptr_t page_bytes = (uintptr_t)sysconf(_SC_PAGESIZE);
-        const uintptr_t n = page_bytes > DIVISION_BYTES ? page_bytes : DIVISION_BYTES;
-
-        for (uintptr_t at = start; n_calls_left > 0 && at + n <= end; at += 2 * n)
-                (void)madvise(pointer_to(at), n, MADV_RANDOM);
-        (void)madvise(pointer_to(start), end - start, MADV_DONTNEED);
-}
-
-static void join_segment(uintptr_t start, uintptr_t end) {
-        (void)madvise(pointer_to(start), end - start, MADV_NORMAL);
-}
-
-static int is_tls_module(struct dl_phdr_info *object, size_t n_bytes, void *userdata) {
-        (void)n_bytes;
-        (void)userdata;
-        return !!strstr(object->dlpi_name, "/fleet-tls.so");
-}
-
-static int visit_object(struct dl_phdr_info *object, size_t n_bytes, void *userdata) {
+static int release_code(struct dl_phdr_info *object, size_t n_bytes, void *userdata) {
         const uintptr_t page_mask = ~((uintptr_t)sysconf(_SC_PAGESIZE) - 1);
-        const SegmentAction *action = userdata;
         const size_t n_headers = object->dlpi_phnum < HEADERS_MAX ? object->dlpi_phnum
                                                                   : HEADERS_MAX;
         ElfW(Phdr) headers[HEADERS_MAX];
 
         (void)n_bytes;
+        (void)userdata;
         if (has_changed_code(object))
                 return 0;
 
@@ -139,41 +105,25 @@ static int visit_object(struct dl_phdr_info *object, size_t n_bytes, void *userd
                 uintptr_t end = (object->dlpi_addr + header->p_vaddr + header->p_memsz) & page_mask;
 
                 if (header->p_type == PT_LOAD && !(header->p_flags & PF_W) && end > start)
-                        action->fn(start, end);
+                        (void)madvise(pointer_to(start), end - start, MADV_DONTNEED);
         }
         return 0;
 }
 
-__attribute__((noinline)) static void release_stack(long page_bytes) {
+__attribute__((noinline)) static void release_stack(void) {
         const uintptr_t end = ((uintptr_t)__builtin_frame_address(0) - STACK_MARGIN_BYTES) &
-                              ~((uintptr_t)page_bytes - 1);
+                              ~((uintptr_t)sysconf(_SC_PAGESIZE) - 1);
 
         (void)madvise(pointer_to(end - STACK_RELEASE_BYTES), STACK_RELEASE_BYTES, MADV_DONTNEED);
 }
 
+void memory_trim(void) {
+        (void)malloc_trim(0);
+        release_stack();
+}
+
 void memory_release(void) {
-        long page_bytes = sysconf(_SC_PAGESIZE);
-
         (void)malloc_trim(0);
-        has_tls = dl_iterate_phdr(is_tls_module, NULL) != 0;
-        n_calls_left = has_tls ? DIVIDED_CALLS : 0;
-        (void)dl_iterate_phdr(visit_object, &(SegmentAction){ release_segment });
-        release_stack(page_bytes);
-}
-
-static void trim(void) {
-        (void)malloc_trim(0);
-        release_stack(sysconf(_SC_PAGESIZE));
-}
-
-void memory_rest(void) {
-        if (has_tls)
-                trim();
-}
-
-void memory_settle(bool is_idle) {
-        if (is_idle)
-                trim();
-        if (n_calls_left > 0 && --n_calls_left == 0)
-                (void)dl_iterate_phdr(visit_object, &(SegmentAction){ join_segment });
+        (void)dl_iterate_phdr(release_code, NULL);
+        release_stack();
 }
