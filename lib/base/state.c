@@ -93,12 +93,6 @@ bool state_is_path(StateFile file, const char *path) {
         return streq_optional(path, state_path(file).text);
 }
 
-bool state_is_below(StateFile folder, const char *path) {
-        const StatePath top = state_path(folder);
-
-        return path && begins_with(path, top.text) && path[strlen(top.text)] == '/';
-}
-
 bool state_has(StateFile file) {
         return access(state_path(file).text, F_OK) == 0 || errno != ENOENT;
 }

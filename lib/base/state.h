@@ -75,9 +75,8 @@ const char *state_name(StateFile file);
 /* Its path. */
 StatePath state_path(StateFile file);
 
-/* Is this its path; is this a path in that folder? Both take NULL. */
+/* Is this its path? Takes NULL. */
 bool state_is_path(StateFile file, const char *path);
-bool state_is_below(StateFile folder, const char *path);
 
 /* Does it exist? If that cannot be found out, assume so. */
 bool state_has(StateFile file);

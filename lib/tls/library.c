@@ -8,8 +8,8 @@
  * That one is unloaded again, or its whole tables would be read as well. A fetched algorithm holds a
  * reference to its provider, so one is kept to prevent the teardown.
  *
- * The cluster's own authorities sign only P-256 keys, and only with SHA-256. So sessions with their
- * certificates have a context without the other kinds of key, which saves 30 kB.
+ * OpenSSL does not promise that this works. So other versions than the tested ones get a context with the
+ * default provider, which takes 0.2 MB more.
  */
 
 #include "lib/tls/library.h"
@@ -25,7 +25,6 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/state.h"
 
 /* The beginnings of names, each before a blank. The ciphers are those of OpenSSL's default cipher
  * suites. Of digests and keys, all but some obsolete or special ones stay:
@@ -39,10 +38,6 @@ static const char unused[] = "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX
                              "CMAC SCRYPT HKDF TLS1-PRF ";
 /* Keys that cannot sign, and so are in no certificate or key file of TLS. */
 static const char agreements[] = "DH: X25519 X448 ";
-/* Not needed with the cluster's own certificates. Hybrid key exchange with ML-KEM-768 stays. */
-static const char beyond_p256[] =
-        "RSA DSA ED25519 ED448 X448 DH: ML-DSA SLH-DSA ML-KEM-512 "
-        "ML-KEM-1024 SecP384 SHA2-224 SHA3-224 SHA3-384 AES-128-CBC AES-256-CBC ";
 
 /* The groups up to this number are the curves that RFC 8422 deprecates. libssl enables none of them
  * by default, but would keep an entry for each of their names in every context. */
@@ -55,21 +50,12 @@ typedef struct GroupReceiver {
 } GroupReceiver;
 
 typedef struct Library {
-        OSSL_LIB_CTX *context;
         OSSL_PROVIDER *source;                        /* the default provider */
         EVP_KEM *reference;                           /* keeps `source` */
         OSSL_ALGORITHM *offers[OSSL_OP__HIGHEST + 1]; /* by operation; made on demand */
 } Library;
 
-static Library libraries[_TLS_KEYS_MAX];
-static const Library *loading; /* for on_load(), which takes no argument of ours */
-
-static TlsKeys keys_of(const void *provider) {
-        const OSSL_PROVIDER *source = libraries[TLS_KEYS_P256].source;
-
-        return source && OSSL_PROVIDER_get0_provider_ctx(source) == provider ? TLS_KEYS_P256
-                                                                             : TLS_KEYS_USUAL;
-}
+static Library library; /* on_load() takes no argument of ours */
 
 static bool is_listed(const char *list, const char *names) {
         for (size_t n; (n = strcspn(list, " ")) > 0; list += n + 1)
@@ -84,16 +70,8 @@ static bool is_foreign_format(const char *properties) {
                (strstr(properties, "input=msblob") || strstr(properties, "input=pvk"));
 }
 
-static bool is_offered(TlsKeys keys, int operation, const OSSL_ALGORITHM *algorithm) {
+static bool is_offered(int operation, const OSSL_ALGORITHM *algorithm) {
         const char *names = algorithm->algorithm_names;
-
-        if (keys == TLS_KEYS_P256 && is_listed(beyond_p256, names))
-                return false;
-        /* SHA-3 is then left for ML-KEM, which came with OpenSSL 3.5; and HMAC as a kind of key, for CBC. */
-        if (keys == TLS_KEYS_P256 &&
-            ((is_listed("SHA3 SHAKE ", names) && OpenSSL_version_num() < 0x30500000) ||
-             (is_listed(macs, names) && operation != OSSL_OP_MAC)))
-                return false;
 
         switch (operation) {
         case OSSL_OP_CIPHER:
@@ -113,27 +91,26 @@ static bool is_offered(TlsKeys keys, int operation, const OSSL_ALGORITHM *algori
 }
 
 static const OSSL_ALGORITHM *on_query(void *provider, int operation, int *ret_no_store) {
-        const TlsKeys keys = keys_of(provider);
-        Library *library = &libraries[keys];
-        const OSSL_ALGORITHM *all = OSSL_PROVIDER_query_operation(library->source, operation,
+        const OSSL_ALGORITHM *all = OSSL_PROVIDER_query_operation(library.source, operation,
                                                                   ret_no_store);
         OSSL_ALGORITHM *offer;
         size_t n = 0;
 
+        (void)provider;
         if (!all || operation < 0 || operation > OSSL_OP__HIGHEST)
                 return all;
-        if (library->offers[operation])
-                return library->offers[operation];
+        if (library.offers[operation])
+                return library.offers[operation];
 
         for (size_t i = 0; all[i].algorithm_names; i++)
-                n += is_offered(keys, operation, &all[i]);
-        offer = library->offers[operation] = OPENSSL_zalloc((n + 1) * sizeof(*offer));
+                n += is_offered(operation, &all[i]);
+        offer = library.offers[operation] = OPENSSL_zalloc((n + 1) * sizeof(*offer));
         if (!offer)
                 return all;
         for (size_t i = 0; all[i].algorithm_names; i++)
-                if (is_offered(keys, operation, &all[i]))
+                if (is_offered(operation, &all[i]))
                         *offer++ = all[i];
-        return library->offers[operation];
+        return library.offers[operation];
 }
 
 static int on_group(const OSSL_PARAM *group, void *userdata) {
@@ -149,13 +126,13 @@ static int on_group(const OSSL_PARAM *group, void *userdata) {
 /* This is how libssl learns of the groups for key exchange. */
 static int on_capabilities(void *provider, const char *capability, OSSL_CALLBACK *callback,
                            void *userdata) {
-        const Library *library = &libraries[keys_of(provider)];
         GroupReceiver receiver = { .callback = callback, .userdata = userdata };
 
+        (void)provider;
         if (strcmp(capability, "TLS-GROUP") == 0)
-                return OSSL_PROVIDER_get_capabilities(library->source, capability, on_group,
+                return OSSL_PROVIDER_get_capabilities(library.source, capability, on_group,
                                                       &receiver);
-        return OSSL_PROVIDER_get_capabilities(library->source, capability, callback, userdata);
+        return OSSL_PROVIDER_get_capabilities(library.source, capability, callback, userdata);
 }
 
 static int on_load(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *core,
@@ -169,21 +146,18 @@ static int on_load(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *core,
         (void)handle;
         (void)core;
         *ret_functions = functions;
-        *ret_provider = OSSL_PROVIDER_get0_provider_ctx(loading->source);
+        *ret_provider = OSSL_PROVIDER_get0_provider_ctx(library.source);
         return 1;
 }
 
-static bool load_providers(Library *library) {
-        OSSL_LIB_CTX *context = library->context;
-
-        loading = library;
-        library->source = OSSL_PROVIDER_load(context, "default");
-        if (!library->source)
+static bool load_providers(OSSL_LIB_CTX *context) {
+        library.source = OSSL_PROVIDER_load(context, "default");
+        if (!library.source)
                 return false;
 
         /* This operation has the fewest algorithms. */
-        library->reference = EVP_KEM_fetch(context, "RSA", NULL);
-        return OSSL_PROVIDER_unload(library->source) == 1 && library->reference &&
+        library.reference = EVP_KEM_fetch(context, "RSA", NULL);
+        return OSSL_PROVIDER_unload(library.source) == 1 && library.reference &&
                OSSL_PROVIDER_add_builtin(context, "fleet", on_load) == 1 &&
                OSSL_PROVIDER_load(context, "fleet") &&
                /* OpenSSL's three generators are a tenth of the size with a hash instead of AES. */
@@ -192,46 +166,43 @@ static bool load_providers(Library *library) {
 
 /* The strength of a signature is looked up in a table of names that all contexts share. Each context
  * also copies the whole table. */
-static bool name_digests(TlsKeys keys) {
-        if (!EVP_add_digest(EVP_sha256()) || !EVP_add_digest(EVP_sha384()))
-                return false;
-        return keys == TLS_KEYS_P256 ||
-               (EVP_add_digest(EVP_sha1()) && EVP_add_digest(EVP_sha224()) &&
-                EVP_add_digest(EVP_sha512()) && EVP_add_digest(EVP_sha3_224()) &&
-                EVP_add_digest(EVP_sha3_256()) && EVP_add_digest(EVP_sha3_384()) &&
-                EVP_add_digest(EVP_sha3_512()));
+static bool name_digests(void) {
+        return EVP_add_digest(EVP_sha1()) && EVP_add_digest(EVP_sha224()) &&
+               EVP_add_digest(EVP_sha256()) && EVP_add_digest(EVP_sha384()) &&
+               EVP_add_digest(EVP_sha512()) && EVP_add_digest(EVP_sha3_224()) &&
+               EVP_add_digest(EVP_sha3_256()) && EVP_add_digest(EVP_sha3_384()) &&
+               EVP_add_digest(EVP_sha3_512());
 }
 
-TlsKeys tls_library_keys(const char *ca_path, const char *cert_path) {
-        /* A second context would cost more than it saves. */
-        if (libraries[TLS_KEYS_USUAL].context)
-                return TLS_KEYS_USUAL;
-        return state_is_below(STATE_PKI, ca_path) && state_is_below(STATE_PKI, cert_path)
-                       ? TLS_KEYS_P256
-                       : TLS_KEYS_USUAL;
+/* Those of Debian 12 and 13. */
+static bool is_tested(unsigned major, unsigned minor) {
+        return major == 3 && (minor == 0 || minor == 5);
 }
 
-OSSL_LIB_CTX *tls_library(TlsKeys keys) {
+OSSL_LIB_CTX *tls_library_new(unsigned major, unsigned minor) {
+        OSSL_LIB_CTX *context = OSSL_LIB_CTX_new();
+
+        if (!context || !is_tested(major, minor) || load_providers(context))
+                return context;
+        EVP_KEM_free(TAKE(library.reference));
+        OSSL_LIB_CTX_free(context);
+        return OSSL_LIB_CTX_new();
+}
+
+OSSL_LIB_CTX *tls_library(void) {
         const uint64_t options = OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_LOAD_SSL_STRINGS |
                                  OPENSSL_INIT_NO_LOAD_CRYPTO_STRINGS |
                                  OPENSSL_INIT_NO_ADD_ALL_CIPHERS | OPENSSL_INIT_NO_ADD_ALL_DIGESTS |
                                  OPENSSL_INIT_NO_ATEXIT;
-        Library *library = &libraries[keys];
+        static OSSL_LIB_CTX *context;
 
-        if (library->context || OPENSSL_init_ssl(options, NULL) != 1 || !name_digests(keys))
-                return library->context;
-
-        library->context = OSSL_LIB_CTX_new();
-        if (library->context && !load_providers(library)) {
-                EVP_KEM_free(TAKE(library->reference));
-                OSSL_LIB_CTX_free(TAKE(library->context));
-                library->source = NULL;
-        }
-        return library->context;
+        if (!context && OPENSSL_init_ssl(options, NULL) == 1 && name_digests())
+                context = tls_library_new(OPENSSL_version_major(), OPENSSL_version_minor());
+        return context;
 }
 
-OSSL_LIB_CTX *tls_library_enter(TlsKeys keys) {
-        OSSL_LIB_CTX *context = tls_library(keys);
+OSSL_LIB_CTX *tls_library_enter(void) {
+        OSSL_LIB_CTX *context = tls_library();
 
         return context ? OSSL_LIB_CTX_set0_default(context) : NULL;
 }

@@ -33,7 +33,6 @@ enum { SECURITY_LEVEL = 2 /* at least 112 bits of security, i.e. RSA keys from 2
 
 struct TlsSession {
         SSL *ssl; /* owned */
-        TlsKeys keys;
         TlsSink sink;
         TlsInput *input; /* borrowed while a call runs, else NULL */
         bool is_proven;  /* the handshake is done */
@@ -170,9 +169,8 @@ static int context_set_trust(SSL_CTX *context, const TlsIdentity *identity,
 
 static int make_context(SSL_CTX **ret_context, const TlsSession *session,
                         const TlsIdentity *identity, Diag *diag) {
-        SSL_CTX *context = SSL_CTX_new_ex(tls_library(session->keys), NULL,
-                                          identity->name ? TLS_client_method()
-                                                         : TLS_server_method());
+        SSL_CTX *context = SSL_CTX_new_ex(
+                tls_library(), NULL, identity->name ? TLS_client_method() : TLS_server_method());
         int r;
 
         if (!context)
@@ -306,8 +304,7 @@ static void engine_close(TlsSession *session) {
 
 static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, const TlsSink *sink,
                        Diag *diag) {
-        const TlsKeys keys = tls_library_keys(identity->ca_path, identity->cert_path);
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(keys);
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         TlsSession *session;
         int r;
 
@@ -317,7 +314,6 @@ static int engine_open(TlsSession **ret_session, const TlsIdentity *identity, co
         if (!session)
                 return -ENOMEM;
 
-        session->keys = keys;
         session->sink = *sink;
         r = session_make(session, identity, diag);
         if (r < 0) {
@@ -356,7 +352,6 @@ static int session_fail(TlsSession *session, Diag *diag) {
 
 /* Drops what only the handshake needs. */
 static int session_settle(TlsSession *session) {
-        STACK_OF(X509) *chain = SSL_get0_verified_chain(session->ssl);
         X509_STORE *empty = X509_STORE_new();
 
         if (!empty)
@@ -364,8 +359,6 @@ static int session_settle(TlsSession *session) {
 
         SSL_CTX_set_cert_store(SSL_get_SSL_CTX(session->ssl), empty);
         SSL_certs_clear(session->ssl);
-        while (sk_X509_num(chain) > 0) /* the peer's certificate has another reference */
-                X509_free(sk_X509_pop(chain));
         sk_X509_CRL_pop_free(session->crls, X509_CRL_free);
         session->crls = NULL;
         session->is_proven = true;
@@ -373,7 +366,7 @@ static int session_settle(TlsSession *session) {
 }
 
 static int engine_handshake(TlsSession *session, TlsInput *input, Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         const unsigned char *protocol;
         unsigned n_protocol;
         int done, r;
@@ -435,7 +428,7 @@ static int engine_write(TlsSession *session, const void *bytes, size_t n_bytes, 
 /* Certificates */
 
 static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
         int r;
 
@@ -452,7 +445,7 @@ static int engine_holder(TlsSession *session, TlsHolder *ret_holder, Diag *diag)
 
 static int engine_fingerprint(const TlsSession *session,
                               char ret_text[static TLS_FINGERPRINT_BYTES]) {
-        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter(session->keys);
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
         const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
 
         if (!former)
@@ -476,8 +469,7 @@ static bool engine_warning(const TlsSession *session, Diag *diag) {
 }
 
 static int engine_expiry(const char *path, TlsExpiry *ret_expiry, Diag *diag) {
-        _cleanup_(tls_library_leave)
-                OSSL_LIB_CTX *former = tls_library_enter(tls_library_keys(path, path));
+        _cleanup_(tls_library_leave) OSSL_LIB_CTX *former = tls_library_enter();
 
         return former && engine_set_up() ? tls_file_expiry(path, ret_expiry, diag) : -ENOMEM;
 }

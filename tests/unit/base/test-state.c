@@ -41,8 +41,6 @@ static mode_t mode_of(StateFile file) {
 START_TEST(test_finds_the_directory) {
         use_directory("a");
         ck_assert(state_is_path(STATE_STORE, beside(root, "/a/store.db").text));
-        ck_assert(state_is_below(STATE_PKI, beside(root, "/a/pki/x").text));
-        ck_assert(!state_is_below(STATE_PKI, beside(root, "/a/pki.1/x").text));
         ck_assert_int_eq(setenv("STATE_DIRECTORY", "", true), 0);
         ck_assert(state_is_path(STATE_STORE, "/var/lib/fleet/store.db"));
 }

@@ -6,7 +6,6 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <sys/mman.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/macro.h"
@@ -35,8 +34,6 @@ static const struct {
         { "RSA", NULL, "X25519", "ECDHE-RSA-AES128-GCM-SHA256", EVP_sha3_256 },
         { "EC", "P-256", NULL, "ECDHE-ECDSA-AES256-SHA384", EVP_sha224 },
 };
-
-enum { N_OWN_ROWS = 4 /* the first rows: what occurs with the cluster's own certificates */ };
 
 static void write_certificate(size_t row, const char *holder, EVP_PKEY *key, BIO *file) {
         X509 *certificate = X509_new();
@@ -71,7 +68,7 @@ static SSL *client_new(size_t row, const char *path) {
         SSL_CTX *context = SSL_CTX_new(TLS_client_method());
         SSL *ssl = SSL_new(context);
 
-        ck_assert(tls_library(tls_library_keys(path, path))); /* names the digests */
+        ck_assert(tls_library()); /* names the digests */
         SSL_CTX_free(context);
         ck_assert(SSL_use_certificate_file(ssl, path, SSL_FILETYPE_PEM) == 1 &&
                   SSL_use_PrivateKey_file(ssl, path, SSL_FILETYPE_PEM) == 1);
@@ -145,27 +142,13 @@ START_TEST(test_usual_algorithms_work) {
 }
 END_TEST
 
-START_TEST(test_own_certificates_need_fewer) {
-        char directory[] = "/tmp/fleet-tls-XXXXXX", folder[64], path[96];
-        FILE *file;
+START_TEST(test_an_untested_version_has_all_algorithms) {
+        OSSL_LIB_CTX *context = tls_library_new(3, 99);
+        EVP_CIPHER *cipher = EVP_CIPHER_fetch(context, "AES-192-OFB", NULL);
 
-        ck_assert(mkdtemp(directory) && setenv("STATE_DIRECTORY", directory, 1) == 0);
-        (void)snprintf(folder, sizeof(folder), "%s/pki", directory);
-        (void)snprintf(path, sizeof(path), "%s/machine.pem", folder);
-        ck_assert_int_eq(mkdir(folder, 0700), 0);
-        ck_assert_int_eq(tls_library_keys("/etc/fleet/ca.pem", path), TLS_KEYS_USUAL);
-        ck_assert_int_eq(tls_library_keys(NULL, path), TLS_KEYS_USUAL);
-
-        for (size_t row = 0; row < N_OWN_ROWS; row++) {
-                file = fopen(path, "we");
-                ck_assert_ptr_nonnull(file);
-                write_identity(row, fileno(file));
-                (void)fclose(file);
-                converse(row, path);
-        }
-        ck_assert_int_eq(tls_library_keys(path, path), TLS_KEYS_P256);
-        ck_assert_ptr_null(EVP_KEYMGMT_fetch(tls_library(TLS_KEYS_P256), "RSA", NULL));
-        ck_assert(unlink(path) == 0 && rmdir(folder) == 0 && rmdir(directory) == 0);
+        ck_assert(context && cipher);
+        EVP_CIPHER_free(cipher);
+        OSSL_LIB_CTX_free(context);
 }
 END_TEST
 
@@ -174,12 +157,13 @@ START_TEST(test_other_algorithms_are_left_to_others) {
 
         ck_assert_ptr_nonnull(cipher);
         EVP_CIPHER_free(cipher);
-        ck_assert_ptr_null(EVP_CIPHER_fetch(tls_library(TLS_KEYS_USUAL), "AES-192-OFB", NULL));
+        ck_assert_ptr_null(EVP_CIPHER_fetch(tls_library(), "AES-192-OFB", NULL));
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_own_certificates_need_fewer, test_usual_algorithms_work,
+        const TTest *const tests[] = { test_usual_algorithms_work,
+                                       test_an_untested_version_has_all_algorithms,
                                        test_other_algorithms_are_left_to_others };
 
         /* The openssl.cnf of this machine may restrict the groups. In fleetd, no digest is named but by the engine. */
