@@ -18,7 +18,6 @@ const AgentFeature *const agent_features[] = {
         &handover_feature,     /* moves/handover.c: until the new copy runs */
         &wait_feature,         /* moves/wait.c: ends either wait when the plan needs none */
         &dependencies_feature, /* units/dependencies.c: until the units it needs are loaded */
-        &after_feature,        /* order/after.c: until those of After= have passed their checks */
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */

@@ -40,6 +40,7 @@ enum {
         ANNOUNCE_REREAD_US = US_PER_S, /* after a file could not be read */
         LOOK_MIN_US = 25 * US_PER_MS,  /* between looks at ports that are not open to others yet */
         LOOK_MAX_US = 10 * US_PER_S,
+        ADDRESS_LOOKS = 7, /* for a container's address, before the log says that it has none */
 };
 
 typedef enum Withdrawal {
@@ -187,7 +188,11 @@ static int read_ports(const AgentUnit *unit, EndpointPorts *ret_ports,
         return 0;
 }
 
-/* A container gets another address at each start. */
+static bool awaits_address(const Announcement *announcement) {
+        return announcement->ports.place == ENDPOINT_IN_CONTAINER && !*announcement->ports.address;
+}
+
+/* A container gets another address at each start, which may be recorded a moment after it. */
 static void read_address(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         EndpointPorts *ports = &announcement->ports;
@@ -195,7 +200,8 @@ static void read_address(Announcement *announcement) {
         if (ports->place == ENDPOINT_IN_CONTAINER)
                 (void)host_unit_address(unit->agent->host, unit->name, ports->address);
         /* The machine's address is known once it has joined. */
-        if (ports->n_items > 0 && !*address_of(announcement) && unit->agent->was_member)
+        if (ports->n_items > 0 && !*address_of(announcement) && unit->agent->was_member &&
+            announcement->n_looks == (awaits_address(announcement) ? ADDRESS_LOOKS : 0))
                 log_unit(LOG_WARNING, unit->name, "%s is not announced: %s", unit->name,
                          ports->place == ENDPOINT_IN_CONTAINER
                                  ? "it has no address of its own; publish its ports"
@@ -226,7 +232,7 @@ static void look_at_ports(Announcement *announcement) {
                 log_unit(LOG_WARNING, unit->name, "%s: %s", unit->name, reason.message);
         free(announcement->reason);
         announcement->reason = *reason.message ? strdup(reason.message) : NULL;
-        if (announcement->reach != REACH_ALL)
+        if (announcement->reach != REACH_ALL || awaits_address(announcement))
                 timer_set_in(unit->agent->loop, &announcement->reread,
                              backoff_us(++announcement->n_looks, LOOK_MIN_US, LOOK_MAX_US));
 }
@@ -241,7 +247,7 @@ static void read_announcement(AgentUnit *unit, const HostUnit *host_unit) {
         if (!active_state_is_up(host_unit->active) || !*host_unit->hash)
                 return;
         if (announcement && streq(announcement->hash, host_unit->hash)) {
-                if (announcement->n_looks == 0)
+                if (announcement->n_looks == 0 || awaits_address(announcement))
                         read_address(announcement);
                 look_at_ports(announcement);
                 return;

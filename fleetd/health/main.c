@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* fleet-health DIRECTORY: runs the health checks of this machine's units. DIRECTORY is the service
- * manager's runtime directory, /run.
+ * manager's runtime directory, /run. With a unit as the second argument, see after.c.
  *
  * It needs neither fleetd nor the store. systemd says which services run, their drop-ins say what to
  * check, and the results go to files (lib/host/files/check.h). All that must outlast this process is in
@@ -107,18 +107,21 @@ static int on_listed(sd_bus_message *reply, void *userdata, sd_bus_error *ret_er
         return 0;
 }
 
-/* The private socket gets all signals, and needs no message bus. */
-static int connect_systemd(Checker *checker, const char *runtime) {
+int checker_connect(const char *runtime, sd_bus **ret_bus) {
         _cleanup_(freep) char *address = text_format("unix:path=%s/systemd/private", runtime);
-        int r = address ? sd_bus_new(&checker->bus) : -ENOMEM;
+        int r = address ? sd_bus_new(ret_bus) : -ENOMEM;
 
         if (r >= 0)
-                r = sd_bus_set_address(checker->bus, address);
+                r = sd_bus_set_address(*ret_bus, address);
         /* A systemd that is busy will answer in the end. */
         if (r >= 0)
-                r = sd_bus_set_method_call_timeout(checker->bus, UINT64_MAX);
-        if (r >= 0)
-                r = sd_bus_start(checker->bus);
+                r = sd_bus_set_method_call_timeout(*ret_bus, UINT64_MAX);
+        return r < 0 ? r : sd_bus_start(*ret_bus);
+}
+
+static int connect_systemd(Checker *checker, const char *runtime) {
+        int r = checker_connect(runtime, &checker->bus);
+
         if (r >= 0)
                 r = sd_bus_add_filter(checker->bus, NULL, on_message, checker);
         if (r >= 0)
@@ -162,13 +165,15 @@ int main(int argc, char *argv[]) {
         static Notify notify;
         int r;
 
-        if (argc != 2) {
-                (void)fprintf(stderr, "usage: %s DIRECTORY\n", argv[0]);
+        if (argc != 2 && argc != 3) {
+                (void)fprintf(stderr, "usage: %s DIRECTORY [UNIT]\n", argv[0]);
                 return EXIT_FAILURE;
         }
 
         (void)mallopt(M_TOP_PAD, 0);
         r = make_folders(&checker, argv[1]);
+        if (r >= 0 && argc == 3)
+                return after_run(&checker, argv[1], argv[2]);
         if (r >= 0)
                 r = loop_new(&checker.loop, env_system());
         /* Without the watch, a request waits for the next probe. */

@@ -164,3 +164,13 @@ void probe_report(Checked *unit, ProbeOutcome outcome, const char *format, ...)
  * Returns 0 or a negative errno. */
 int probe_call(Checked *unit, sd_bus_slot **slot, const char *method, const char *name,
                const char *mode, sd_bus_message_handler_t fn);
+
+/* Connect to systemd's private socket, which gets all signals and needs no message bus. Returns 0 or
+ * more, or a negative errno; the caller unrefs the bus in any case. */
+int checker_connect(const char *runtime, sd_bus **ret_bus);
+
+/* Not 1, which lets the later unit start (lib/host/systemd/after.c). */
+enum { AFTER_EXIT_FAILED = 3 };
+
+/* Block until the check of the unit has passed, or its start has failed. Returns the exit status. */
+int after_run(const Checker *checker, const char *runtime, const char *name);

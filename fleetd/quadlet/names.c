@@ -14,6 +14,7 @@
 #include "fleetd/quadlet/task.h"
 #include "lib/base/file.h"
 #include "lib/unit/names.h"
+#include "lib/unit/sandbox.h"
 
 #define ADDRESS_PATH "%t/fleet/addresses/%n"
 
@@ -81,8 +82,10 @@ static const char *find_creation(const UnitFile *file, bool is_pod) {
         return command;
 }
 
-/* Commands of the file run before those of drop-ins, so a health check finds the address. */
-static int add_address_commands(UnitFile *file, bool is_pod) {
+/* Commands of the file run before those of drop-ins, so a health check finds the address. Where one more
+ * command would reset the service's files, a service of its own records it just after the start. */
+static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
+        const bool is_apart = sandbox_resets_files(file);
         _cleanup_(buf_done) Buf command = buf_make(UNIT_FILE_MAX_BYTES);
         const char *creation = find_creation(file, is_pod), *name, *network;
         const int n_name = find_flag(creation, " --name", &name);
@@ -91,10 +94,17 @@ static int add_address_commands(UnitFile *file, bool is_pod) {
 
         if (n_name == 0)
                 return 0;
-        r = buf_printf(&command, "-%s address %s %s %.*s \"%.*s\"", FLEET_QUADLET, ADDRESS_PATH,
-                       is_pod ? "pod" : "container", n_name, name, n_network, network);
+        r = is_apart ? buf_printf(&command,
+                                  "-systemd-run %s --quiet --collect --no-block -p After=%%n ",
+                                  task->manager)
+                     : buf_append_string(&command, "-");
         if (r == 0)
-                r = unit_file_add(file, "Service", "ExecStartPost", command.data);
+                r = buf_printf(&command, "%s address %s %s %.*s \"%.*s\"", FLEET_QUADLET,
+                               ADDRESS_PATH, is_pod ? "pod" : "container", n_name, name, n_network,
+                               network);
+        if (r == 0)
+                r = unit_file_add(file, "Service", is_apart ? "ExecStartPre" : "ExecStartPost",
+                                  command.data);
         return r < 0 ? r : unit_file_add(file, "Service", "ExecStopPost", "-rm -f " ADDRESS_PATH);
 }
 
@@ -108,7 +118,7 @@ int adapt_service_names(const Task *task, const Source *source, UnitFile *file) 
                         r = unit_file_add(file, "Unit", "After", "fleet-dns.service");
         }
         if (r == 0 && source == task->sources && names_need_address(source->file))
-                r = add_address_commands(file, is_pod);
+                r = add_address_commands(task, file, is_pod);
         return r;
 }
 

@@ -147,7 +147,6 @@ void host_entry_remove(Host *host, HostEntry *entry) {
         entry->unit.load = entry->unit.active = entry->unit.sub = "";
         entry->unit.hash[0] = '\0';
         entry->unit.check = HOST_CHECK_NONE;
-        entry->unit.is_active_early = false;
         host_facts_done(&entry->unit);
         host_entry_changed(host, entry);
         if (!list_node_is_linked(&entry->changed))

@@ -82,8 +82,6 @@ struct HostUnit {
         bool is_outdated; /* host_prepare() has generated a service that differs from the loaded one */
         HostCheck check : 2;
         bool is_hopeless : 1; /* its check is failing, and several restarts have not helped */
-        /* It is shown as starting until its check passes, but the service manager does not wait for that. */
-        bool is_active_early : 1;
         /* host_unit_reload() was interrupted, and there was no load since: what runs may have read
          * other attached files than the unit's file names. */
         bool is_reload_open : 1;

@@ -2,8 +2,6 @@
 
 #include "lib/unit/sandbox.h"
 
-#include <stdio.h>
-
 #include "lib/base/boolean.h"
 #include "lib/unit/needs.h"
 
@@ -93,33 +91,10 @@ static const char *service_value(const UnitFile *file, const char *name) {
         return unit_file_get_last(file, "Service", name) ?: "";
 }
 
-/* May a command of the start give files to another user? */
-static bool is_privileged(const UnitFile *file) {
-        const char *user = service_value(file, "User");
-
-        for (size_t i = 0; i < file->n_options; i++) {
-                const UnitOption *option = &file->options[i];
-                const char prefix = option->value[strspn(option->value, "@-:")];
-
-                if ((streq(option->name, "ExecStart") || streq(option->name, "ExecStartPost")) &&
-                    (prefix == '+' || prefix == '!'))
-                        return true;
-        }
-        return streq(user, "root") || streq(user, "0") ||
-               (!*user && boolean_parse(service_value(file, "DynamicUser")) <= 0) ||
-               boolean_parse(service_value(file, "PermissionsStartOnly")) > 0;
-}
-
-/* A service that names a mode is taken to keep it. */
 bool sandbox_resets_files(const UnitFile *file) {
-        for (size_t i = 0; i < SANDBOX_DIRECTORIES - 1; i++) {
-                char mode[sizeof(sandbox_directories->setting) + sizeof("Mode")];
-
-                (void)snprintf(mode, sizeof(mode), "%.23sMode", sandbox_directories[i].setting);
-                if (*service_value(file, sandbox_directories[i].setting) &&
-                    (!*service_value(file, mode) || is_privileged(file)))
+        for (size_t i = 0; i < SANDBOX_DIRECTORIES - 1; i++)
+                if (*service_value(file, sandbox_directories[i].setting))
                         return true;
-        }
         return begins_with(service_value(file, "StandardOutput"), "truncate:") ||
                begins_with(service_value(file, "StandardError"), "truncate:");
 }

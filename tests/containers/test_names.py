@@ -50,10 +50,11 @@ class Names(PodmanTest):
             "db.service": DB,
             "shop.network": "[Network]\nNetworkName=shop\n",
             "app.pod": "[Pod]\nPodName=app\n[X-Fleet]\nNames=true\nPort=80\n",
-            "plain.container": self.container("", "Names=true\nPort=80\nHealthCheck=http /"),
+            "plain.container": self.container("Volume=/var/lib/plain:/data:U\nUser=7\nSysctl=net.ipv4.ip_unprivileged_port_start=0\n"
+                                              "[Service]\nStateDirectory=plain", "Names=true\nPort=80\nHealthCheck=http /"),
             "shop.container": self.container("Network=shop.network\nNetworkAlias=till"),
             "host.container": self.container("Network=host"),
-            "member.container": self.container("Pod=app.pod", "Names=true\nPort=80"),
+            "member.container": self.container("Pod=app.pod\n[Service]\nStateDirectory=member", "Names=true\nPort=80"),
         }
         for name, text in units.items():
             machine.put_unit(name, text)
@@ -68,6 +69,7 @@ class Names(PodmanTest):
         for name in ("app", "member"):
             self.await_name("host", f"{name}.fleet.internal", self.address_of("member"))
         self.assertFalse(machine.is_active("fleet-names.service"))
+        self.assertEqual(machine.exec("stat", "-c", "%u", "/var/lib/plain").out, "7\n", "a command after the start would give it back to root")
 
         former = self.address_of("plain")
         self.await_name("shop", "plain.fleet.internal", former)

@@ -186,10 +186,13 @@ class Health(ClusterTest):
         def state(unit):
             return self.cluster.record(f"state/{self.machine.id}/{unit}") or {}
 
+        def is_waiting():
+            return self.machine.exec("systemctl", "is-active", "fleet-after@db.service").out.strip() == "activating"
+
         wait_for(lambda: "503 Not yet" in state("db.service").get("waits", ""), 30)
         self.machine.end_daemon()
         self.machine.begin_daemon()
-        wait_for(lambda: "db.service, which starts before it" in state("app.service").get("waits", ""), 30)
+        wait_for(is_waiting, 30)
         self.assertEqual(state("db.service")["active"], "activating")
         self.assertFalse(self.is_announced("db.service") or self.machine.is_active("app.service"))
         pid = self.machine.main_pid("db.service")
@@ -202,8 +205,23 @@ class Health(ClusterTest):
         self.put("run/status", "503 Not yet")
         self.machine.exec("systemctl", "restart", "db.service").ok()
         wait_for(lambda: state("db.service").get("active") == "activating" and not self.is_announced("db.service"), 30, "it starts anew")
+        wait_for(is_waiting, 30)
+        self.assertFalse(self.machine.is_active("app.service"), "systemd restarts it with the database, and must wait, too")
         self.put("run/status", "200 OK")
-        wait_for(lambda: self.is_announced("db.service"), 30)
+        wait_for(lambda: self.is_announced("db.service") and self.machine.is_active("app.service"), 30)
+
+    def test_a_failed_check_keeps_back_only_the_units_that_require_it(self):
+        """They are loaded before the database, and one names it by an alias."""
+        self.cluster.put_unit("db.service", service(service_lines=["StateDirectory=db", "TimeoutStartSec=2"],
+                                                    fleet_lines=["HealthCheck=tcp 8099", "HealthCheckAction=mark"]) + "[Install]\nAlias=sql.service\n")
+        self.cluster.put_unit("app.service", "[Unit]\nRequires=sql.service\nAfter=sql.service\n" + service())
+        self.cluster.put_unit("report.service", "[Unit]\nWants=db.service\nAfter=db.service\n" + service())
+        self.cluster.fleetctl("load", "app.service", "report.service").ok()
+        self.cluster.fleetctl("load", "db.service").ok()
+        self.cluster.fleetctl("start", "report.service").ok()
+        self.assertRegex(self.machine.journal("fleet-after@db.service"), "before its health check passed")
+        self.assertRegex(self.cluster.fleetctl("start", "app.service").err, "a unit that it requires could not be started")
+        self.assertFalse(self.machine.is_active("app.service"))
 
     def test_a_unit_with_its_own_root_keeps_its_commands_there(self):
         (self.machine.root / "srv/jail").mkdir(parents=True)

@@ -81,7 +81,6 @@ const HostUnit *host_origin_show(const Host *host, HostOrigin *origin) {
         if (!streq(origin->traced, service->hash))
                 origin_trace(host, origin, service);
 
-        unit->is_active_early = service->is_active_early;
         unit->load = service->load;
         unit->active = service->active;
         unit->sub = service->sub;

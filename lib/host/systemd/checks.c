@@ -22,6 +22,7 @@ typedef struct CheckedUnit {
         HashNode node;       /* in SystemdChecks.units */
         char *reason;        /* owned; while it is failing */
         uint32_t n_restarts; /* CheckResult.n_restarts, as read last */
+        bool is_active_early;
         /* Interned; systemd's own states while the unit is shown as starting, or else NULL. */
         const char *early_active, *early_sub;
         char name[];
@@ -53,7 +54,7 @@ void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const c
         if (!checked || !*active || !*sub)
                 return;
         checked->early_active = checked->early_sub = NULL;
-        if (!unit->is_active_early || !active_state_is_up(*active) ||
+        if (!checked->is_active_early || !active_state_is_up(*active) ||
             active_state_is_up(unit->active) || has_passed(host, unit->name))
                 return;
         checked->early_active = intern_word(&host->intern, *active);
@@ -67,6 +68,12 @@ static void end_early_start(HostSystemd *host, CheckedUnit *checked, HostEntry *
 
         if (active)
                 host_entry_set_states(&host->base, entry, NULL, active, checked->early_sub);
+}
+
+bool systemd_checks_is_active_early(const HostSystemd *host, const char *name) {
+        const CheckedUnit *checked = checked_find(host, name);
+
+        return checked && checked->is_active_early;
 }
 
 bool systemd_checks_is_starting(const HostSystemd *host, const char *name) {
@@ -272,14 +279,13 @@ void host_systemd_set_address(Host *base, const char *address) {
 
 /* Units */
 
-/* The drop-in has to be there. */
+/* After checked_add(). The drop-in has to be there. */
 static int checked_read_spec(HostSystemd *host, const char *name) {
         _cleanup_(check_spec_done) CheckSpec spec = { 0 };
-        HostEntry *entry = host_entry_find(&host->base, name);
         const int r = check_spec_read(host->link_directory, name, &spec);
 
-        if (entry && r == 0)
-                entry->unit.is_active_early = spec.is_active_early;
+        if (r == 0)
+                checked_find(host, name)->is_active_early = spec.is_active_early;
         return r == -ENOMEM ? r : 0;
 }
 
@@ -342,7 +348,6 @@ static int checks_unbind(HostSystemd *host, const char *name) {
         (void)unlink(check_path(host->link_directory, check_companion_prefix, name, path));
         if (entry) {
                 entry->unit.check = HOST_CHECK_NONE;
-                entry->unit.is_active_early = false;
                 end_early_start(host, checked, entry);
         }
         checked_free(host->checks, checked);

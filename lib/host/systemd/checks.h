@@ -42,6 +42,9 @@ void systemd_checks_await(SystemdOp *op, void (*poll)(LoopTimer *timer));
 /* What the probes since then amount to. */
 CheckVerdict systemd_checks_verdict(HostSystemd *host, const char *name);
 
+/* See CheckSpec.is_active_early; false for a unit without a check. */
+bool systemd_checks_is_active_early(const HostSystemd *host, const char *name);
+
 /* systemd reports these states, or NULL, of the unit. While it is active early and its check has yet to
  * pass, replace them by the ones that it would have in fleet-await. */
 void systemd_checks_show_states(HostSystemd *host, const HostUnit *unit, const char **active,

@@ -26,11 +26,13 @@
 
 #include <errno.h>
 
+#include "lib/base/foreach.h"
 #include "lib/base/log.h"
 #include "lib/host/files/attached-files.h"
 #include "lib/host/files/guard.h"
 #include "lib/host/files/isolation.h"
 #include "lib/host/files/secret-files.h"
+#include "lib/host/systemd/after.h"
 #include "lib/host/systemd/checks.h"
 #include "lib/host/systemd/names.h"
 #include "lib/host/systemd/private.h"
@@ -142,6 +144,8 @@ static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
                 r = guard_bind(directory, name, file);
         if (r >= 0)
                 r = systemd_checks_bind(systemd_of_op(op), name, text);
+        if (r >= 0)
+                r = systemd_after_bind(systemd_of_op(op), name, file);
         if (r >= 0)
                 r = systemd_names_bind(systemd_of_op(op), name, text, file);
         if (r >= 0)
@@ -321,6 +325,22 @@ static bool is_refusal(const sd_bus_error *error) {
         return error && !systemd_error_is_timeout(error) && !systemd_error_is_lack(error);
 }
 
+/* The units that are ordered after this one may have been loaded before it. Its aliases must exist.
+ * Returns whether systemd has to read one of them again. */
+static bool load_bind_later_units(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        bool is_changed = false;
+
+        if (!systemd_checks_is_active_early(host, host_op_name(&op->base)))
+                return false;
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                if (systemd_after_renew(host, unit->base.unit.name) > 0) {
+                        (void)load_mark_change(host, unit);
+                        is_changed = true;
+                }
+        return is_changed;
+}
+
 /* Continues a load after a stage that has succeeded. */
 static void load_continue(SystemdOp *op, SystemdStageId id) {
         const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
@@ -330,7 +350,7 @@ static void load_continue(SystemdOp *op, SystemdStageId id) {
                 unit_links_fix_aliases(&links);
         if (id == SYSTEMD_STAGE_LINK && op->has_install)
                 systemd_stage_add(op, SYSTEMD_STAGE_ENABLE, load_on_stage);
-        else if (op->needs_reload && !op->has_reloaded)
+        else if (!op->has_reloaded && (load_bind_later_units(op) || op->needs_reload))
                 systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, load_on_stage);
         else
                 load_verify(op);

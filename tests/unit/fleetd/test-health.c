@@ -165,10 +165,8 @@ START_TEST(test_drop_in_lets_systemd_restart) {
                 ROW("InaccessiblePaths=-/run/fleet/", "ActiveEarly=1", "await"),
                 ROW("StandardOutput=truncate:/a", "await pause", "ExecStartPost"),
                 ROW("User=a\nLogsDirectory=a", "ActiveEarly=1", "ExecStartPost"),
-                ROW("LogsDirectory=a\nLogsDirectoryMode=700", "ActiveEarly=1", "ExecStartPost"),
-                ROW("User=a\nLogsDirectory=a\nLogsDirectoryMode=700", "ExecStartPost", "Early"),
-                ROW("User=a\nLogsDirectory=a\nLogsDirectoryMode=700\nExecStart=-+a",
-                    "ActiveEarly=1", "ExecStartPost"),
+                ROW("User=a\nLogsDirectory=a\nLogsDirectoryMode=700", "ActiveEarly=1",
+                    "ExecStartPost"),
                 ROW("ConfigurationDirectory=a", "ExecStartPost", "Early"),
 #undef ROW
         };

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/host/systemd/after.h"
+
+#include <stdio.h>
+
+#include "lib/base/file.h"
+#include "lib/host/files/drop-in.h"
+#include "lib/host/systemd/checks.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/unit-name.h"
+
+#define PREFIX "fleet-after@"
+
+static const char drop_in_name[] = "90-fleet-after.conf";
+
+/* Not part of the package, since the drop-ins outlast a downgrade. Then the program is missing (203) or
+ * prints its usage (1). */
+static const char template_text[] =
+        "# Written by fleet: keeps After= where systemd does not wait for a health check.\n"
+        "[Unit]\n"
+        "Description=fleet: waits for the health check of %i.service\n"
+        "DefaultDependencies=no\n"
+        "After=%i.service\n"
+        "PartOf=%i.service\n"
+        "CollectMode=inactive-or-failed\n"
+        "StartLimitIntervalSec=0\n"
+        "[Service]\n"
+        "Type=oneshot\n"
+        "ExecStart=" FLEET_HEALTH " %t %i.service\n"
+        "SuccessExitStatus=1 203\n";
+
+static int print_dependencies(const HostSystemd *host, const char *name, const UnitFile *file,
+                              Buf *out) {
+        _cleanup_(strlist_done) StrList after = { 0 };
+        _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
+        int r = unit_needs_after(file, name, &after) ?: unit_needs(file, name, &needs);
+
+        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+                _cleanup_(freep) char *owner = links_resolve_alias(host->link_directory,
+                                                                   after.items[i]);
+                const char *other = owner ?: after.items[i];
+
+                if (!systemd_checks_is_active_early(host, other) || streq(other, name) ||
+                    strlen(PREFIX) + strlen(other) > UNIT_NAME_MAX_BYTES)
+                        continue;
+                r = buf_printf(out, "[Unit]\n%s=" PREFIX "%s\nAfter=" PREFIX "%s\n",
+                               strlist_has(&needs.to_start, after.items[i]) ||
+                                               strlist_has(&needs.to_start, other)
+                                       ? "Requires"
+                                       : "Wants",
+                               other, other);
+        }
+        return r;
+}
+
+static bool has_text(const char *path, const char *wanted) {
+        _cleanup_(freep) char *text = NULL;
+
+        return file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) == 0 && streq(text, wanted);
+}
+
+int systemd_after_bind(HostSystemd *host, const char *name, const UnitFile *file) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        char path[PATH_MAX];
+        int r = 0;
+
+        if (file && host->checks && !unit_name_is_template(name))
+                r = print_dependencies(host, name, file, &text);
+        if (r < 0 || text.n_bytes == 0)
+                return r ?: drop_in_remove(host->link_directory, name, drop_in_name);
+
+        (void)snprintf(path, sizeof(path), "%s/" PREFIX ".service", host->link_directory);
+        if (!has_text(path, template_text))
+                r = file_write(path, template_text, strlen(template_text), 0644);
+        (void)snprintf(path, sizeof(path), "%s/%s.d/%s", host->link_directory, name, drop_in_name);
+        if (r < 0 || has_text(path, text.data))
+                return r;
+        return drop_in_write(host->link_directory, name, drop_in_name, text.data) ?: 1;
+}
+
+int systemd_after_renew(HostSystemd *host, const char *name) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        _cleanup_(freep) char *text = NULL;
+        size_t n_bytes;
+
+        if (unit_directory_read(&host->directory, name, &text, &n_bytes) < 0 ||
+            !strstr(text, "After") || unit_file_parse(text, n_bytes, &file, NULL) < 0)
+                return 0;
+        return systemd_after_bind(host, name, file);
+}
