@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What differs between two contents of a unit, directive by directive. Pure. */
+/* What differs between two contents of a unit, directive by directive, and between two attached
+ * files, line by line. Pure. */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -38,3 +39,8 @@ int difference_print(const Difference *difference, const char *indent, Buf *out)
 /* Append a line after `indent` for each directive that differs, without its value; but with the
  * variable's name if it is Environment=, and the file's if it is File=. Errors as buf_append(). */
 int difference_print_names(const Difference *difference, const char *indent, Buf *out);
+
+/* Append each place where two texts differ: a heading with `name` and the line number in the new
+ * text, then the removed and the added lines, safe for a terminal. The result is correct, but not always
+ * the shortest. Errors as buf_append(). */
+int text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out);

@@ -1,18 +1,311 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+/* Predicts placement; in a large cluster, from the units of as few machines as possible.
+ *
+ * Other units only take room. So a unit that fits on the machines of a sample, whose units are all known,
+ * fits in the cluster; and one that does not fit although all other machines are taken to be empty fits
+ * nowhere. While a unit is between the two, the sample grows by machines that its own options allow. In
+ * the end all units are read. So they are if a unit fits only in place of a pruned one: any unit that waits
+ * for room might take it first.
+ *
+ * The first sample does not even need the list of all machines: machine IDs are random, so those with one
+ * first digit are like the others. */
+
 #include "fleetctl/apply/intent.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/apply/sample.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/client/selection.h"
+#include "fleetctl/client/sort.h"
 #include "fleetctl/predict/predict.h"
+#include "fleetctl/rollout/snapshot.h"
 #include "lib/base/foreach.h"
 #include "lib/model/machine-name.h"
+#include "lib/unit/activation.h"
 #include "lib/unit/podman-version.h"
 #include "lib/unit/requirements.h"
+
+enum {
+        FIRST_MACHINES = 2,  /* for each unit, in the first sample */
+        NAMED_MACHINES = 32, /* the first by ID, which a reason may name */
+        LAST_MACHINES = 512,
+        N_ROUNDS = 3,
+        /* Each may need a request for its machine. Beyond this, one list of all is faster. */
+        PART_STATES_MAX = 60,
+};
+
+typedef struct Sample {
+        Client *client;
+        const Snapshot *part;
+        const Page *machines;
+        Prediction *items;
+        size_t n_items;
+        Diag *diag;
+        Requirements **requirements; /* owned, by item; NULL if it needs no machine */
+        bool *is_taken;              /* owned, by machine */
+        StrList unread;              /* IDs of the machines that were taken since the last read */
+        Snapshot beside;             /* the units on the machines that were read */
+} Sample;
+
+static void sample_done(Sample *sample) {
+        for (size_t i = 0; sample->requirements && i < sample->n_items; i++)
+                requirements_free(sample->requirements[i]);
+        free(sample->requirements);
+        free(sample->is_taken);
+        strlist_done(&sample->unread);
+        snapshot_done(&sample->beside);
+}
+
+/* --- choosing machines --- */
+
+static const Machine *find_machine(const Sample *sample, const char *id) {
+        return bsearch(&(Machine){ .id = id }, sample->machines->machines,
+                       sample->machines->n_machines, sizeof(Machine), sort_machines);
+}
+
+static int take(Sample *sample, const Machine *machine) {
+        bool *is_taken = &sample->is_taken[machine - sample->machines->machines];
+
+        if (*is_taken || !machine->id)
+                return 0;
+        *is_taken = true;
+        return strlist_add(&sample->unread, machine->id);
+}
+
+static int take_machine_of(Sample *sample, const char *name) {
+        const Unit *unit = name ? snapshot_unit_meant(sample->part, name) : NULL;
+        const UnitState *state = unit ? states_find(&sample->part->states, unit->name, NULL) : NULL;
+        const char *id = unit && unit->machine_id ? unit->machine_id
+                         : state                  ? state->machine_id
+                                                  : NULL;
+        const Machine *machine = id ? find_machine(sample, id) : NULL;
+
+        return machine ? take(sample, machine) : 0;
+}
+
+/* Where the unit is, and where it would have to follow others. */
+static int take_own_machines(Sample *sample, size_t i) {
+        const Prediction *item = &sample->items[i];
+        _cleanup_(freep) char *activated = NULL;
+        int r = take_machine_of(sample, item->name);
+
+        if (r < 0 || !item->file || item->desired == JOB_STATE_INACTIVE)
+                return r;
+        r = requirements_new(&sample->requirements[i], item->file, item->name);
+        for (size_t k = 0; r == 0 && k < sample->requirements[i]->machine_of.n_items; k++)
+                r = take_machine_of(sample, sample->requirements[i]->machine_of.items[k]);
+        if (r == 0)
+                r = unit_activates(item->file, item->name, &activated);
+        return r < 0 ? r : take_machine_of(sample, activated);
+}
+
+/* Takes the first `n_each` machines that the options of each unit allow. */
+static int take_allowed(Sample *sample, size_t n_each) {
+        _cleanup_(freep) size_t *n_found = calloc(sample->n_items, sizeof(size_t));
+        bool wants_more = true;
+        int r = n_found ? 0 : -ENOMEM;
+
+        for (size_t m = 0; r == 0 && wants_more && m < sample->machines->n_machines; m++) {
+                const Machine *machine = &sample->machines->machines[m];
+                _cleanup_(metadata_done) Metadata merged = { 0 };
+
+                if (!machine->id || machine->is_drained || machine->is_leaving ||
+                    machine->missing_since_s > 0)
+                        continue;
+                r = metadata_merge(&machine->facts, &machine->metadata, &merged);
+                wants_more = false;
+                for (size_t i = 0; r == 0 && i < sample->n_items; i++) {
+                        const Requirements *requirements = sample->requirements[i];
+
+                        if (!requirements || n_found[i] == n_each)
+                                continue;
+                        wants_more = true;
+                        if (!requirements_allow_machine(requirements, machine->id) ||
+                            metadata_unmet_key(&merged, requirements))
+                                continue;
+                        n_found[i]++;
+                        r = take(sample, machine);
+                }
+        }
+        return r;
+}
+
+static int grow(Sample *sample, size_t n_first, size_t n_each) {
+        int r = take_allowed(sample, n_each);
+
+        for (size_t m = 0; r == 0 && m < n_first && m < sample->machines->n_machines; m++)
+                r = take(sample, &sample->machines->machines[m]);
+        if (r == 0)
+                r = client_select(sample->client, (Selection){ .machines = &sample->unread },
+                                  &sample->beside.units, &sample->beside.states, sample->diag);
+        strlist_done(&sample->unread);
+        return r;
+}
+
+/* --- predicting --- */
+
+/* A machine that is not listed is lost, and its units need others in any case. */
+static bool is_outside(const Sample *sample, const char *id) {
+        const Machine *machine = id ? find_machine(sample, id) : NULL;
+
+        return machine && !sample->is_taken[machine - sample->machines->machines];
+}
+
+/* The lists borrow their entries, and have room for all. */
+static void add_known(const Sample *sample, const Snapshot *from, bool has_outside, Page *known) {
+        const bool is_second = from != sample->part;
+
+        for (size_t i = 0; i < from->units.n_units; i++) {
+                const Unit *unit = &from->units.units[i];
+
+                if ((has_outside || !is_outside(sample, unit->machine_id)) &&
+                    !(is_second && snapshot_unit(sample->part, unit->name)))
+                        known->units[known->n_units++] = *unit;
+        }
+        for (size_t i = 0; i < from->states.n_states; i++)
+                if (has_outside || !is_outside(sample, from->states.states[i].machine_id))
+                        known->states[known->n_states++] = from->states.states[i];
+}
+
+static void forget_predictions(const Sample *sample) {
+        for (size_t i = 0; i < sample->n_items; i++)
+                prediction_done(&sample->items[i]);
+}
+
+/* On the machines of the sample, or with `has_outside` on all. */
+static int predict_known(const Sample *sample, bool has_outside) {
+        const Snapshot *part = sample->part, *beside = &sample->beside;
+        _cleanup_(freep)
+                Unit *units = calloc(part->units.n_units + beside->units.n_units + 1, sizeof(Unit));
+        _cleanup_(freep) UnitState *states = calloc(
+                part->states.n_states + beside->states.n_states + 1, sizeof(UnitState));
+        _cleanup_(freep) Machine *machines = calloc(sample->machines->n_machines, sizeof(Machine));
+        Page known = { .units = units, .states = states, .machines = machines };
+
+        if (!units || !states || !machines)
+                return -ENOMEM;
+        add_known(sample, part, has_outside, &known);
+        add_known(sample, beside, has_outside, &known);
+        for (size_t m = 0; m < sample->machines->n_machines; m++)
+                if (has_outside || sample->is_taken[m])
+                        machines[known.n_machines++] = sample->machines->machines[m];
+        sort_page(&known);
+        forget_predictions(sample);
+        return predict_placement(&known, &known, &known, sample->items, sample->n_items);
+}
+
+/* Returns 1 if the items have their predictions, 0 if the sample is too small, or -ENOMEM. */
+static int judge(const Sample *sample, bool may_explain) {
+        _cleanup_(freep) bool *misfits = calloc(sample->n_items, sizeof(bool));
+        bool has_misfits = false;
+        int r = misfits ? predict_known(sample, false) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < sample->n_items; i++) {
+                if (sample->items[i].predecessors.n_items > 0)
+                        return 0;
+                misfits[i] = sample->items[i].why;
+                has_misfits |= misfits[i];
+        }
+        if (!has_misfits || !may_explain)
+                return !has_misfits;
+
+        r = predict_known(sample, true);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < sample->n_items; i++)
+                if (sample->items[i].predecessors.n_items > 0 ||
+                    misfits[i] != (sample->items[i].why != NULL))
+                        return 0;
+        return 1;
+}
+
+static bool may_need_own_machine(const Requirements *requirements) {
+        return requirements &&
+               (requirements->conflicts.n_items > 0 || requirements->ports.n_ranges > 0);
+}
+
+/* Returns 0, SELECTION_E_WHOLE or a negative errno. */
+static int predict_by_samples(Sample *sample, size_t n_rounds) {
+        size_t n_each[N_ROUNDS] = { FIRST_MACHINES, NAMED_MACHINES + sample->n_items,
+                                    LAST_MACHINES + sample->n_items };
+        int r;
+
+        sample->requirements = calloc(sample->n_items, sizeof(Requirements *));
+        sample->is_taken = calloc(sample->machines->n_machines, sizeof(bool));
+        r = sample->requirements && sample->is_taken ? 0 : -ENOMEM;
+        for (size_t i = 0; r == 0 && i < sample->n_items; i++) {
+                r = take_own_machines(sample, i);
+                n_each[0] += may_need_own_machine(sample->requirements[i]);
+        }
+        for (size_t round = 0; r == 0 && round < n_rounds; round++) {
+                /* Without any machine, nothing would be predicted. */
+                r = grow(sample, round > 0 ? NAMED_MACHINES : 1, n_each[round]);
+                if (r != 0)
+                        return r;
+                r = judge(sample, round > 0);
+        }
+        return r == 0 ? SELECTION_E_WHOLE : r < 0 ? r : 0;
+}
+
+/* As predict_placement(), where `part` is from scope_read(). Also returns the errors of
+ * snapshot_read(). */
+static int sample_predict(Client *client, const Snapshot *part, const Page *machines,
+                          Prediction *items, size_t n_items, Diag *diag) {
+        _cleanup_(sample_done) Sample sample = { client, part, machines, items, n_items, diag };
+        _cleanup_(snapshot_done) Snapshot whole = { 0 };
+        int r;
+
+        if (machines->n_machines == 0 || n_items == 0)
+                return 0;
+        r = predict_by_samples(&sample, N_ROUNDS);
+        if (r == 0)
+                return 0;
+
+        forget_predictions(&sample);
+        if (r == SELECTION_E_WHOLE)
+                r = snapshot_read(client, NULL, &whole, diag);
+        return r < 0 ? r : predict_placement(&whole.units, &whole.states, machines, items, n_items);
+}
+
+/* Those of the part's units are among them, since a machine that is not listed counts as lost. */
+static int read_some_machines(Client *client, const Snapshot *part, Page *ret_machines,
+                              Diag *diag) {
+        _cleanup_(strlist_done) StrList prefixes = { 0 };
+        int r = strlist_add(&prefixes, "0");
+
+        for (size_t i = 0; r == 0 && i < part->units.n_units; i++)
+                if (part->units.units[i].machine_id)
+                        r = strlist_add_once(&prefixes, part->units.units[i].machine_id);
+        for (size_t i = 0; r == 0 && i < part->states.n_states; i++)
+                if (part->states.states[i].machine_id)
+                        r = strlist_add_once(&prefixes, part->states.states[i].machine_id);
+        return r ?: machines_read(client, (ListScope){ .machines = &prefixes }, ret_machines, diag);
+}
+
+/* Tries sample_predict() without the list of all machines. Returns 1 if every item fits, 0 if only
+ * sample_predict() can tell, or its errors. The items are left without predictions. */
+static int sample_fits_all(Client *client, const Snapshot *part, Prediction *items, size_t n_items,
+                           Diag *diag) {
+        _cleanup_(page_done) Page machines = { 0 };
+        _cleanup_(sample_done) Sample sample = { client, part, &machines, items, n_items, diag };
+        int r;
+
+        if (n_items == 0 || part->states.n_states > PART_STATES_MAX)
+                return 0;
+        r = read_some_machines(client, part, &machines, diag);
+        if (r < 0 || machines.n_machines == 0)
+                return r;
+        r = predict_by_samples(&sample, 1);
+        forget_predictions(&sample);
+        return r < 0 ? r : r == 0;
+}
+
+/* --- from predictions to the changes --- */
 
 /* May the unit need a different machine? */
 static bool needs_machine(const Change *change) {

@@ -11,7 +11,6 @@
 #include <sys/stat.h>
 
 #include "fleetctl/apply/apart.h"
-#include "fleetctl/apply/plan-file.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"

@@ -9,7 +9,7 @@
  * the units, so one that has changed since is noticed, and one that has moved with its checkout is
  * recognised. */
 
-#include "fleetctl/apply/plan-file.h"
+#include "fleetctl/apply/intent.h"
 
 #include <errno.h>
 #include <fcntl.h>

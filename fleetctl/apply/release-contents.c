@@ -4,7 +4,6 @@
 #include <inttypes.h>
 
 #include "fleetctl/apply/release.h"
-#include "fleetctl/apply/set-log.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/model/entity/service.h"

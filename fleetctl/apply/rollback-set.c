@@ -9,7 +9,6 @@
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/scaled.h"
-#include "fleetctl/apply/set-log.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/print/date.h"

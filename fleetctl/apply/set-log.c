@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/apply/set-log.h"
+#include "fleetctl/apply/release.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Describes changes as text. Pure. */
+/* Describes changes as text or JSON. Pure. */
 
 #include <stdbool.h>
 

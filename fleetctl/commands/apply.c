@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #include "fleetctl/apply/release.h"
-#include "fleetctl/apply/set-log.h"
 
 static const Flag rows[] = {
         PRUNE_FLAG,

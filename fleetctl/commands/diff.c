@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "fleetctl/apply/difference.h"
-#include "fleetctl/apply/text-difference.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/secrets.h"

@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 
-#include "fleetctl/apply/plan-file.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/client/sets.h"
