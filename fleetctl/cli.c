@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 #include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/macro.h"

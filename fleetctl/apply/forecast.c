@@ -19,7 +19,6 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/selection.h"
-#include "fleetctl/client/sort.h"
 #include "fleetctl/predict/predict.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/base/foreach.h"

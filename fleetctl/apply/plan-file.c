@@ -19,7 +19,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fleetctl/client/sort.h"
 #include "lib/base/file.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/attached.h"

@@ -19,7 +19,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fleetctl/client/local.h"
 #include "lib/backup/pages.h"
 #include "lib/base/buf.h"
 #include "lib/base/text.h"

@@ -79,7 +79,7 @@ struct Client {
         Http *http;                 /* owned */
         uint64_t resume_ms;         /* how long to retry a wait whose reply broke off */
         char *author;               /* owned: the `by` of contents */
-        Page local;                 /* empty unless the client is local (local.h) */
+        Page local;                 /* empty unless client_is_local() */
         StrList missed;             /* see fleetctl/units/service-name.h */
         bool wants_facts;           /* see client_want_facts() */
         ClientOnWait on_wait;       /* see client_set_on_wait() */
@@ -148,9 +148,20 @@ static inline const char *client_author(const Client *client) {
 int client_read_events(Client *client, const EventsQuery *query, ClientListener *listener,
                        Diag *diag);
 
-/* Read a list, sorted as sort.h says. It has at least the entries within the scope, and may have
+/* Read a list, sorted as sort_page() does. It has at least the entries within the scope, and may have
  * others. The caller calls page_done(), even after an error. */
 int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, Diag *diag);
+
+/* Sort machines by ID, units by name, and states by unit name, then by machine ID. */
+void sort_page(Page *page);
+
+/* The comparisons of that order, for qsort(3) and bsearch(3). */
+int sort_machines(const void *a, const void *b);
+int sort_units(const void *a, const void *b);
+int sort_states(const void *a, const void *b);
+
+/* Compare two UnitStates by their machines alone. */
+int sort_states_by_machine(const void *a, const void *b);
 
 /* From now on, read states with their facts, if the server has them. Without this they are zero. */
 static inline void client_want_facts(Client *client) {
@@ -193,3 +204,19 @@ int client_backup(Client *client, const char *path, bool replaces, BackupHead *r
  * the other calls, and with a message -ENOENT if the store does not have it, or -EPERM if the
  * server sends no such files to this client. */
 int attached_fetch(Client *client, const char *hash, Buf *ret_content, Diag *diag);
+
+/* --- local.c: a client that shows a cluster of one machine: the one that answers, as it knows itself
+ * without the store. */
+
+/* Might this failure of a call be due to the store, while the machine could still answer for itself? */
+bool client_may_lack_store(int error, const Diag *diag);
+
+/* Has client_go_local() succeeded? */
+static inline bool client_is_local(const Client *client) {
+        return client->local.n_machines > 0;
+}
+
+/* Read that machine and its units into Client.local (GET /fleet/v1/local/units). From then on, the calls
+ * that read units, states and machines answer from there. Also returns -EOPNOTSUPP if the server is too
+ * old. */
+int client_go_local(Client *client, Diag *diag);

@@ -29,7 +29,7 @@
 #include "fleetctl/client/http-curl.h"
 #include "fleetctl/client/http-explain.h"
 #include "fleetctl/client/http-tls.h"
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 

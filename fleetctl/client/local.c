@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/local.h"
-
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
-#include "fleetctl/client/sort.h"
 #include "lib/base/array.h"
 
 /* A store that hangs leaves a request unanswered until fleetd has noticed. Only the text tells that

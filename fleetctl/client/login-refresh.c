@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 
 #include <fcntl.h>
 #include <poll.h>

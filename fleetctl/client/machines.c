@@ -4,7 +4,6 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/sort.h"
 #include "fleetctl/print/label.h"
 #include "lib/base/array.h"
 #include "lib/base/file.h"

@@ -5,8 +5,6 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
-#include "fleetctl/client/local.h"
-#include "fleetctl/client/sort.h"
 #include "lib/base/array.h"
 #include "lib/unit/unit-name.h"
 

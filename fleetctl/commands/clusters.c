@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 #include "fleetctl/commands/access.h"
 #include "fleetctl/print/date.h"
 

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "fleetctl/cli.h"
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 

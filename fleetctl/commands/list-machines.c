@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/client/sort.h"
 #include "fleetctl/commands/listing.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"

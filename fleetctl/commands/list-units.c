@@ -3,8 +3,8 @@
 /* list-units: lists the states that each machine's systemd reports, a row for each unit on each
  * machine. */
 
-#include "fleetctl/client/local.h"
-#include "fleetctl/commands/listing-facts.h"
+#include "fleetctl/client/client.h"
+#include "fleetctl/commands/listing.h"
 
 static int append_hash(Buf *cell, const void *row, const void *context) {
         return listing_append_hash(cell, ((const UnitState *)row)->hash, context);

@@ -13,11 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
-#include "fleetctl/client/sort.h"
-#include "fleetctl/commands/listing-facts.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/service-name.h"
 #include "lib/unit/unit-file.h"

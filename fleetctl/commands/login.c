@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/login-refresh.h"
+#include "fleetctl/client/login.h"
 #include "fleetctl/commands/access.h"
 #include "lib/base/env.h"
 #include "lib/base/file.h"

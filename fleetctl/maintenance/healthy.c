@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
+#include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
-#include "fleetctl/client/sort.h"
 #include "lib/model/health.h"
 
 enum { MS_PER_S = 1000 };

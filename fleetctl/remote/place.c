@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/client/sort.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/macro.h"

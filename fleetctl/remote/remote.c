@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fleetctl/client/local.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/print/label.h"

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/client/sort.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/quadlet.h"
 

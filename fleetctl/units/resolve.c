@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/client/sort.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/hash-map.h"
