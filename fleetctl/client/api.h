@@ -4,7 +4,7 @@
 /* Shared by the source files of the HTTP API client; private to them. */
 
 #include "fleetctl/client/client.h"
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 #include "lib/model/level.h"
 
 enum { PATH_MAX_BYTES = 8 * 1024 /* of one request, percent-encoded */ };

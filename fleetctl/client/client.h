@@ -11,7 +11,7 @@
 
 #include <stddef.h>
 
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 #include "fleetctl/options/options.h"
 #include "lib/backup/file.h"
 #include "lib/base/diag.h"

@@ -9,7 +9,7 @@
 
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/history.h"
-#include "fleetctl/client/post.h"
+#include "fleetctl/client/http/post.h"
 #include "lib/base/env.h"
 #include "lib/base/text.h"
 #include "lib/http/server.h"

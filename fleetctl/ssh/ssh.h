@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 #include "fleetctl/options/options.h"
 #include "fleetctl/ssh/ask.h"
 #include "fleetctl/ssh/escaper.h"

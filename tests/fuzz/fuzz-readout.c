@@ -5,7 +5,7 @@
 
 #include "api/logs/redact.h"
 #include "api/logs/wire.h"
-#include "fleetctl/client/http-explain.h"
+#include "fleetctl/client/http/explain.h"
 #include "fleetctl/remote/entry-format.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/settings.h"
 #include "tests/fuzz/fuzz.h"
 

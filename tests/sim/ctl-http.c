@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleetctl's transport (fleetctl/client/http.h) over exchange.h, with the retries and time limits that
+/* fleetctl's transport (fleetctl/client/http/http.h) over exchange.h, with the retries and time limits that
  * the header promises. Requests of a batch go one after the other. A daemon that does not run refuses
  * the connection. Nothing here may fail the test: it runs in a fiber. */
 
 #include <errno.h>
 
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 #include "tests/sim/ctl.h"
 
 enum { RETRY_US = 200 * US_PER_MS };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http/endpoint.h"
 
 #include <errno.h>
 #include <stdio.h>

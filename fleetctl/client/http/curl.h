@@ -5,9 +5,9 @@
 
 #include <curl/curl.h>
 
-#include "fleetctl/client/http-explain.h"
-#include "fleetctl/client/http-tls.h"
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/explain.h"
+#include "fleetctl/client/http/http.h"
+#include "fleetctl/client/http/tls.h"
 
 /* The connections that transfers share. Zero it, then set the members above the gap. */
 typedef struct Multi {

@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fleetctl/client/endpoint.h"
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/endpoint.h"
+#include "fleetctl/client/http/http.h"
 #include "lib/base/diag.h"
 
 /* What libcurl and the connection report about a failed transfer. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Runs requests side by side, and decides when to retry, fail over and give up. libcurl carries them
- * (http-curl.h).
+ * (curl.h).
  *
  * A slot is a transfer with the request that it carries. Connections stay open between requests.
  * Requests go into free slots in order, so 1,000 of them take 32 connections
@@ -16,7 +16,7 @@
  * its store before it can report how a change went, so changes get a longer limit, and the user is
  * told about the wait. */
 
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -25,10 +25,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "fleetctl/client/endpoint.h"
-#include "fleetctl/client/http-curl.h"
-#include "fleetctl/client/http-explain.h"
-#include "fleetctl/client/http-tls.h"
+#include "fleetctl/client/http/curl.h"
+#include "fleetctl/client/http/endpoint.h"
+#include "fleetctl/client/http/explain.h"
+#include "fleetctl/client/http/tls.h"
 #include "fleetctl/client/login.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"

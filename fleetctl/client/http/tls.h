@@ -5,7 +5,7 @@
 
 #include <curl/curl.h>
 
-#include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/diag.h"
 #include "lib/pki/crl-check.h"

@@ -6,13 +6,13 @@
  * a later version words its messages differently, the user sees that message with a less specific
  * remedy. */
 
-#include "fleetctl/client/http-explain.h"
+#include "fleetctl/client/http/explain.h"
 
 #include <curl/curl.h>
 #include <errno.h>
 #include <string.h>
 
-#include "fleetctl/client/http.h"
+#include "fleetctl/client/http/http.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 
@@ -146,7 +146,7 @@ static const Explanation explanations[] = {
           .remedy = give_accepted },
         { .code = CURLE_PEER_FAILED_VERIFICATION, .remedy = name_authority },
 
-        /* Our own files. http-tls.c has already checked that each is of the right kind. */
+        /* Our own files. tls.c has already checked that each is of the right kind. */
         { .code = CURLE_SSL_CACERT_BADFILE,
           .cause = "the file of authorities is damaged",
           .remedy = "check --ca-file or FLEETCTL_CA_FILE" },

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/options/options.h"
 #include "lib/base/buf.h"
 #include "lib/base/diag.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/post.h"
+#include "fleetctl/client/http/post.h"
 
 #include <curl/curl.h>
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/client/http-curl.h"
+#include "fleetctl/client/http/curl.h"
 
 #include <errno.h>
 

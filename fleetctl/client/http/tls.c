@@ -4,7 +4,7 @@
  * without that flag, against those of the system (section 2.5 of docs/compatibility.md, as fleet
  * 1.0 intended). */
 
-#include "fleetctl/client/http-tls.h"
+#include "fleetctl/client/http/tls.h"
 
 #include <errno.h>
 #include <fcntl.h>

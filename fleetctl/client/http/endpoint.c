@@ -4,7 +4,7 @@
  * scheme, and the slash that people forget after "unix://", which would turn the first directory
  * into a host name. */
 
-#include "fleetctl/client/endpoint.h"
+#include "fleetctl/client/http/endpoint.h"
 
 #include <assert.h>
 #include <ctype.h>
