@@ -74,7 +74,7 @@ extern const Command cmd_submit, cmd_load, cmd_start, cmd_stop, cmd_unload, cmd_
 extern const Command cmd_drain, cmd_undrain, cmd_rebalance, cmd_reboot, cmd_remove, cmd_secret,
         cmd_secrets_key;
 
-/* In commands/login.c, clusters.c, people.c and tokens.c. */
+/* In commands/access/. */
 extern const Command cmd_login, cmd_logout, cmd_list_clusters, cmd_use_cluster, cmd_whoami,
         cmd_list_users, cmd_set_role, cmd_revoke, cmd_invite, cmd_create_token, cmd_list_tokens,
         cmd_revoke_token;

@@ -14,7 +14,7 @@
 
 #include "fleetctl/apply/secret-update.h"
 #include "fleetctl/client/secrets.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/client/access.h"
-#include "fleetctl/commands/access.h"
+#include "fleetctl/commands/access/access.h"
 #include "fleetctl/print/date.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"

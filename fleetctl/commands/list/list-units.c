@@ -4,7 +4,7 @@
  * machine. */
 
 #include "fleetctl/client/client.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 
 static int append_hash(Buf *cell, const void *row, const void *context) {
         return listing_append_hash(cell, ((const UnitState *)row)->hash, context);

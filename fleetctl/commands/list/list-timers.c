@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/base/text.h"
 #include "lib/unit/activation.h"

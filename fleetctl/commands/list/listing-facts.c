@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 
 #include <errno.h>
 #include <inttypes.h>

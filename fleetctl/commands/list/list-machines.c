@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetctl/commands/access.h"
+#include "fleetctl/commands/access/access.h"
 
 #include <errno.h>
 #include <stdio.h>

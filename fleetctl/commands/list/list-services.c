@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/client/sets.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "lib/base/foreach.h"
 
 enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };

@@ -3,7 +3,7 @@
 
 /* Shared by the commands for tokens, people and logins. */
 
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "lib/model/entity/access.h"
 
 /* Check the name of a person, or parse a role that can be given. Both return 0, or -EINVAL with a

@@ -4,7 +4,7 @@
  * read only if a column shows addresses; they are then found by binary search. Everything is read
  * before anything is printed, so a list is either complete or missing. */
 
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/text.h"
 
 #include <assert.h>

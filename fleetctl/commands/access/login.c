@@ -12,7 +12,7 @@
 
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/login.h"
-#include "fleetctl/commands/access.h"
+#include "fleetctl/commands/access/access.h"
 #include "lib/base/env.h"
 #include "lib/base/file.h"
 #include "lib/base/text.h"

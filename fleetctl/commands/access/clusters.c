@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "fleetctl/client/login.h"
-#include "fleetctl/commands/access.h"
+#include "fleetctl/commands/access/access.h"
 #include "fleetctl/print/date.h"
 
 /* A row of list-clusters; borrowed. */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "fleetctl/client/machines.h"
-#include "fleetctl/commands/listing.h"
+#include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/label.h"
 #include "lib/unit/endpoint.h"
 #include "lib/unit/unit-name.h"
