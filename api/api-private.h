@@ -192,7 +192,7 @@ void api_reply_bytes(Api *api, HttpExchange *exchange, int status, const char *c
                      const Buf *body);
 void api_reply_error(Api *api, HttpExchange *exchange, int status, const char *format, ...)
         __attribute__((format(printf, 4, 5)));
-/* Answer 503, as always while there is no store (section 4.1 of docs/compatibility.md). */
+/* Answer 503, as always while there is no store (section 4.1 of tests/compatibility.md). */
 void api_reply_unavailable(Api *api, HttpExchange *exchange);
 /* Answer a failure: a REGISTRY_E_* or a negative errno. */
 void api_reply_failure(Api *api, HttpExchange *exchange, int status);
@@ -273,7 +273,7 @@ void api_fetch_cancel(ApiFetch *fetch);
 
 /* Is it application/json, ignoring case and parameters? */
 bool api_type_is_json(const char *content_type);
-/* Check Content-Type (section 4.6 of docs/compatibility.md). If it is wrong, answers and returns
+/* Check Content-Type (section 4.6 of tests/compatibility.md). If it is wrong, answers and returns
  * false. */
 bool api_check_content_type(Api *api, HttpExchange *exchange);
 /* The same for the name of a set. */

@@ -48,7 +48,7 @@ typedef struct ApiLocal {
 
 /* Options for api_new(). */
 typedef struct ApiOptions {
-        uint16_t token_limit; /* entries of a page, >= 1 (compatibility.md 8) */
+        uint16_t token_limit; /* entries of a page, >= 1 (tests/compatibility.md 8) */
         ApiMetricsFn metrics; /* or NULL */
         void *metrics_userdata;
         const char *machine;    /* ID of this machine; borrowed; NULL = unknown */
@@ -74,7 +74,7 @@ typedef struct ApiOptions {
 int api_new(Api **ret_api, Registry *registry, const ApiOptions *options);
 
 /* Set whether this machine is a member of the cluster and can reach the store. If not, requests are
- * answered with 503 (section 4.1 of docs/compatibility.md), except those that this machine can
+ * answered with 503 (section 4.1 of tests/compatibility.md), except those that this machine can
  * answer alone. Initially false. */
 void api_set_available(Api *api, bool is_available);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET discovery: describes the API to generic clients, as a Google discovery document of version 1
- * (section 4.9 of docs/compatibility.md).
+ * (section 4.9 of tests/compatibility.md).
  *
  * The document is constant. It describes only what fleet 1.0 served, since the clients that read it
  * were made for that; PATCH machines is left out. The URLs in it have no host on purpose.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* GET machines and PATCH machines (sections 4.3, 4.4, 4.8 of docs/compatibility.md).
+/* GET machines and PATCH machines (sections 4.3, 4.4, 4.8 of tests/compatibility.md).
  *
  * A page merges a range of machine/ with the same range of metadata/ and order/ at the same revision. A
  * patch is applied machine by machine, in the order in which the machines first appear in it: each gets
@@ -219,7 +219,7 @@ static void on_patched(ApiCall *call, int status) {
 }
 
 /* A removed key gets an empty value, which hides the configured one (section 4.8 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 static int patch_apply(const PatchCall *patch, Metadata *metadata) {
         const char *machine = patch->changes[patch->i_machine].machine;
         int r = 0;

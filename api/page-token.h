@@ -5,7 +5,7 @@
 
 #include "api/api-private.h"
 
-/* The requested page (section 4.4 of docs/compatibility.md). */
+/* The requested page (section 4.4 of tests/compatibility.md). */
 typedef struct PageToken {
         uint16_t page;    /* page number, if the token has the form of fleet 1.0; else 0 */
         int64_t revision; /* 0 = now */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Routes: one table, used below both prefixes (section 4.2 of docs/compatibility.md).
+/* Routes: one table, used below both prefixes (section 4.2 of tests/compatibility.md).
  *
  * The path is decoded first and matched as a whole. So an encoded slash in a name counts as a slash,
  * and no unit name has one. A path that is not in its shortest form is redirected to that form, whether

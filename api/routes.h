@@ -8,7 +8,7 @@
 /* Does the client have the role that the request's route needs? If not, answers and returns false. */
 bool api_route_admit(Api *api, HttpExchange *exchange);
 
-/* Answer the request, now or later (section 4.2 of docs/compatibility.md). */
+/* Answer the request, now or later (section 4.2 of tests/compatibility.md). */
 void api_route(Api *api, HttpExchange *exchange);
 
 /* Can the request be answered without a store? */

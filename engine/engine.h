@@ -23,7 +23,7 @@ typedef struct Engine Engine;
 /* Options. Strings are copied. */
 typedef struct EngineOptions {
         const char *machine;      /* machine ID */
-        bool is_disabled;         /* never lead (disable_engine, compatibility.md 8) */
+        bool is_disabled;         /* never lead (disable_engine, tests/compatibility.md 8) */
         EvictRule eviction_limit; /* how many machines may vanish at once */
         uint64_t ttl_us; /* agent_ttl, 0 for auto; "at once" means within twice this time, or twice
                                      the longest TTL that a machine has */

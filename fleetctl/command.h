@@ -11,7 +11,7 @@
 
 typedef struct Cli Cli;
 
-/* Exit codes (section 2.3 of docs/compatibility.md, as fleet 1.0 intended them). */
+/* Exit codes (section 2.3 of tests/compatibility.md, as fleet 1.0 intended them). */
 enum {
         EXIT_OK = 0,
         EXIT_FAILED = 1, /* the command could not do what was asked */

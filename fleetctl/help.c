@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Prints help in the sections of fleet 1.0: NAME, USAGE, VERSION, DESCRIPTION, COMMANDS, OPTIONS,
- * GLOBAL OPTIONS (section 2.4 of docs/compatibility.md). The text comes from the same rows that the
+ * GLOBAL OPTIONS (section 2.4 of tests/compatibility.md). The text comes from the same rows that the
  * parser uses, so the two cannot disagree. */
 
 #include "fleetctl/help.h"

@@ -59,7 +59,7 @@ static int keep_standard_fds(void) {
         return 0;
 }
 
-/* Log lines begin with the time, as fleet 1.0's did (section 2.4 of docs/compatibility.md). */
+/* Log lines begin with the time, as fleet 1.0's did (section 2.4 of tests/compatibility.md). */
 static void log_with_time(int priority, const LogSubject *subject, const char *text) {
         time_t now = (time_t)(env_wall_us(env_system()) / US_PER_S);
         char stamp[32];

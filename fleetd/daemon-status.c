@@ -2,7 +2,7 @@
 
 /* What the daemon reports about itself: a status text for the service manager, numbers for
  * /metrics, and, on SIGUSR1, its whole state as one line of JSON on standard output (section 8 of
- * docs/compatibility.md). A dump is composed at once and written as fast as its reader takes it
+ * tests/compatibility.md). A dump is composed at once and written as fast as its reader takes it
  * (output.h); until it is written, no other is made.
  */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Sockets on which the API speaks plain HTTP come only from systemd (section 8 of
- * docs/compatibility.md). fleet.socket decides who may reach them: that is where an admin looks, and
+ * tests/compatibility.md). fleet.socket decides who may reach them: that is where an admin looks, and
  * it applies before the daemon runs. */
 
 #include "fleetd/listen.h"

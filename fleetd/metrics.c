@@ -2,7 +2,7 @@
 
 /* The metrics of the daemon as a whole; the API adds its own and the store's. Names that fleet 1.0
  * served or documented are kept if the number still means the same (section 9 of
- * docs/compatibility.md lists the ones that were wrong in fleet 1.0); new names follow the same
+ * tests/compatibility.md lists the ones that were wrong in fleet 1.0); new names follow the same
  * style.
  */
 

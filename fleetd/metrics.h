@@ -2,7 +2,7 @@
 #pragma once
 
 /* Metrics of the daemon's parts in the text format of Prometheus 0.0.4 (section 9 of
- * docs/compatibility.md). The API adds those that it knows itself. */
+ * tests/compatibility.md). The API adds those that it knows itself. */
 
 #include "agent/agent.h"
 #include "engine/engine.h"

@@ -10,7 +10,7 @@
 #include "fleetd/setup/config.h"
 
 /* The URLs at which fleet looks for etcd if none is configured (section 8 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 extern const char *const store_local_servers[];
 extern const size_t store_n_local_servers;
 

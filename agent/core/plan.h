@@ -87,7 +87,7 @@ unsigned agent_progress(const char *active);
 
 /* Decide on the next step. A running unit that is no longer scheduled here keeps running until it is
  * let go. Each request, identified by its generation, is carried out once: if the unit later changes
- * by itself or an operator changes it, that is not undone (rule 7.2 of docs/compatibility.md).
+ * by itself or an operator changes it, that is not undone (rule 7.2 of tests/compatibility.md).
  * Changed content is loaded only after the old copy has stopped, so a stop always completes before
  * its successor starts. It is prepared before that stop. An assignment that only changes
  * content has it installed under whatever runs. */

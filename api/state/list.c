@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET state: pages of unit states, ordered by name and machine (sections 4.4 and 4.5 of
- * docs/compatibility.md).
+ * tests/compatibility.md).
  *
  * States are stored by machine but listed by unit, so the list walks the units: it reads a chunk of
  * names, their placements, and then each unit's state on its machine, a few at a time, all at one

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* GET state/NAME: the state of a unit on its machine; for a global unit, its state on one of its
- * machines (section 4.5 of docs/compatibility.md). If no machine reports the unit, the answer is
+ * machines (section 4.5 of tests/compatibility.md). If no machine reports the unit, the answer is
  * 404.
  */
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* DELETE units/NAME (section 4.7 of docs/compatibility.md): removes only the unit's record; the
+/* DELETE units/NAME (section 4.7 of tests/compatibility.md): removes only the unit's record; the
  * engine and the agents do the rest. With ?replaces=HASH, only if the unit has that content.
  *
  * The removal compares the record's revision, so that a copy that arrives late cannot remove a unit

@@ -6,7 +6,7 @@
  * read, the same range of placement/, each distinct file once, with ?sets=true a range of versions/,
  * and the state of each placed unit on its machine. So a request for one unit costs four small reads
  * however large the cluster is, and a page shows a single moment. The current state is computed from
- * these as section 1 of docs/compatibility.md says.
+ * these as section 1 of tests/compatibility.md says.
  *
  * Lists leave out units whose record or file is missing or does not parse; a request for one such
  * unit says what is wrong.

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The rules for changing a unit (section 4.6 of docs/compatibility.md), as decisions without I/O.
+/* The rules for changing a unit (section 4.6 of tests/compatibility.md), as decisions without I/O.
  *
  * What is stored is the text that others will read: the options are printed, parsed, and printed
  * again, so that the hash is that of the file as every machine sees it. Some of fleet 1.0's rules

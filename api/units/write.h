@@ -2,7 +2,7 @@
 #pragma once
 
 /* A change to one unit by PUT units/NAME or POST units, and the rules that decide it (section 4.6 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include "api/api-private.h"
 #include "lib/base/buf.h"

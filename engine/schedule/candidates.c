@@ -21,7 +21,7 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        MACHINE_ID_SHORT = 8, /* length of the short form of a MachineID (compatibility.md 6) */
+        MACHINE_ID_SHORT = 8, /* length of a short MachineID (tests/compatibility.md 6) */
         COUNTS_PER_STEP = 8,  /* counting so many assignments takes as long as examining one */
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* May a unit be on a machine? Applies the rules of section 6 of docs/compatibility.md to one unit
+/* May a unit be on a machine? Applies the rules of section 6 of tests/compatibility.md to one unit
  * and one machine; engine/schedule/placement.h chooses among machines. */
 
 #include <stdbool.h>

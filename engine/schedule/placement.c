@@ -4,7 +4,7 @@
  *
  * A round plans the dirty units in passes. Each pass takes the units that are dirty when it begins,
  * in byte order of their names, and goes through the two steps of section 6 of
- * docs/compatibility.md: first, units leave machines that they no longer fit on; then, units
+ * tests/compatibility.md: first, units leave machines that they no longer fit on; then, units
  * without a machine are placed. Other units that a decision affects are marked dirty for the next
  * pass: companions of a unit that moved, units replaced where it went, units that wait for room. A
  * unit that fits where it is stays there, so the passes come to an end.

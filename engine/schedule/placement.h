@@ -2,7 +2,7 @@
 #pragma once
 
 /* Decides where units run: pure, deterministic functions over the view (section 6 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include "engine/view/cluster.h"
 

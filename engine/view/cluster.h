@@ -83,7 +83,7 @@ struct ClusterMachine {
         ListNode unhealthy_node; /* Cluster.unhealthy_machines, while its record says so */
         List assignments;        /* ClusterAssignment.machine_node */
         size_t n_assignments;    /* how many */
-        size_t n_wanted;         /* assignments wanted: its load (compatibility.md 6) */
+        size_t n_wanted;         /* assignments wanted: its load (tests/compatibility.md 6) */
         size_t n_conflicts;      /* of these assignments, those of units with Conflicts */
         size_t n_replaces;       /* of these assignments, those of units with Replaces */
         uint64_t memory_mib;     /* what it has, by its metadata; 0 = unknown */

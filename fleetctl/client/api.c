@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The client for the HTTP API (docs/api.md, section 4 of docs/compatibility.md): paths, JSON
+/* The client for the HTTP API (docs/api.md, section 4 of tests/compatibility.md): paths, JSON
  * bodies and the messages for refused requests.
  *
  * Reading or destroying many units takes one request per unit, sent in parallel. Changing many units
@@ -303,7 +303,7 @@ int client_put_verdicts(Client *client, const StrList *names, const VersionVerdi
 /* --- other routes --- */
 
 /* When the server refuses a request for several units, its message is "NAME: <message>". If the
- * message itself names the unit (section 4.6 of docs/compatibility.md), this drops the prefix.
+ * message itself names the unit (section 4.6 of tests/compatibility.md), this drops the prefix.
  * `text` starts at the server's message. */
 static void drop_repeated_name(const Unit *units, size_t n_units, char *text) {
         for (size_t i = 0; i < n_units; i++) {

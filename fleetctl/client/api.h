@@ -44,7 +44,7 @@ const char *api_error_message(const HttpRequest *request);
 int api_not_understood(const HttpRequest *request, int error, Diag *diag);
 
 /* Check a reply. Returns 0 for a success, -EAGAIN for a 503, or else -EREMOTEIO. Errors carry the
- * message of fleet 1.0 (section 2.5 of docs/compatibility.md). */
+ * message of fleet 1.0 (section 2.5 of tests/compatibility.md). */
 int api_reply_check(const HttpRequest *request, Diag *diag);
 
 /* The user who runs fleetctl, for the history of units: "anna@laptop". Under sudo(8), the user who

@@ -6,7 +6,7 @@
  *
  * Every call blocks until the reply is complete. It returns 0, or a negative errno with a message
  * for the user in `diag`. A request that the server refuses returns -EREMOTEIO with the message of
- * section 2.5 of docs/compatibility.md, "googleapi: Error 404: ..."; one that it cannot answer at
+ * section 2.5 of tests/compatibility.md, "googleapi: Error 404: ..."; one that it cannot answer at
  * the moment (503) returns -EAGAIN. */
 
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* cat: prints a unit's file as stored in the cluster, in the canonical form whose SHA-1 is the
- * unit's hash (rule 5.4 of docs/compatibility.md). */
+ * unit's hash (rule 5.4 of tests/compatibility.md). */
 
 #include <stdio.h>
 #include <string.h>

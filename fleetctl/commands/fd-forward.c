@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fd-forward: connects stdin and stdout to a unix socket (section 3 of docs/compatibility.md). A
+/* fd-forward: connects stdin and stdout to a unix socket (section 3 of tests/compatibility.md). A
  * fleetctl with --tunnel runs it on the remote host, over SSH.
  *
  * At the end of stdin, it shuts down the writing side of the socket and still forwards what the

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* journal: shows a unit's journal, read on the unit's machine (section 3 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -186,7 +186,7 @@ static int run(Cli *cli) {
                                    : cli_fail_because("Error restarting units", r, &diag);
 
         /* Units that the cluster does not have yet are created, as section 2.6 of
-         * docs/compatibility.md says, and are then inactive. */
+         * tests/compatibility.md says, and are then inactive. */
         r = cmd_submit.run(cli);
         if (r != EXIT_OK)
                 return r;

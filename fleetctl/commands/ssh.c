@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* ssh: opens a shell or runs a command on a machine of the cluster, chosen by name or by a unit
- * on it (section 3 of docs/compatibility.md). */
+ * on it (section 3 of tests/compatibility.md). */
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* status: shows what systemd reports about units, on their machines (section 3 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include <errno.h>
 #include <stdio.h>

@@ -119,7 +119,7 @@ static int sort_out(const Found *found, const TakeDown *how, Sorted *ret_sorted)
         return 0;
 }
 
-/* "[a.service b.service]", as Go prints a list (section 3 of docs/compatibility.md, stop). */
+/* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md, stop). */
 static int format_names(const Unit *units, size_t n_units, Buf *out) {
         int r = buf_append_string(out, "[");
 

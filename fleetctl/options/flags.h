@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Tables of flags, and the one parser for them (sections 2.1 and 2.2 of docs/compatibility.md). */
+/* Tables of flags, and the one parser for them (sections 2.1 and 2.2 of tests/compatibility.md). */
 
 #include <stddef.h>
 
@@ -29,8 +29,8 @@ typedef struct Flag {
         const char *help;     /* one sentence for the help text; NULL leaves the flag out of it */
         size_t offset;        /* of its field in Options */
         FlagKind kind;
-        char letter; /* short form, after one dash or two (compatibility.md 2.2); 0 = none */
-        bool has_environment; /* can FLEETCTL_<NAME> set it (compatibility.md 2.1)? */
+        char letter; /* short form, after one dash or two (tests/compatibility.md 2.2); 0 = none */
+        bool has_environment; /* can FLEETCTL_<NAME> set it (tests/compatibility.md 2.1)? */
 } Flag;
 
 /* A table of flags. */
@@ -88,7 +88,7 @@ enum { FLAG_ENVIRONMENT_BYTES = 64 }; /* name of a variable, with its NUL */
 void flag_environment_name(const Flag *flag, char ret_name[FLAG_ENVIRONMENT_BYTES]);
 
 /* Read the flags that can be set in the environment. Empty and invalid values are ignored (section
- * 2.1 of docs/compatibility.md). */
+ * 2.1 of tests/compatibility.md). */
 void flags_read_environment(const FlagTable *table, Options *options);
 
 /* Parse `words` against `tables`. Flags are stored in `options`; other words are appended to

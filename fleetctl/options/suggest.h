@@ -18,7 +18,7 @@ typedef struct Suggestions {
 } Suggestions;
 
 /* Keep `name` if it is similar: if it begins with the typed text or is at most two edits away from
- * it, where two swapped letters count as two edits (section 2.3 of docs/compatibility.md). Names
+ * it, where two swapped letters count as two edits (section 2.3 of tests/compatibility.md). Names
  * beyond SUGGESTIONS_MAX are dropped. */
 void suggestions_offer(Suggestions *suggestions, const char *name);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* How output names a machine: by its ID and address (section 2.4 of docs/compatibility.md). And a
+/* How output names a machine: by its ID and address (section 2.4 of tests/compatibility.md). And a
  * folder. */
 
 #include <stdbool.h>

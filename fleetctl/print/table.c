@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Prints tables as fleet 1.0 did (section 2.4 of docs/compatibility.md): a column is as wide as its
+/* Prints tables as fleet 1.0 did (section 2.4 of tests/compatibility.md): a column is as wide as its
  * longest cell plus a blank, rounded up to a tab stop, and cells are padded with tabs. Scripts can
  * split lines at the tabs, and people see columns. Widths count UTF-8 characters, not bytes.
  *

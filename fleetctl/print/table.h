@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Text tables with columns that the user selects (section 2.4 of docs/compatibility.md). */
+/* Text tables with columns that the user selects (section 2.4 of tests/compatibility.md). */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -7,7 +7,7 @@
 #include "fleetctl/remote/place.h"
 #include "lib/model/entity/logs.h"
 
-enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (compatibility.md 2.3) */
+enum { EXIT_NO_SSH = 255 }; /* no connection to the machine (tests/compatibility.md 2.3) */
 
 /* Is the machine's API the first transport to try? */
 bool way_is_api(const Cli *cli, const Place *place);

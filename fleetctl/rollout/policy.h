@@ -37,7 +37,7 @@ typedef enum RunPolicy {
         RUNS_GATE,
 } RunPolicy;
 
-/* The messages of fleet 1.0 (section 2.7 of docs/compatibility.md). Static. */
+/* The messages of fleet 1.0 (section 2.7 of tests/compatibility.md). Static. */
 typedef struct RolloutWords {
         const char *verb;       /* in "Triggered unit X <verb>" */
         const char *done;       /* word for finished units in the progress line; NULL = the state */

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Builds command lines for the OpenSSH client and quotes words for a remote shell (section 3 of
- * docs/compatibility.md, SSH transport). All functions are pure; ssh.h runs the commands. */
+ * tests/compatibility.md, SSH transport). All functions are pure; ssh.h runs the commands. */
 
 #include <stdbool.h>
 #include <stdint.h>

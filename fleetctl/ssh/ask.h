@@ -2,7 +2,7 @@
 #pragma once
 
 /* Passes ssh's questions on to the user. Questions about unknown host keys are asked on stderr and
- * answered on stdin, whether or not these are a terminal (section 3 of docs/compatibility.md, SSH
+ * answered on stdin, whether or not these are a terminal (section 3 of tests/compatibility.md, SSH
  * transport). Passwords and the like are asked for on the terminal.
  *
  * ssh runs the program in SSH_ASKPASS for each question. Here that is fleetctl itself, as the

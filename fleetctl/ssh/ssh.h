@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* SSH with the system's OpenSSH client (sections 2.1 and 3 of docs/compatibility.md): runs commands
+/* SSH with the system's OpenSSH client (sections 2.1 and 3 of tests/compatibility.md): runs commands
  * and logins on machines, and connects to the API through a tunnel. ssh itself handles keys,
  * agents, certificates, ~/.ssh/config and jump hosts; fleetctl's flags are added to that. */
 
@@ -58,7 +58,7 @@ typedef struct SshJob {
  * already printed the cause on stderr. */
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag);
 
-/* Expand a leading ~ or ~USER to the home directory (section 2.1 of docs/compatibility.md,
+/* Expand a leading ~ or ~USER to the home directory (section 2.1 of tests/compatibility.md,
  * --known-hosts-file). The caller frees the path. Returns 0, -ENOMEM, or -ENOENT with a message for
  * an unknown user. */
 int ssh_expand_home(const char *text, char **ret_path, Diag *diag);

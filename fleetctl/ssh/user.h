@@ -2,7 +2,7 @@
 #pragma once
 
 /* The user on a host, if no flag names one: that of ssh's configuration, or else fleet's default
- * (section 2.1 of docs/compatibility.md, --ssh-username). */
+ * (section 2.1 of tests/compatibility.md, --ssh-username). */
 
 #include "fleetctl/ssh/argv.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* Turns words of the command line into unit names and file paths (section 2.6 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include "lib/base/diag.h"
 #include "lib/base/strlist.h"

@@ -32,7 +32,7 @@
 
 enum {
         MACHINE_ID_BYTES = 32,      /* length, machine-id(5) */
-        MACHINE_ID_SHORT_BYTES = 8, /* also accepted (compatibility.md 6) */
+        MACHINE_ID_SHORT_BYTES = 8, /* also accepted (tests/compatibility.md 6) */
 };
 
 static const char fleet_section[] = "X-Fleet";

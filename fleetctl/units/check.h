@@ -9,7 +9,7 @@
 enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */
 
 /* Append to `ret_findings` what in a unit of this name is accepted but has no effect: unknown options
- * in [X-Fleet] (with the message of section 2.6 of docs/compatibility.md, after "Unit NAME: "),
+ * in [X-Fleet] (with the message of section 2.6 of tests/compatibility.md, after "Unit NAME: "),
  * section names that resemble known ones, both with suggestions, names in [Install]
  * that systemd refuses, and the first line that is not an option. Returns 0 or -ENOMEM. */
 int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings);

@@ -2,7 +2,7 @@
 
 /* Looks up the units that the user named. A word that cannot be a unit name is not an error: no
  * cluster has such a unit, so it is left out silently like any other unknown one (section 3 of
- * docs/compatibility.md, stop). A pattern that matches nothing is reported. */
+ * tests/compatibility.md, stop). A pattern that matches nothing is reported. */
 
 #include "fleetctl/units/found.h"
 

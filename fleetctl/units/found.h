@@ -28,7 +28,7 @@ int found_look_up(Cli *cli, Found *ret_found);
 int found_look_up_even_damaged(Cli *cli, Found *ret_found);
 
 /* Report that the cluster has none of the units. Returns the exit code, which is EXIT_OK (section 3
- * of docs/compatibility.md, stop). */
+ * of tests/compatibility.md, stop). */
 int found_fail_empty(void);
 
 /* Is this a global unit, according to its [X-Fleet] section? Returns 0 or -ENOMEM. */

@@ -23,7 +23,7 @@
  * Local files pin the current versions of their secrets. A copy of the cluster's template keeps its
  * pins: the role operate may send nothing else.
  *
- * Messages are those of section 2.6 of docs/compatibility.md. */
+ * Messages are those of section 2.6 of tests/compatibility.md. */
 
 #include "fleetctl/units/plan.h"
 
@@ -504,7 +504,7 @@ static int check_options(const UnitFile *file, Diag *diag) {
         int r;
 
         /* Without the unit's name, as the server checks it (section 4.6 of
-         * docs/compatibility.md). */
+         * tests/compatibility.md). */
         r = requirements_new(&requirements, file, NULL);
         if (r == 0)
                 r = requirements_check(requirements, file, diag);

@@ -3,7 +3,7 @@
 
 /* Plans what submit, load and start have to write. For each unit this determines whether the
  * cluster has it, where its content comes from, and whether that replaces the content in the
- * cluster (section 2.6 of docs/compatibility.md). Planning changes nothing. */
+ * cluster (section 2.6 of tests/compatibility.md). Planning changes nothing. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Waits for units and reports their progress to the user (section 2.7 of docs/compatibility.md,
+/* Waits for units and reports their progress to the user (section 2.7 of tests/compatibility.md,
  * docs/api.md). */
 
 #include <stdbool.h>
@@ -14,7 +14,7 @@
 
 enum {
         WAIT_MAX_UNITS = 4096,   /* per request (docs/api.md); more are waited for in turn */
-        WAIT_ATTEMPT_MS = 2000,  /* length of one of --block-attempts (compatibility.md 2.7) */
+        WAIT_ATTEMPT_MS = 2000,  /* one of --block-attempts (tests/compatibility.md 2.7) */
         WAIT_UNPLACED_MS = 2000, /* how long to keep waiting if no machine takes a unit */
 };
 

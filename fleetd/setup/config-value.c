@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Parsers of configuration values. Values that fleet 1.0 silently ignored because it could not
- * parse them (section 8 of docs/compatibility.md) are errors here: better to refuse at once than to
+ * parse them (section 8 of tests/compatibility.md) are errors here: better to refuse at once than to
  * run with another configuration than the admin wrote.
  */
 

@@ -2,7 +2,7 @@
 #pragma once
 
 /* The configuration of fleetd: defaults, then a file, then the environment (section 8 of
- * docs/compatibility.md). One table of keys, in config-keys.c, defines them all, and produces `fleetd
+ * tests/compatibility.md). One table of keys, in config-keys.c, defines them all, and produces `fleetd
  * --help` and the sample configuration.
  */
 

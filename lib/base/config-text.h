@@ -3,7 +3,7 @@
 
 /* The syntax of configuration files: lines of KEY = VALUE without sections; comments after '#'
  * or ';' at the start of a line; values bare, 'single' or "double" quoted (section 8 of
- * docs/compatibility.md). Which keys exist is up to the caller.
+ * tests/compatibility.md). Which keys exist is up to the caller.
  */
 
 #include <stdbool.h>

@@ -2,7 +2,7 @@
 #pragma once
 
 /* A store client for etcd's v3 gRPC API (etcd >= 3.4), with libnghttp2 for HTTP/2 over one TCP or
- * TLS connection on the loop. docs/etcd-client.md describes how it works and how to use it
+ * TLS connection on the loop. lib/etcd/README.md describes how it works and how to use it
  * elsewhere.
  */
 

@@ -134,7 +134,7 @@ void http_reply(HttpExchange *exchange, int status, const char *content_type, co
 /* Add a header to the reply, before it is sent; copies. Returns 0 or -ENOMEM. */
 int http_exchange_add_header(HttpExchange *exchange, const char *name, const char *value);
 
-/* Leave out the Server: header (section 4.1 of docs/compatibility.md: answers while there is no
+/* Leave out the Server: header (section 4.1 of tests/compatibility.md: answers while there is no
  * store). */
 void http_exchange_hide_server(HttpExchange *exchange);
 

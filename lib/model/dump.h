@@ -2,7 +2,7 @@
 #pragma once
 
 /* The state of a daemon as one JSON object, for troubleshooting (section 8 of
- * docs/compatibility.md, SIGUSR1):
+ * tests/compatibility.md, SIGUSR1):
  *
  *     {"Agent":{"Cache":{"TargetStates":{"web.service":"launched"}}},
  *      "Fleetd":{...},

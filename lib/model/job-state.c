@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The names of the three states, as the API, the records and fleetctl write them. One table serves
- * both directions; the names are fixed by section 1 of docs/compatibility.md, and are
+ * both directions; the names are fixed by section 1 of tests/compatibility.md, and are
  * case-sensitive. */
 
 #include "lib/model/job-state.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* fleet's three unit states (section 1 of docs/compatibility.md). They describe what a user wants
+/* fleet's three unit states (section 1 of tests/compatibility.md). They describe what a user wants
  * for a unit, and what its machine has achieved. */
 
 #include <errno.h>

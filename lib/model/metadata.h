@@ -3,7 +3,7 @@
 
 /* Metadata of a machine: keys with values, sorted by key. The configured entries are in the
  * machine's record. Entries set over the API are merged over them, and an empty value there hides
- * the configured key (section 4.8 of docs/compatibility.md). */
+ * the configured key (section 4.8 of tests/compatibility.md). */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -44,10 +44,10 @@ int metadata_copy(const Metadata *metadata, Metadata *ret_copy);
 
 /* The first key of MachineMetadata that a machine with this metadata does not satisfy, or NULL. Of
  * the values with "=" for one key, one suffices; every other comparison must hold (rule 5.2 of
- * docs/compatibility.md). Borrowed from the requirements. */
+ * tests/compatibility.md). Borrowed from the requirements. */
 const char *metadata_unmet_key(const Metadata *metadata, const Requirements *requirements);
 
-/* Parse the configuration's "k=v,k=v" (section 8 of docs/compatibility.md). Keys and values are
+/* Parse the configuration's "k=v,k=v" (section 8 of tests/compatibility.md). Keys and values are
  * trimmed, the last of duplicate keys wins, and a value may contain '='. A pair without '=' is an
  * error, and `diag` names it. Returns 0, -EINVAL or -ENOMEM. */
 int metadata_parse(const char *text, Metadata *ret_metadata, Diag *diag);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Globs of Conflicts and Replaces (section 6 of docs/compatibility.md): '*' matches a run without a
+/* Globs of Conflicts and Replaces (section 6 of tests/compatibility.md): '*' matches a run without a
  * slash, '?' one character other than a slash; there are classes and the backslash. A pattern must
  * match the whole string.
  *

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The [X-Fleet] section (rule 5.2 of docs/compatibility.md): turns options into requirements, and
+/* The [X-Fleet] section (rule 5.2 of tests/compatibility.md): turns options into requirements, and
  * checks them.
  *
  * The table `keys` has a line for every spelling of every option. Parsing, checking, the warning
@@ -40,7 +40,7 @@
 #include "lib/unit/wait-for.h"
 
 enum {
-        MACHINE_ID_SHORT_BYTES = 8, /* compatibility.md 6: enough to stand for the whole ID */
+        MACHINE_ID_SHORT_BYTES = 8, /* tests/compatibility.md 6: enough to stand for the whole ID */
         MAX_VALUES = 256,           /* per key; many times more than unit files have */
 };
 
@@ -409,7 +409,7 @@ static int check_peers(const StrList *peers, const StrList *globs, const char *w
         return 0;
 }
 
-/* Refuses combinations that make no sense, in the order of section 4.6 of docs/compatibility.md. */
+/* Refuses combinations that make no sense, in the order of section 4.6 of tests/compatibility.md. */
 static int check_combinations(const Requirements *requirements, Diag *diag) {
         const bool target = requirements->machine_id, global = requirements->global;
         const bool peers = requirements->machine_of.n_items > 0;

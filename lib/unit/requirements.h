@@ -2,7 +2,7 @@
 #pragma once
 
 /* What a unit requires of its machine: the [X-Fleet] section (rule 5.2 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,7 +22,7 @@ typedef struct Requirements Requirements;
 /* The requirements of one unit, specifiers expanded. Never NULL strings inside lists. */
 struct Requirements {
         char *machine_id;   /* MachineID, or NULL; full ID or its first 8 characters (section 6 of
-                               compatibility.md) */
+                               tests/compatibility.md) */
         StrList machine_of; /* units that must be on the same machine, all of them */
         StrList conflicts;  /* globs of units that may not be on the same machine */
         StrList replaces;   /* globs of units that this one replaces */
@@ -40,7 +40,7 @@ struct Requirements {
 };
 
 /* Read the requirements of `file`. With `unit_name`, the specifiers %n %N %p %i are expanded for
- * it; NULL leaves them, as validation without a name does (section 4.6 of docs/compatibility.md).
+ * it; NULL leaves them, as validation without a name does (section 4.6 of tests/compatibility.md).
  * The name of a Quadlet file adds what that implies: podman, and the machine of its pod.
  * Returns 0 or -ENOMEM. Unknown keys and malformed values are ignored, as in fleet 1.0;
  * requirements_check() and requirements_unknown_keys() report them. */
@@ -52,7 +52,7 @@ DEFINE_CLEANUP(Requirements, requirements_free)
 
 /* Check the requirements, and report the first violation. First come booleans that are neither true
  * nor false, then comparisons that need an integer and have none, then the limits: at most 256 values
- * per key and 256 bytes per unit or glob; then the rules of section 4.6 of docs/compatibility.md, from
+ * per key and 256 bytes per unit or glob; then the rules of section 4.6 of tests/compatibility.md, from
  * the second on, in their order; last, what Exclusive demands of the rest of the file. The first and
  * the last are not in fleet 1.0. `file` is what the requirements were read from. Returns 0, or -EINVAL
  * with the rule's message. */
@@ -77,7 +77,7 @@ bool requirements_key_can_move(const char *name);
 const char *requirements_key(size_t number);
 
 /* Does a unit called `a` with requirements `ra` conflict with unit `b` with `rb`? Symmetric; a unit
- * never conflicts with itself (section 6 of docs/compatibility.md). */
+ * never conflicts with itself (section 6 of tests/compatibility.md). */
 bool requirements_conflict(const char *a, const Requirements *ra, const char *b,
                            const Requirements *rb);
 

@@ -4,7 +4,7 @@
  *
  * Why our own: linking a crypto library for this would cost the daemon of every machine 2 MB. Why
  * SHA-1: it is the content address of a unit file, fixed by fleet 1.0 (rule 5.4 of
- * docs/compatibility.md), and hashes must stay those that users know. It is not used for security:
+ * tests/compatibility.md), and hashes must stay those that users know. It is not used for security:
  * whoever may submit unit files is root on the cluster anyway.
  *
  * The whole input is at hand, so no state is kept between calls: full blocks are digested in place,

@@ -4,14 +4,14 @@
  * is in unit-file-parse.c.
  *
  * The options stay in the order of the file, because the API shows them so. The canonical form
- * (rule 5.4 of docs/compatibility.md) groups them by section, in order of first appearance. That
+ * (rule 5.4 of tests/compatibility.md) groups them by section, in order of first appearance. That
  * order is made by sorting when it is needed, so that a file of 100,000 one-line sections costs n
  * log n and not n squared.
  *
  * Invariant: the array of options has room for the next power of two at or above n_options, so it
  * needs no field for the capacity. Nothing here checks what an option says: a value that contains a
  * newline prints as it is, so code that takes options from a peer must parse the printed form again
- * before relying on them (section 4.6 of docs/compatibility.md).
+ * before relying on them (section 4.6 of tests/compatibility.md).
  */
 
 #include "lib/unit/unit-file.h"

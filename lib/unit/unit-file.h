@@ -2,7 +2,7 @@
 #pragma once
 
 /* A unit file as fleet sees it: a list of options, each in a section. Parsing, the canonical form,
- * and the hash that identifies the content across the cluster (section 5 of docs/compatibility.md).
+ * and the hash that identifies the content across the cluster (section 5 of tests/compatibility.md).
  */
 
 #include <stdbool.h>
@@ -61,17 +61,17 @@ size_t unit_file_bytes(const UnitFile *file);
 /* Remove all options of this name in this section; NULL = the whole section. */
 void unit_file_remove(UnitFile *file, const char *section, const char *name);
 
-/* Parse text as systemd does (rule 5.1 of docs/compatibility.md). Returns 0, -ENOMEM, -EFBIG (over
+/* Parse text as systemd does (rule 5.1 of tests/compatibility.md). Returns 0, -ENOMEM, -EFBIG (over
  * UNIT_FILE_MAX_BYTES) or -EBADMSG, for which `diag` (may be NULL) names the line and the fault:
  * "line 3: ...". These are the files that systemd refuses, too, and a line without '=' in
  * [X-Fleet]. */
 int unit_file_parse(const char *text, size_t n_bytes, UnitFile **ret_file, Diag *diag);
 
-/* Append the canonical form (rule 5.4 of docs/compatibility.md) to `out`. Errors as
+/* Append the canonical form (rule 5.4 of tests/compatibility.md) to `out`. Errors as
  * buf_append(). */
 int unit_file_print(const UnitFile *file, Buf *out);
 
-/* The SHA-1 of the canonical form, as 40 lower-case hex digits (rule 5.4 of docs/compatibility.md).
+/* The SHA-1 of the canonical form, as 40 lower-case hex digits (rule 5.4 of tests/compatibility.md).
  * Returns 0 or -ENOMEM. */
 int unit_file_hash(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]);
 

@@ -4,7 +4,7 @@
  *
  * Names are plain strings everywhere in fleet; nothing here keeps state. The rules are a fixed
  * sequence, because their order decides which message a user sees (section 4.6 of
- * docs/compatibility.md). The types are two static tables, and those of quadlet.h.
+ * tests/compatibility.md). The types are two static tables, and those of quadlet.h.
  *
  * An '@' after the last dot makes the type unknown, so all splitting looks for the first '@' before
  * the last dot.
@@ -17,13 +17,13 @@
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 
-/* The types that the API accepts (section 4.6 of docs/compatibility.md). */
+/* The types that the API accepts (section 4.6 of tests/compatibility.md). */
 static const char *const suffixes[] = {
         "automount", "busname",  "device", "mount", "path",   "scope", "service",
         "slice",     "snapshot", "socket", "swap",  "target", "timer",
 };
 
-/* The types that can have templates and instances (section 4.6 of docs/compatibility.md). */
+/* The types that can have templates and instances (section 4.6 of tests/compatibility.md). */
 static const char *const template_suffixes[] = { "path", "service", "socket", "target", "timer" };
 
 static bool is_one_of(const char *string, const char *const *strings, size_t n_strings) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Unit names: their rules (section 4.6 of docs/compatibility.md), their parts (5.3), and the name
+/* Unit names: their rules (section 4.6 of tests/compatibility.md), their parts (5.3), and the name
  * that a word of the command line stands for (2.6). */
 
 #include <stdbool.h>
@@ -10,16 +10,16 @@
 #include "lib/base/diag.h"
 
 enum {
-        UNIT_NAME_MAX_BYTES = 256, /* longest name, without the NUL (compatibility.md 4.6) */
+        UNIT_NAME_MAX_BYTES = 256, /* longest name, without the NUL (tests/compatibility.md 4.6) */
 };
 
-/* Check a name by the rules of section 4.6 of docs/compatibility.md, in their order. Returns 0, or
+/* Check a name by the rules of section 4.6 of tests/compatibility.md, in their order. Returns 0, or
  * -EINVAL with the rule's message in `diag` (may be NULL). A valid name has no slash and no NUL, so
  * it can serve as a file name and as a component of a key. */
 int unit_name_check(const char *name, Diag *diag);
 
 /* The parts of a name, borrowed from it as pointer and length (rule 5.3 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 typedef struct UnitNameParts {
         const char *prefix; /* before the first '@', or before the last dot when there is none */
         const char
@@ -43,17 +43,17 @@ bool unit_name_is_instance(const char *name);
 int unit_name_template(const char *name, char **ret_template);
 
 /* The unit name that a word of the command line stands for: its basename, with ".service" appended
- * unless it ends in a unit type (section 2.6 of docs/compatibility.md; every type that the API
+ * unless it ends in a unit type (section 2.6 of tests/compatibility.md; every type that the API
  * accepts counts, not only those that fleet 1.0's client knew). The caller frees it. Returns 0 or
  * -ENOMEM. The result need not be a valid name. */
 int unit_name_mangle(const char *word, char **ret_name);
 
 /* Is `suffix` (without the dot) a unit type that the API accepts (section 4.6 of
- * docs/compatibility.md)? */
+ * tests/compatibility.md)? */
 bool unit_suffix_is_valid(const char *suffix);
 
 /* Does `pattern` match the whole of `string`? Patterns are those of Conflicts and Replaces (section
- * 6 of docs/compatibility.md): '*' matches any run without a slash, '?' one character, '[a-z]' and
+ * 6 of tests/compatibility.md): '*' matches any run without a slash, '?' one character, '[a-z]' and
  * '[^a]' are classes, and '\' makes the next character literal. A malformed pattern matches
  * nothing. The time is at worst proportional to the product of both lengths. */
 bool unit_glob_matches(const char *pattern, const char *string);

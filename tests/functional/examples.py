@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Finds the examples of the documentation, in the code blocks of README.md and docs/*.md and under EXAMPLE in the manual pages, and
+"""Finds the examples of the documentation, in the code blocks of the Markdown pages (PAGES) and under EXAMPLE in the manual pages, and
 compares their output.
 
 The word after the fence gives the kind of the block:
@@ -20,6 +20,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parent.parent.parent
 KINDS = {"console", "sh", "ini", "ini-unit", "json", "c", "text", "fleetctl"}
+PAGES = ["README.md", "docs/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 MANUALS = {"fleet.conf.5.in": "ini", "fleet.unit.5.in": "ini-unit", "fleetctl.1.in": "fleetctl"}
 
 # Text that differs between clusters.
@@ -57,7 +58,7 @@ class Step:
 def find(kind=None):
     """Return the examples of all documents, of one kind or of all."""
     found = []
-    for path in [TOP / "README.md", *sorted((TOP / "docs").glob("*.md"))]:
+    for path in (path for pattern in PAGES for path in sorted(TOP.glob(pattern))):
         text = path.read_text(encoding="utf-8")
         for match in re.finditer(r"^```(\S*)\n(.*?)^```$", text, re.MULTILINE | re.DOTALL):
             line = text.count("\n", 0, match.start()) + 1

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks that every row of the tables in docs/compatibility.md, docs/limits.md and docs/reliability.md names tests that exist."""
+"""Checks that every row of the tables in tests/compatibility.md, docs/limits.md and tests/reliability.md names tests that exist."""
 
 import re
 from pathlib import Path
@@ -8,9 +8,9 @@ from names import defined_tests
 from source import Violation
 
 DOCUMENTS = {  # the headings that its tables may have; the last cell of a row names the tests
-    "docs/compatibility.md": [("rule", "here", "test")],
+    "tests/compatibility.md": [("rule", "here", "test")],
     "docs/limits.md": [("what", "limit", "what happens there", "test")],
-    "docs/reliability.md": [("fault", "what the user sees", "how long", "what is guaranteed", "test"), ("promise", "test")],
+    "tests/reliability.md": [("fault", "what the user sees", "how long", "what is guaranteed", "test"), ("promise", "test")],
 }
 EMPTY = {"what the user sees", "how long"}  # cells that may be empty
 

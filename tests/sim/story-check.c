@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Checks the promises (docs/design-notes.md) by what is visible from outside: commits, and the
+/* Checks the promises (tests/sim/README.md) by what is visible from outside: commits, and the
  * start and end of units. Daemons learn of events with a delay, so an event counts as a cause for a
  * while after it is over. */
 

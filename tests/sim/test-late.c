@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Writes whose answers are lost, and whose copies arrive long afterwards. Stories found each of
- * these cases (docs/simulator.md). */
+ * these cases (tests/sim/README.md). */
 
 #include <stdio.h>
 #include <stdlib.h>

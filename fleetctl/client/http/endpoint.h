@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Parses the address of the API (sections 2.1 and 2.5 of docs/compatibility.md). */
+/* Parses the address of the API (sections 2.1 and 2.5 of tests/compatibility.md). */
 
 #include <stdbool.h>
 

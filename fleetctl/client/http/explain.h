@@ -2,7 +2,7 @@
 #pragma once
 
 /* Explains failed transfers to the user: what happened, and what to do (section 2.5 of
- * docs/compatibility.md). */
+ * tests/compatibility.md). */
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The endpoint's certificate is always verified: against the authorities in --ca-file alone or,
- * without that flag, against those of the system (section 2.5 of docs/compatibility.md, as fleet
+ * without that flag, against those of the system (section 2.5 of tests/compatibility.md, as fleet
  * 1.0 intended). */
 
 #include "fleetctl/client/http/tls.h"

@@ -62,7 +62,7 @@ typedef struct Listing {
  * followed by the reasons that rows have, unless a column shows them. */
 int listing_run(Cli *cli, const Listing *listing);
 
-/* Append a machine's label, with its address if known (section 2.4 of docs/compatibility.md). NULL
+/* Append a machine's label, with its address if known (section 2.4 of tests/compatibility.md). NULL
  * appends nothing. Errors as buf_append(). */
 int listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context);
 

@@ -31,7 +31,7 @@
 #include "lib/unit/quadlet.h"
 
 enum {
-        DIRECTORY_MODE = 0755, /* compatibility.md 7.2 */
+        DIRECTORY_MODE = 0755, /* tests/compatibility.md 7.2 */
         FILE_MODE = 0644,
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The folder in which fleet keeps unit files on a machine (rule 7.2 of docs/compatibility.md). File
+/* The folder in which fleet keeps unit files on a machine (rule 7.2 of tests/compatibility.md). File
  * operations are synchronous: the files are small, and the folder is in memory by default. */
 
 #include <stdbool.h>

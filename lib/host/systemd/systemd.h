@@ -8,7 +8,7 @@
 
 /* How to reach systemd. Everything is copied. */
 typedef struct HostSystemdOptions {
-        const char *units_directory; /* of unit files, "/run/fleet/units/" (compatibility.md 7.2) */
+        const char *units_directory; /* "/run/fleet/units/" (tests/compatibility.md 7.2) */
         bool use_user_manager;       /* the user's service manager (systemd_user) */
         bool has_names;              /* the whole machine gets fleet's names (host_names) */
         /* The file that the guard reads (lib/host/files/guard.h); NULL = no Exclusive unit can run. */

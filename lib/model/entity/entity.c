@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The fields of the API's entities (sections 4.1 and 4.3 of docs/compatibility.md; docs/api.md).
+/* The fields of the API's entities (sections 4.1 and 4.3 of tests/compatibility.md; docs/api.md).
  *
  * Decoding accepts what other clients of fleet 1.0 may send: any order, unknown members, null. The API
  * checks whether names and states are valid, because it has a status and a message for each case. Only

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The entities of the HTTP API (section 4.3 of docs/compatibility.md) and of our additions to it
+/* The entities of the HTTP API (section 4.3 of tests/compatibility.md) and of our additions to it
  * (docs/api.md), for server and client. lib/model/json/schema.h describes their encoders and
  * decoders. */
 
@@ -124,14 +124,14 @@ int page_encode_array(const Page *page, Buf *out);
  * page_decode(). */
 
 /* Append the error body {"error":{"code":C,"message":"M"}}, code first (section 4.1 of
- * docs/compatibility.md). `code` must not be negative. */
+ * tests/compatibility.md). `code` must not be negative. */
 int error_encode(int code, const char *message, Buf *out);
 
 /* Read an error body. The caller frees the message, which may be empty. Returns 0, -ENOMEM, or
  * -EBADMSG if it is not an error body. */
 int error_decode(const char *json, size_t n_bytes, int *ret_code, const char **ret_message);
 
-/* One change of machine metadata (section 4.8 of docs/compatibility.md). Strings are owned. */
+/* One change of machine metadata (section 4.8 of tests/compatibility.md). Strings are owned. */
 typedef struct MetadataChange {
         const char *machine; /* machine ID */
         const char *key;     /* only characters that fleet 1.0 allowed */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The body of PATCH machines: a list of changes of machine metadata (section 4.8 of
- * docs/compatibility.md).
+ * tests/compatibility.md).
  *
  * The whole list is checked before any of it is returned: item by item, each in the order op, path,
  * value, with the messages of fleet 1.0. A value is a string, as the documentation of fleet 1.0

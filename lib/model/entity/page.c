@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* UnitState, and the pages of all three lists (sections 4.3 and 4.4 of docs/compatibility.md).
+/* UnitState, and the pages of all three lists (sections 4.3 and 4.4 of tests/compatibility.md).
  *
  * A page is written element by element into the caller's buffer, without a tree. Reading a page
  * does build jansson's tree first. Only clients do that, and the API for batches of units, whose

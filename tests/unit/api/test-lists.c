@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* States, machines, metadata, discovery and metrics over the API (sections 4.4, 4.5, 4.8, 4.9 and 9
- * of docs/compatibility.md). */
+ * of tests/compatibility.md). */
 
 #include <stdio.h>
 
@@ -265,7 +265,7 @@ START_TEST(test_foreign_keys) {
 }
 END_TEST
 
-/* PATCH replies 204 with a content type (section 4.8 of docs/compatibility.md). */
+/* PATCH replies 204 with a content type (section 4.8 of tests/compatibility.md). */
 START_TEST(test_patch_type) {
         Fixture *f = fixture_new(100);
         Reply reply = request(f, "PATCH", "/fleet/v1/machines", NULL, "[]");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Units over the API, with a memory store: the rules of sections 4.2 to 4.7 of
- * docs/compatibility.md, their messages, and the order in which they apply. */
+ * tests/compatibility.md, their messages, and the order in which they apply. */
 
 #include <stdio.h>
 
@@ -25,7 +25,7 @@ static void run(Fixture *f, const Row *rows, size_t n_rows) {
                        rows[i].expected);
 }
 
-/* Every path and method answers as the table of section 4.2 of docs/compatibility.md says. */
+/* Every path and method answers as the table of section 4.2 of tests/compatibility.md says. */
 START_TEST(test_routes) {
         static const Row rows[] = {
                 { "GET", "/", NULL, 405, ERROR(405, "") },
@@ -134,7 +134,7 @@ START_TEST(test_redirects) {
 }
 END_TEST
 
-/* PUT checks in the order of section 4.6 of docs/compatibility.md, with its messages. */
+/* PUT checks in the order of section 4.6 of tests/compatibility.md, with its messages. */
 START_TEST(test_put_refusals) {
         static const char type_once[] = "Content-Type: application/json\r\n";
         static const struct {

@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
+PAGES = ["*.md", "docs/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
 PRODUCT = ["agent", "api", "engine", "fleetctl", "fleetd", "lib"]
 
 
@@ -33,11 +34,11 @@ class Pages(unittest.TestCase):
 
     def test_every_link_leads_somewhere(self):
         broken = []
-        for page in [*TOP.glob("*.md"), *TOP.glob("docs/*.md")]:
+        for page in (page for pattern in PAGES for page in TOP.glob(pattern)):
             for name, anchor in re.findall(r"\]\(([\w./@-]*)(?:#([\w-]+))?\)", prose(page)):
                 target = page.parent / name if name else page
                 if not target.exists() or (anchor and anchor not in anchors(target)):
-                    broken.append(f"{page.name}: {name}#{anchor}")
+                    broken.append(f"{page.relative_to(TOP)}: {name}#{anchor}")
         self.assertEqual(broken, [])
 
     def test_the_readme_lists_every_page(self):

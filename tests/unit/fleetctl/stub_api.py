@@ -107,7 +107,7 @@ class Cluster:
         unit["currentState"] = unit["desiredState"]
 
     def set_units(self, units):
-        """Sets all units or none, by the rules of section 4.6 of docs/compatibility.md. Returns (status, message)."""
+        """Sets all units or none, by the rules of section 4.6 of tests/compatibility.md. Returns (status, message)."""
         if len({u["name"] for u in units}) < len(units):
             return 400, "a unit is named twice"
         for u in units:
@@ -187,7 +187,7 @@ def parse(text):
 
 
 def digest(options):
-    """The hash of a content (rule 5.4 of docs/compatibility.md), or "none"."""
+    """The hash of a content (rule 5.4 of tests/compatibility.md), or "none"."""
     if not options:
         return "none"
     sections = {}

@@ -231,7 +231,7 @@ static void check_plan(const Case *c, const Plan *plan) {
                 ck_assert_str_eq(plan->notes.items[0], c->note);
 }
 
-/* Section 2.6 of docs/compatibility.md, case by case. */
+/* Section 2.6 of tests/compatibility.md, case by case. */
 START_TEST(test_cases) {
         for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
                 _cleanup_(plan_done) Plan plan = { 0 };

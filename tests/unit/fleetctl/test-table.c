@@ -48,7 +48,7 @@ static char *render(const char *fields, const char *const (*rows)[2], size_t n_r
         return text;
 }
 
-/* The example of section 2.4 of docs/compatibility.md: cells are padded with tabs to the next stop,
+/* The example of section 2.4 of tests/compatibility.md: cells are padded with tabs to the next stop,
  * except the last. */
 START_TEST(test_contract_example) {
         static const char *const rows[][2] = { { "106e6da3...", "10.77.0.12" } };
