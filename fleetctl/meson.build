@@ -2,9 +2,9 @@ ui_page = custom_target(input: ['ui/page.html', 'ui/page.css', 'ui/page.js', 'ui
   command: [find_program('ui/embed'), '@INPUT@'], capture: true)
 
 # verify makes services with the code of fleet-quadlet, also where the daemon is not built.
-generation = static_library('generation', '../fleetd/quadlet/adapt.c', '../fleetd/quadlet/files.c', '../fleetd/quadlet/generate.c', '../fleetd/quadlet/podman.c',
-  '../fleetd/quadlet/names.c', '../fleetd/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
-  '../fleetd/quadlet/task.c', '../fleetd/quadlet/tidy.c', '../lib/host/files/generated.c',
+generation = static_library('generation', '../programs/quadlet/adapt.c', '../programs/quadlet/files.c', '../programs/quadlet/generate.c', '../machine/podman.c',
+  '../programs/quadlet/names.c', '../programs/quadlet/secrets.c', '../lib/host/files/drop-in.c', '../lib/host/files/secret-files.c',
+  '../programs/quadlet/task.c', '../programs/quadlet/tidy.c', '../lib/host/files/generated.c',
   c_args: ['-DFLEET_QUADLET="@0@"'.format(guard_dir / 'fleet-quadlet'), '-DFLEET_ENV="@0@"'.format(guard_dir / 'fleet-env')],
   include_directories: root, link_with: [unit, base])
 

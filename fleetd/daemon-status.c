@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "fleetd/log-target.h"
+#include "fleetd/log/target.h"
 #include "fleetd/memory.h"
 #include "fleetd/metrics.h"
 #include "lib/base/log.h"

@@ -13,11 +13,11 @@
 
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
-#include "fleetd/store-choice.h"
 #include "lib/base/log.h"
 #include "lib/base/state.h"
 #include "lib/builtin/builtin.h"
 #include "lib/etcd/client.h"
+#include "machine/store-choice.h"
 
 /* ---- the choice */
 

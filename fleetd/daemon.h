@@ -3,9 +3,9 @@
 
 /* The running daemon: agent, engine and API on one loop, over etcd and systemd. */
 
-#include "fleetd/setup/config.h"
-#include "fleetd/setup/identity.h"
-#include "fleetd/setup/runtime.h"
+#include "machine/config.h"
+#include "machine/identity.h"
+#include "machine/runtime.h"
 
 enum {
         /* EX_TEMPFAIL of sysexits.h: the error may be temporary, so fleet.service starts fleetd

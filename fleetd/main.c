@@ -10,15 +10,15 @@
 #include <unistd.h>
 
 #include "fleetd/daemon.h"
-#include "fleetd/log-target.h"
+#include "fleetd/log/target.h"
 #include "fleetd/memory.h"
-#include "fleetd/secrets-key.h"
-#include "fleetd/setup/config.h"
-#include "fleetd/setup/identity.h"
-#include "fleetd/setup/runtime.h"
-#include "fleetd/store-tool/command.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "machine/config.h"
+#include "machine/identity.h"
+#include "machine/runtime.h"
+#include "programs/secrets-key/secrets-key.h"
+#include "programs/store/command.h"
 
 typedef struct Arguments {
         const char *config_path; /* or NULL */

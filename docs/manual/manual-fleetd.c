@@ -2,8 +2,8 @@
 
 #include "docs/manual/manual.h"
 #include "docs/manual/roff.h"
-#include "fleetd/setup/config.h"
-#include "fleetd/store-tool/command.h"
+#include "machine/config.h"
+#include "programs/store/command.h"
 
 void manual_config_keys(FILE *out) {
         ConfigKeyInfo key;

@@ -211,7 +211,7 @@ static int check_origin(const UnitOption *option, StrList *ret_warnings) {
         return add(ret_warnings, &warning);
 }
 
-/* Would the machine take the right file for this path (fleetd/quadlet/files.c)? */
+/* Would the machine take the right file for this path (programs/quadlet/files.c)? */
 static bool is_attached(const UnitFile *file, const char *path, const char *name) {
         const char *found = name;
         const UnitOption *option = attached_find(file, &found);

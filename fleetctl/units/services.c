@@ -14,11 +14,11 @@
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/units/analyze.h"
 #include "fleetctl/units/args.h"
-#include "fleetd/quadlet/podman.h"
-#include "fleetd/quadlet/task.h"
 #include "lib/base/file.h"
 #include "lib/base/foreach.h"
 #include "lib/host/files/generated.h"
+#include "machine/podman.h"
+#include "programs/quadlet/task.h"
 
 enum { SOURCES_E_UNUSABLE = 1 /* the generator need not be asked */ };
 

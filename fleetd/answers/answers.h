@@ -2,7 +2,7 @@
 #pragma once
 
 /* fleetd's side of DNS: follows the names that this machine's resolver asks for, and writes their
- * answers (fleetd/dns/answer.h). It exists only while there is a resolver. */
+ * answers (machine/dns-answer.h). It exists only while there is a resolver. */
 
 #include "lib/registry/registry.h"
 

@@ -8,10 +8,10 @@
 
 #include "fleetd/answers/answers.h"
 #include "fleetd/answers/retention.h"
-#include "fleetd/dns/answer.h"
 #include "lib/base/foreach.h"
 #include "lib/host/files/directory-watch.h"
 #include "lib/registry/follow.h"
+#include "machine/dns-answer.h"
 
 /* What is known of an endpoint's record. */
 typedef enum EntryState {

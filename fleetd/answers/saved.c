@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fleetd/dns/answer.h"
 #include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "machine/dns-answer.h"
 
 /* No key ends like this, so the resolver ignores such a file. */
 static const char suffix[] = ".saved";

@@ -10,7 +10,7 @@
 
 /* What came after podman 4.9, the newest first. Keys are from the lists of supported keys in podman's
  * pkg/systemd/quadlet/quadlet.go at each tag up to v5.8.2, the rest from its RELEASE_NOTES.md. An
- * instance other than a container needs ServiceName=, which fleet adds (fleetd/quadlet/adapt.c). A
+ * instance other than a container needs ServiceName=, which fleet adds (programs/quadlet/adapt.c). A
  * value is a glob. */
 static const struct {
         char version[4], section[10], options[176];

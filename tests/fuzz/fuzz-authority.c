@@ -2,9 +2,9 @@
 
 /* A message to or from the authority, with its token, addresses and certificate. */
 
-#include "fleetd/pki/applicant.h"
 #include "lib/pki/client.h"
 #include "lib/pki/sign.h"
+#include "programs/admin/pki/applicant.h"
 #include "tests/fuzz/fuzz.h"
 
 #define STORE_ID "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

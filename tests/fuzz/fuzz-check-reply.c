@@ -3,9 +3,9 @@
 /* What a service answers to a health check: the status does not depend on how the bytes arrive, and
  * what is quoted of them is one line of UTF-8. */
 
-#include "fleetd/health/reply.h"
 #include "lib/host/files/check.h"
 #include "lib/unit/utf8.h"
+#include "programs/health/reply.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

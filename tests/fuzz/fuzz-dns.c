@@ -3,9 +3,9 @@
 /* What the resolver reads. The input is taken as a query, as a name server's reply, as an answer from
  * fleetd and as resolv.conf. Every reply must be a valid message that fits. */
 
-#include "fleetd/dns/upstream.h"
-#include "fleetd/dns/zone.h"
 #include "lib/base/macro.h"
+#include "programs/dns/upstream.h"
+#include "programs/dns/zone.h"
 #include "tests/fuzz/fuzz.h"
 
 static const char web[] =

@@ -2,8 +2,8 @@
 
 /* Decodes each input as etcd's answers about members, their status and alarms. */
 
-#include "fleetd/members/rules.h"
 #include "lib/base/macro.h"
+#include "programs/admin/members/rules.h"
 #include "tests/fuzz/fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {

@@ -5,9 +5,9 @@
 
 #include <errno.h>
 
-#include "fleetd/quadlet/task.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/data.h"
+#include "programs/quadlet/task.h"
 #include "tests/fuzz/fuzz.h"
 
 static void require_pull(const Task *task, const Source *source) {

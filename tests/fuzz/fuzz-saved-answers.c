@@ -3,8 +3,8 @@
 /* The resolver's answers, as the copy of the schedule on disk has them. */
 
 #include "fleetd/answers/saved.h"
-#include "fleetd/dns/answer.h"
 #include "lib/base/macro.h"
+#include "machine/dns-answer.h"
 #include "tests/fuzz/fuzz.h"
 
 static void on_name(const char *key, const char *lines, size_t n_bytes, void *userdata) {

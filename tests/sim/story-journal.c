@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The journals of a lifelike story. fleetd's own code decides which lines they get
- * (fleetd/log-flow.h). While a daemon waits for its journal, its loop stands still. A slow journal is
+ * (fleetd/log/flow.h). While a daemon waits for its journal, its loop stands still. A slow journal is
  * no trouble of the machine, so every promise about healthy machines and their units must hold; and
  * the journal must learn how many lines it lacks.
  *

@@ -5,7 +5,7 @@
  * units that fail as soon as they run, and machines with units of their own. Only story.h includes
  * this. */
 
-#include "fleetd/log-flow.h"
+#include "fleetd/log/flow.h"
 #include "tests/sim/cluster.h"
 
 typedef struct Story Story;

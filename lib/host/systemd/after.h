@@ -3,7 +3,7 @@
 
 /* After= a unit that is active early (CheckSpec.is_active_early). systemd ends the start of such a unit
  * before its check has passed. So a drop-in orders the later unit after fleet-after@NAME.service as
- * well, which waits for the check (fleetd/health/after.c). That holds whoever starts the two.
+ * well, which waits for the check (programs/health/after.c). That holds whoever starts the two.
  *
  * That service ends at once if NAME has no such check, so a drop-in that is left over does no harm. */
 

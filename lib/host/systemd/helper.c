@@ -73,7 +73,7 @@ static int append_properties(SystemdOp *op, sd_bus_message *call) {
         if (r < 0)
                 return r;
 
-        /* One command of eight words (fleetd/quadlet/main.c), whose failure is not ignored. */
+        /* One command of eight words (programs/quadlet/main.c), whose failure is not ignored. */
         return sd_bus_message_append(call, "(sv)", "ExecStart", "a(sasb)", 1, FLEET_QUADLET, 8,
                                      FLEET_QUADLET, purpose->command, op->base.origin,
                                      host->use_user_manager ? "--user" : "--system",

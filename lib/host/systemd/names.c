@@ -40,7 +40,7 @@ bool systemd_names_refuse(SystemdOp *op) {
 }
 
 /* `generated` is the text of a generated service, which wants the resolver itself
- * (fleetd/quadlet/names.c); else NULL. */
+ * (programs/quadlet/names.c); else NULL. */
 static void note_need(const HostSystemd *host, HostEntry *entry, const char *generated) {
         entry->unit.needs_resolver =
                 generated ? strstr(generated, "\nWants=fleet-dns.service\n") != NULL

@@ -8,13 +8,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "fleetd/backup/authority.h"
-#include "fleetd/backup/folder.h"
-#include "fleetd/backup/plan.h"
 #include "lib/backup/pages.h"
 #include "lib/base/file.h"
 #include "lib/base/keyring.h"
 #include "lib/pki/files.h"
+#include "programs/admin/backup/authority.h"
+#include "programs/admin/backup/folder.h"
+#include "programs/admin/backup/plan.h"
 #include "tests/unit/fault.h"
 
 #define HEAD "head 2 2\nat\n17\nhead 8 1\nrevision\n9\nhead 6 7\nprefix\n/fleet/\n"

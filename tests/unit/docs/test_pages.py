@@ -9,7 +9,7 @@ from pathlib import Path
 
 TOP = Path(__file__).resolve().parents[3]
 PAGES = ["*.md", "docs/*.md", "lib/*/README.md", "tests/*.md", "tests/*/README.md"]
-PRODUCT = ["agent", "api", "engine", "fleetctl", "fleetd", "lib"]
+PRODUCT = ["agent", "api", "engine", "fleetctl", "fleetd", "lib", "machine", "programs"]
 
 
 def prose(path):

@@ -39,7 +39,7 @@ test('fleetd log-flow',
   suite: 'unit', env: ['CK_FORK=no'])
 
 test('fleetd notify',
-  executable('test-fleetd-notify', 'test-notify.c', '../../../fleetd/notify.c', dependencies: [unit_test, libsystemd],
+  executable('test-fleetd-notify', 'test-notify.c', '../../../machine/notify.c', dependencies: [unit_test, libsystemd],
     link_with: [virtual_env, loop, base]),
   suite: 'unit', env: ['CK_FORK=no'])
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/address.h"
+#include "machine/address.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -10,8 +10,8 @@
 
 #include "fleetd/answers/private.h"
 #include "fleetd/answers/saved.h"
-#include "fleetd/dns/table.h"
 #include "lib/registry/write.h"
+#include "programs/dns/table.h"
 #include "tests/sim/rig.h"
 #include "tests/unit/fault.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/setup/config.h"
+#include "machine/config.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fleetd/dns/resolver.h"
 #include "lib/base/file.h"
+#include "programs/dns/resolver.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/fault.h"
 

@@ -5,9 +5,9 @@
 #include <arpa/inet.h>
 #include <stdio.h>
 
-#include "fleetd/dns/upstream.h"
-#include "fleetd/dns/zone.h"
 #include "lib/base/buf.h"
+#include "programs/dns/upstream.h"
+#include "programs/dns/zone.h"
 #include "tests/unit/fault.h"
 
 static const char web[] = "10.0.0.2 2 http:8082/tcp,:9000/tcp,dns:53/udp 1 web@2.service b\n"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/setup/duration.h"
+#include "machine/duration.h"
 
 #include <errno.h>
 

@@ -2,10 +2,10 @@
 
 /* The pure parts of fleet-health, and the drop-in that binds a unit to it. */
 
-#include "fleetd/health/companion.h"
-#include "fleetd/health/reply.h"
-#include "fleetd/health/tally.h"
 #include "lib/host/files/generated.h"
+#include "programs/health/companion.h"
+#include "programs/health/reply.h"
+#include "programs/health/tally.h"
 #include "tests/unit/fault.h"
 
 #define CHECKED "[X-Fleet]\nHealthCheck=tcp 80\n"

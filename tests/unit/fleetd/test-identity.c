@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/setup/identity.h"
+#include "machine/identity.h"
 
 #include <errno.h>
 #include <ifaddrs.h>

@@ -5,11 +5,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetd/join/awaited.h"
-#include "fleetd/join/edit.h"
-#include "fleetd/join/options.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
+#include "programs/admin/join/awaited.h"
+#include "programs/admin/join/edit.h"
+#include "programs/admin/join/options.h"
 #include "tests/unit/fault.h"
 
 START_TEST(test_edits_keep_the_rest) {

@@ -2,7 +2,7 @@
 
 /* How long the daemon waits for its log, and what it loses, on a virtual clock. */
 
-#include "fleetd/log-flow.h"
+#include "fleetd/log/flow.h"
 
 #include <stdio.h>
 

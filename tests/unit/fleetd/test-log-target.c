@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/log-target.h"
+#include "fleetd/log/target.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "fleetd/log-flow.h"
+#include "fleetd/log/flow.h"
 #include "lib/base/env.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetd/members/rules.h"
 #include "lib/base/macro.h"
+#include "programs/admin/members/rules.h"
 #include "tests/unit/fault.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/notify.h"
+#include "machine/notify.h"
 
 #include <stdio.h>
 #include <sys/socket.h>

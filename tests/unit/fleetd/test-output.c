@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/output.h"
+#include "fleetd/log/output.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetd/quadlet/task.h"
 #include "lib/host/files/generated.h"
+#include "programs/quadlet/task.h"
 #include "tests/unit/fault.h"
 
 #define HASH "8bde57c6ec0ee8bfbc9bee3787b2151cb33320b7"

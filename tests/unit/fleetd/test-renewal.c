@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/renewal.h"
+#include "fleetd/jobs/renewal.h"
 
 #include <stdio.h>
 #include <sys/wait.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/store-choice.h"
+#include "machine/store-choice.h"
 
 #include "tests/unit/fault.h"
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetd/store-tool/place.h"
+#include "programs/store/place.h"
 #include "tests/unit/etcd/fixture.h"
 #include "tests/unit/fault.h"
 

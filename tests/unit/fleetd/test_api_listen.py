@@ -21,7 +21,7 @@ CONNECTIONS_MAX = 128
 
 
 def certs(folder, *words):
-    return subprocess.run([TOP / "fleetd/fleet-certs", f"--dir={folder}", *words], capture_output=True, text=True, check=False)
+    return subprocess.run([TOP / "programs/certs/fleet-certs", f"--dir={folder}", *words], capture_output=True, text=True, check=False)
 
 
 def read_all(connection):

@@ -10,11 +10,11 @@
 
 #include <stdio.h>
 
-#include "fleetd/pki/authority.h"
-#include "fleetd/pki/machine.h"
 #include "lib/base/env.h"
 #include "lib/base/state.h"
 #include "lib/pki/files.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/machine.h"
 
 static int init(char **words, Diag *diag) {
         const AuthoritySettings settings = {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "fleetd/pki/applicant.h"
-#include "fleetd/pki/source.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
 #include "lib/pki/sign.h"
+#include "programs/admin/pki/applicant.h"
+#include "programs/admin/pki/source.h"
 #include "tests/unit/fault.h"
 
 #define STORE_ID  "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The daemon's part in a restore: it checks the epoch, and takes over a restored file.
+ *
+ * A machine that runs the store must also find out whether that was restored elsewhere, since no machine
+ * that knows it will connect to tell it. So it runs `fleet-pki succession` when it has become a member,
+ * and when the number of members changes. Until the first answer, no Exclusive unit comes here. */
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/restore/followers.h"
+#include "fleetd/daemon-private.h"
+#include "lib/base/durable.h"
+#include "lib/base/log.h"
+#include "lib/loop/periodic.h"
+#include "programs/admin/restore/command.h"
+
+enum {
+        RETRY_MAX_S = 600,
+        RETRIES_MAX = 150, /* about a day */
+};
+
+struct Succession {
+        Daemon *daemon; /* borrowed */
+        Periodic periodic;
+        size_t n_machines; /* at the last one; SIZE_MAX before the first */
+        unsigned n_retries;
+        bool is_found;
+};
+
+/* ---- the file */
+
+int daemon_take_restored_store(void) {
+        const StatePath staged = state_path(STATE_STORE_STAGED), path = state_path(STATE_STORE);
+        StatePath aside;
+        int r;
+
+        if (access(staged.text, F_OK) < 0)
+                return 0;
+        /* The former fleetd may have written its witness once more. */
+        r = state_remove(STATE_WITNESS, NULL) ?: state_set_aside(STATE_STORE, &aside, NULL)
+                    ?: durable_rename(staged.text, path.text, false);
+        if (r < 0)
+                log_line(LOG_ERR, "Cannot put %s in place: %s", staged.text, strerror(-r));
+        else
+                log_line(LOG_NOTICE, "Using the restored store%s%s",
+                         *aside.text ? "; the former one is kept as " : "", aside.text);
+        return r;
+}
+
+/* ---- a store that has taken the place of this one */
+
+static void log_said(int priority, const char *text) {
+        const size_t n = strlen(text);
+
+        if (n > 0)
+                log_line(priority, "%.*s", (int)n - (text[n - 1] == '\n'), text);
+}
+
+static void on_end(Periodic *periodic, const PeriodicResult *result) {
+        Succession *succession = container_of(periodic, Succession, periodic);
+        const unsigned n = ++succession->n_retries;
+        const int code = result->code;
+
+        log_said(LOG_ERR, result->output);
+        log_said(LOG_INFO, result->errors);
+        succession->is_found = code == SUCCESSION_EXIT_CLOSED;
+        agent_set_succession(succession->daemon->agent, succession->is_found ? SUCCESSION_FOUND
+                                                        : code == SUCCESSION_EXIT_UNSURE
+                                                                ? SUCCESSION_UNKNOWN
+                                                                : SUCCESSION_NONE);
+        if (code == SUCCESSION_EXIT_UNSURE)
+                periodic_run_in(periodic, 2 * (uint64_t)US_PER_S);
+        else if (code != SUCCESSION_EXIT_NONE && !succession->is_found && n <= RETRIES_MAX)
+                periodic_run_in(periodic, (uint64_t)(n < 10 ? 1U << n : RETRY_MAX_S) * US_PER_S);
+}
+
+static int add_words(Periodic *periodic, StrList *words) {
+        (void)periodic;
+        return strlist_add(words, FLEET_PKI) ?: strlist_add(words, "succession");
+}
+
+void daemon_check_succession(Daemon *daemon) {
+        Succession *succession = daemon->succession;
+
+        if (!succession || succession->is_found || succession->periodic.run ||
+            succession->n_machines == engine_n_machines(daemon->engine))
+                return;
+        succession->n_machines = engine_n_machines(daemon->engine);
+        succession->n_retries = 0;
+        periodic_run_in(&succession->periodic, 0);
+}
+
+int daemon_start_epoch(Daemon *daemon) {
+        static const PeriodicKind kind = { add_words, on_end, .limit_s = 300 };
+
+        if (!daemon_has_joined(daemon->config))
+                return 0;
+        registry_check_epoch(daemon->registry, daemon->cluster.epoch);
+        if (!daemon_has_authority(daemon) ||
+            !(daemon->serve || daemon_is_own_certificate(daemon->config->etcd_certfile)))
+                return 0;
+
+        daemon->succession = malloc(sizeof(*daemon->succession));
+        if (!daemon->succession)
+                return -ENOMEM;
+        *daemon->succession =
+                (Succession){ daemon, { daemon->loop, &kind }, .n_machines = SIZE_MAX };
+        agent_set_succession(daemon->agent, SUCCESSION_UNKNOWN);
+        return 0;
+}
+
+void daemon_stop_succession(Daemon *daemon) {
+        if (daemon->succession)
+                periodic_stop(&daemon->succession->periodic);
+        free(TAKE(daemon->succession));
+}
+
+void daemon_on_restored(void *userdata) {
+        daemon_close(userdata, DAEMON_EXIT_AGAIN);
+}

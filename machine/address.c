@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Which of its addresses others use to reach a machine.
+ *
+ * The interface of the default route is only a guess: behind the NAT of a virtual machine every
+ * machine has the same address there, and an isolated network has no default route. But every
+ * machine reaches the store, so they can reach this one by the address that it uses towards the
+ * store.
+ *
+ * The kernel answers all of this at once, by the source address that it would choose. getifaddrs(3)
+ * would wait while the network configuration is being changed, which takes minutes if a driver
+ * hangs.
+ */
+
+#include "machine/address.h"
+
+#include <arpa/inet.h>
+#include <limits.h>
+#include <linux/in6.h>
+#include <net/if.h>
+#include <net/route.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/base/macro.h"
+#include "lib/serve/serve.h"
+
+enum {
+        ROUTES_MAX_BYTES = 1024 * 1024, /* about 8,000 routes */
+        ANY_PORT = 9,                   /* no datagram is sent there */
+};
+
+/* ---- the choice */
+
+static OwnAddress make_address(const char *text, AddressOrigin origin) {
+        OwnAddress address = { .origin = origin };
+
+        (void)snprintf(address.text, sizeof(address.text), "%s", text);
+        return address;
+}
+
+/* Is the known address still the one towards the store, as far as we can tell? While the store's
+ * network is down, the default route seems to lead there, so any other address takes precedence over
+ * that of the default route. */
+static bool is_still_good(const AddressFacts *facts) {
+        bool is_default = streq(facts->known.text, facts->default_route);
+        bool has_other = *facts->to_store && !streq(facts->to_store, facts->default_route);
+
+        return facts->known.origin == ADDRESS_STORE && facts->has_known &&
+               !(is_default && has_other);
+}
+
+OwnAddress address_choose(const AddressFacts *facts) {
+        if (*facts->configured)
+                return make_address(facts->configured, ADDRESS_CONFIGURED);
+        if (is_still_good(facts))
+                return facts->known;
+        if (*facts->to_store)
+                return make_address(facts->to_store, ADDRESS_STORE);
+        if (*facts->default_route && facts->known.origin != ADDRESS_STORE)
+                return make_address(facts->default_route, ADDRESS_DEFAULT_ROUTE);
+        return facts->known;
+}
+
+/* ---- queries to the kernel */
+
+/* If the machine rotates its IPv6 addresses for privacy, others need the permanent one. */
+static void prefer_lasting(int fd) {
+        int flags = IPV6_PREFER_SRC_PUBLIC;
+
+        (void)setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &flags, sizeof(flags));
+}
+
+/* Finds the address from which this machine would send to the peer: through the given interface,
+ * or, with NULL, through the one that the kernel chooses. For IPv4 that is never the second address of a
+ * network, so `tries_peer` asks for the peer's own. */
+static bool find_source(const char *peer, const char *interface, bool tries_peer,
+                        char ret_address[static ADDRESS_BYTES]) {
+        const AddressList list = address_list_parse(peer, ANY_PORT);
+        const Address *to = &list.items[0];
+        Address from = { 0 };
+        socklen_t size = sizeof(from);
+        int fd;
+
+        *ret_address = '\0';
+        if (list.n_items == 0)
+                return false;
+        fd = socket(to->any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+                return false;
+
+        if (to->any.sa_family == AF_INET6)
+                prefer_lasting(fd);
+        else if (tries_peer)
+                (void)bind(fd, &(Address){ .v4 = { AF_INET, 0, to->v4.sin_addr } }.any,
+                           sizeof(to->v4));
+        if ((!interface || setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, interface,
+                                      (socklen_t)strlen(interface) + 1) == 0) &&
+            connect(fd, &to->any, address_size(to)) == 0 &&
+            getsockname(fd, &from.any, &size) == 0 && address_format(&from.any, ret_address) &&
+            !address_is_reachable(ret_address))
+                *ret_address = '\0';
+        (void)close(fd);
+        return *ret_address;
+}
+
+bool address_towards(const char *peer, char ret_address[static ADDRESS_BYTES]) {
+        return find_source(peer, NULL, false, ret_address);
+}
+
+/* A machine sends to its own addresses from that same address, and can send from no other. */
+bool address_is_here(const char *text) {
+        char source[ADDRESS_BYTES];
+
+        return find_source(text, NULL, true, source) && streq(source, text);
+}
+
+/* ---- the default route */
+
+/* An entry of the routing table. */
+typedef struct Route {
+        char interface[IF_NAMESIZE];
+        bool is_default;
+        unsigned flags, metric;
+} Route;
+
+/* Iface Destination Gateway Flags RefCnt Use Metric Mask ...; the heading does not match. */
+static bool parse_route(const char *line, Route *ret_route) {
+        unsigned destination, mask;
+
+        if (sscanf(line, "%15s %x %*x %x %*d %*d %u %x", ret_route->interface, &destination,
+                   &ret_route->flags, &ret_route->metric, &mask) != 5)
+                return false;
+        ret_route->is_default = destination == 0 && mask == 0;
+        return true;
+}
+
+/* Destination Length Source Length Gateway Metric RefCnt Use Flags Iface */
+static bool parse_route_v6(const char *line, Route *ret_route) {
+        unsigned length, source_length;
+
+        if (sscanf(line, "%*32s %x %*32s %x %*32s %x %*x %*x %x %15s", &length, &source_length,
+                   &ret_route->metric, &ret_route->flags, ret_route->interface) != 5)
+                return false;
+        ret_route->is_default = length == 0 && source_length == 0;
+        return true;
+}
+
+static char *best_interface(char *routes, bool (*parse)(const char *line, Route *ret_route)) {
+        char *best = NULL, *position = NULL;
+        unsigned best_metric = UINT_MAX;
+
+        for (char *line = strtok_r(routes, "\n", &position); line;
+             line = strtok_r(NULL, "\n", &position)) {
+                Route route;
+
+                if (!parse(line, &route) || !route.is_default || !(route.flags & RTF_UP) ||
+                    (route.flags & RTF_REJECT) || route.metric >= best_metric)
+                        continue;
+
+                free(best);
+                best = strdup(route.interface);
+                best_metric = route.metric;
+        }
+        return best;
+}
+
+char *default_route_interface(char *routes) {
+        return best_interface(routes, parse_route);
+}
+
+char *default_route_interface_v6(char *routes) {
+        return best_interface(routes, parse_route_v6);
+}
+
+bool address_of_default_route(char ret_address[static ADDRESS_BYTES]) {
+        static const struct {
+                const char *path;
+                char *(*find)(char *routes);
+                /* reserved for documentation, so only the default route leads there: RFC 5737,
+                 * RFC 3849 */
+                const char *far;
+        } tables[] = {
+                { "/proc/net/route", default_route_interface, "192.0.2.1" },
+                { "/proc/net/ipv6_route", default_route_interface_v6, "2001:db8::1" },
+        };
+
+        *ret_address = '\0';
+        for (size_t i = 0; i < ELEMENTSOF(tables) && !*ret_address; i++) {
+                _cleanup_(freep) char *routes = NULL, *interface = NULL;
+
+                if (file_read(tables[i].path, ROUTES_MAX_BYTES, &routes, NULL) == 0)
+                        interface = tables[i].find(routes);
+                if (interface)
+                        (void)find_source(tables[i].far, interface, false, ret_address);
+        }
+        return *ret_address;
+}
+
+bool address_api_url(const char *listen, const char *own, char ret_url[static API_URL_BYTES]) {
+        ServeAddress parsed;
+        const char *host;
+
+        if (!*listen || serve_address_parse(listen, &parsed, NULL) < 0 || parsed.is_loopback)
+                return false;
+        host = address_is_reachable(parsed.host) ? parsed.host : own;
+        return host && snprintf(ret_url, API_URL_BYTES,
+                                strchr(host, ':') ? "https://[%s]:%d" : "https://%s:%d", host,
+                                parsed.port) < API_URL_BYTES;
+}

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "machine/podman.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/base/spawn.h"
+
+const char *podman_generator(void) {
+        /* Where podman installs it, or else by the link that systemd uses. */
+        static const char paths[][64] = {
+                "/usr/local/libexec/podman/quadlet",
+                "/usr/libexec/podman/quadlet",
+                "/etc/systemd/system-generators/podman-system-generator",
+                "/usr/lib/systemd/system-generators/podman-system-generator",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(paths); i++)
+                if (access(paths[i], X_OK) == 0)
+                        return paths[i];
+        return NULL;
+}
+
+int podman_run(const char *const *argv, int fd, Buf *out) {
+        int fds[2], status = 0, r;
+        Spawn spawn = { .fds = { -1, -1, -1 } };
+        pid_t pid;
+
+        if (pipe2(fds, O_CLOEXEC) < 0)
+                return -errno;
+        spawn.fds[fd] = fds[1];
+        pid = spawn_program(&spawn, (char *const *)argv, NULL);
+        (void)close(fds[1]);
+        r = pid < 0 ? pid : buf_append_fd(out, fds[0]);
+        (void)close(fds[0]);
+        if (pid > 0 && TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0)
+                return -errno;
+        if (r == 0)
+                r = buf_append_string(out, "");
+        return r < 0 ? r : status != 0;
+}

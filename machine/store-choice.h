@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Decides which store this machine uses: from its configuration, or, when fleet first starts there,
+ * from what it finds. The machine remembers what it found, because the records of one store are not
+ * in the other: if an etcd appears beside a built-in store with records, or is late to start one
+ * morning, the machine must not change what it runs.
+ */
+
+#include "machine/config.h"
+
+/* The URLs at which fleet looks for etcd if none is configured (section 8 of
+ * tests/compatibility.md). */
+extern const char *const store_local_servers[];
+extern const size_t store_n_local_servers;
+
+/* The input of the decision. Strings are borrowed. */
+typedef struct StoreFacts {
+        StoreMode mode;
+        bool serves;            /* store_listen is configured */
+        bool names_etcd;        /* servers or a user of etcd are configured */
+        const char *remembered; /* the last store used: STORE_BUILTIN_NAME or a URL; NULL = none */
+        const char *answering;  /* the local URL at which something answers, or NULL */
+        bool has_records;       /* the built-in store has records that a user made */
+} StoreFacts;
+
+/* Names the built-in store in place of a URL of etcd. */
+#define STORE_BUILTIN_NAME "builtin"
+
+/* The decision. Strings are borrowed from the facts, or static. */
+typedef struct StoreChoice {
+        bool is_builtin;
+        /* the URL of etcd; NULL = the built-in store, or the configured servers */
+        const char *server;
+        bool is_remembered;  /* must be remembered, since the configuration does not decide it */
+        const char *why;     /* the reason, for people */
+        const char *warning; /* a sentence about what this choice leaves behind, or NULL */
+} StoreChoice;
+
+/* Decide. */
+StoreChoice store_choose(const StoreFacts *facts);
+
+/* The first local URL that accepts a connection, or NULL. Waits up to 0.1 s for each, far longer
+ * than the loopback needs. */
+const char *store_find_local_etcd(void);
+
+/* What store=auto has chosen before, for StoreFacts.remembered; NULL if that is not known. The caller frees
+ * it. */
+char *store_recall(void);

@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* One run on one machine. It looks at the folder and at the record `cluster`, and then:
+ *
+ *   has the built-in store, or is the chosen member   makes a backup if one is due, chooses the machines
+ *                                                     for the copies, and writes both into the record
+ *   is named for a copy                               fetches what it lacks
+ *   is no longer named                                deletes what it has
+ *
+ * A cluster without units gets no automatic backup, so a store that has lost its records does not push
+ * out the generations that have them. */
+
+#include "programs/admin/backup/command.h"
+
+#include <inttypes.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/model/entity/entity.h"
+#include "machine/config.h"
+#include "programs/admin/backup/copies.h"
+#include "programs/admin/backup/folder.h"
+#include "programs/admin/backup/self.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/local.h"
+#include "programs/admin/pki/machine.h"
+#include "programs/admin/state/facts.h"
+
+enum {
+        AGAIN_S = 60,      /* for the first unit, or for the store */
+        MACHINES_S = 300,  /* for machines that are lost */
+        CHECK_S = 60 * 60, /* for damage and new keys */
+};
+
+typedef struct Run {
+        const char *machine; /* borrowed; "" if it has no certificate and was not told */
+        size_t n_kept;       /* backup_generations */
+        bool has_store;      /* the built-in one */
+        bool is_forced;
+
+        int lock_fd;
+        ClusterRecord cluster;
+        char path[PATH_MAX]; /* of the newest backup here... */
+        BackupHead head;     /* ...zeroed if there is none */
+        BackupRole role;
+        uint64_t delay_s;
+} Run;
+
+static void run_done(Run *run) {
+        cluster_record_done(&run->cluster);
+        if (run->lock_fd >= 0)
+                (void)close(run->lock_fd);
+}
+
+static int find_newest(Run *run, Diag *diag) {
+        int r;
+
+        run->head = (BackupHead){ 0 };
+        r = backup_folder_newest(run->path, &run->head, diag);
+        return r == -ENOENT ? 0 : r;
+}
+
+static int lock(Run *run, Diag *diag) {
+        return run->lock_fd >= 0 ? 0 : backup_folder_lock(&run->lock_fd, diag);
+}
+
+/* ---- making */
+
+/* The newest backup would then restore keys that are no longer valid, or need one that is gone. */
+static bool have_keys_changed(const Run *run) {
+        static const StateFile names[] = { STATE_AUTHORITY_MACHINES, STATE_AUTHORITY_PEERS,
+                                           STATE_SECRETS_KEY };
+        struct stat backup, key;
+
+        if (stat(run->path, &backup) < 0)
+                return false;
+        for (size_t i = 0; i < ELEMENTSOF(names); i++) {
+                if (stat(state_path(names[i]).text, &key) == 0 && key.st_mtime > backup.st_mtime &&
+                    (uint64_t)key.st_mtime <= machine_now_s())
+                        return true;
+        }
+        return false;
+}
+
+/* A backup after a replacement displaces none: the admin may have chosen wrongly, and more than once. */
+static int make_if_due(Run *run, Diag *diag) {
+        _cleanup_(page_done) Page page = { 0 };
+        const uint64_t due_s = backup_due_in_s(run->head.at_s, machine_now_s());
+        const bool is_replaced = state_has(STATE_BACKUP_DUE) ||
+                                 (run->head.at_s > 0 && have_keys_changed(run));
+        int r = 0;
+
+        if (!run->is_forced && !is_replaced && due_s > 0) {
+                run->delay_s = due_s < run->delay_s ? due_s : run->delay_s;
+                return 0;
+        }
+        if (!run->is_forced && !is_replaced) {
+                r = local_get("units", &page_schema, &page, 0, diag);
+                if (r == 0 && page.n_units == 0) {
+                        run->delay_s = AGAIN_S;
+                        return 0;
+                }
+        }
+        r = r ?: state_check_authority(run->machine, diag);
+        r = r ?: lock(run, diag);
+        r = r ?: backup_make(run->cluster.backup.at_s, run->path, &run->head, diag);
+        if (r == 0 && is_replaced)
+                return state_remove(STATE_BACKUP_DUE, diag);
+        return r == 0 && run->n_kept > 0 ? backup_folder_prune(run->n_kept, diag) : r;
+}
+
+/* What announce() writes. Borrowed. */
+typedef struct Announcement {
+        const Run *run;
+        const BackupMachines *machines;
+        const char *failure; /* of this run, or NULL */
+} Announcement;
+
+static int put_backup(ClusterRecord *cluster, void *userdata, Diag *diag) {
+        const Announcement *announcement = userdata;
+        const Run *run = announcement->run;
+        _cleanup_(strlist_done) StrList copies = { 0 };
+        ClusterBackup *backup = &cluster->backup;
+        int r = backup_choose_copies(cluster, run->machine, announcement->machines, &copies);
+
+        (void)diag;
+        /* Until another machine has joined, there may be daemons that are too old for the record. */
+        if (r < 0 || (copies.n_items == 0 && cluster->revision == 0))
+                return r;
+        strlist_done(&backup->copies);
+        free_text(backup->machine);
+        if (!announcement->failure)
+                free_text(TAKE(backup->failure));
+        *backup = (ClusterBackup){ .at_s = run->head.at_s,
+                                   .copies = copies,
+                                   .failure = backup->failure };
+        copies = (StrList){ 0 };
+        r = text_copy(run->machine, &backup->machine);
+        /* The first text stays: each change of the record makes every keeper run again. */
+        return r < 0 || backup->failure || !announcement->failure
+                       ? r
+                       : text_copy(announcement->failure, &backup->failure);
+}
+
+static int announce(const Run *run, const char *failure, Diag *diag) {
+        _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
+
+        return backup_ask_machines(&machines, diag)
+                       ?: cluster_update(put_backup, &(Announcement){ run, &machines, failure },
+                                         diag);
+}
+
+static int make(Run *run, Diag *diag) {
+        const bool shares = authority_is_here();
+        int r;
+
+        run->role = shares ? BACKUP_ROLE_SHARES : BACKUP_ROLE_MAKES;
+        run->delay_s = shares ? MACHINES_S : CHECK_S;
+        r = make_if_due(run, diag);
+        if (!shares || run->head.at_s == 0)
+                return r;
+        /* A full disk here must not keep a lost machine from being replaced. */
+        if (r < 0) {
+                (void)announce(run, r == -EAGAIN ? NULL : diag->message, &(Diag){ 0 });
+                return r;
+        }
+        r = announce(run, NULL, diag);
+        if (r == 0 && run->head.n_encrypted == 0)
+                return diag_set(diag, -ENOKEY,
+                                "the backup lacks the keys of the authorities, since this machine "
+                                "had no secrets key to encrypt them with");
+        return r;
+}
+
+/* ---- the others */
+
+static int is_maker(Run *run, bool *ret_is, Diag *diag) {
+        _cleanup_(backup_machines_done) BackupMachines machines = { 0 };
+        int r;
+
+        *ret_is = run->has_store;
+        if (run->has_store || !cluster_record_member(&run->cluster, run->machine))
+                return 0;
+        run->delay_s = MACHINES_S;
+        r = backup_ask_machines(&machines, diag);
+        *ret_is = r == 0 &&
+                  streq_optional(backup_choose_maker(&run->cluster, &machines), run->machine);
+        return r;
+}
+
+static int delete_all(Diag *diag) {
+        char path[PATH_MAX];
+        int r = backup_folder_prune(0, diag);
+
+        (void)rmdir(backup_folder_path("", path));
+        return r;
+}
+
+static int keep_copies(Run *run, Diag *diag) {
+        const ClusterBackup *backup = &run->cluster.backup;
+        int r;
+
+        if (!strlist_has(&backup->copies, run->machine)) {
+                if (!backup_is_relieved(backup, run->machine, run->head.at_s))
+                        return 0;
+                run->head.at_s = 0;
+                return delete_all(diag);
+        }
+
+        run->role = BACKUP_ROLE_COPIES;
+        run->delay_s = run->delay_s ?: CHECK_S;
+        if (run->head.at_s == backup->at_s)
+                return 0;
+        r = lock(run, diag) ?: backup_copies_fetch(&run->cluster, run->n_kept, diag);
+        (void)find_newest(run, NULL);
+        /* This -EAGAIN is the authority's, and not to be waited for in silence. */
+        return r < 0 ? diag_wrap(diag, r == -EAGAIN ? -EIO : r, "cannot fetch the copies") : 0;
+}
+
+static int do_what_is_due(Run *run, Diag *diag) {
+        bool makes = false;
+        int r = find_newest(run, diag);
+
+        if (r == 0 && !run->has_store && state_has(STATE_AUTHORITIES))
+                r = cluster_get(&run->cluster, diag);
+        r = r ?: is_maker(run, &makes, diag);
+        if (r < 0)
+                return r;
+        if (!makes)
+                return keep_copies(run, diag);
+        return run->n_kept > 0 ? make(run, diag) : 0;
+}
+
+int command_backups(int argc, char **argv, Diag *diag) {
+        _cleanup_(run_done) Run run = { .lock_fd = -1 };
+        int r;
+
+        if (argc == 2 && streq(argv[1], "delete"))
+                return delete_all(diag);
+        if (argc != 5 || setenv("FLEET_PKI_SOCKET", argv[1], true) < 0)
+                return diag_set(diag, -EINVAL, "fleet-pki backups is run by fleetd");
+        run.machine = argv[2];
+        run.n_kept = strtoul(argv[3], NULL, 10);
+        run.has_store = streq(argv[4], "store");
+
+        r = do_what_is_due(&run, diag);
+        (void)printf("%" PRIu64 " %d %" PRIu64 "\n", r == -EAGAIN ? AGAIN_S : run.delay_s,
+                     (int)run.role, run.head.at_s);
+        /* An outage of the store is reported by others, and a long one makes the backup old. */
+        return r == -EAGAIN ? 0 : r;
+}
+
+/* ---- by hand */
+
+static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
+        _cleanup_(strlist_done) StrList notices = { 0 };
+        _cleanup_(config_done) Config config = { 0 };
+        int r = config_load(&config, NULL, environ, &notices, diag);
+
+        if (r < 0)
+                return r;
+        if (state_has(STATE_AUTHORITIES) && !authority_is_here())
+                return diag_set(diag, -EPERM,
+                                "this machine lacks the keys of the authorities: run it on one "
+                                "that has the store, or run 'fleetctl backup FILE'");
+        if (authority_is_here())
+                r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, certificate, NULL, diag);
+        run->n_kept = config.backup_generations;
+        return r ?: make(run, diag);
+}
+
+int command_backup(int argc, char **argv, Diag *diag) {
+        PkiCertificate certificate = { 0 };
+        _cleanup_(run_done) Run run = { certificate.name, .is_forced = true, .lock_fd = -1 };
+        int r;
+
+        if (argc > 1) {
+                const bool is_help = argc == 2 && streq(argv[1], "--help");
+
+                (void)fputs("Usage: fleetd backup\n\n"
+                            "Makes one of the automatic backups now, in /var/lib/fleet/backups.\n"
+                            "To write a backup to another file, run: fleetctl backup FILE\n",
+                            is_help ? stdout : stderr);
+                return is_help ? 0 : 2;
+        }
+        r = make_now(&run, &certificate, diag);
+        if (run.head.at_s > 0)
+                (void)printf("Wrote %s: %zu unit%s, %zu record%s%s\n", run.path, run.head.n_units,
+                             run.head.n_units == 1 ? "" : "s", run.head.n_records,
+                             run.head.n_records == 1 ? "" : "s",
+                             run.head.n_encrypted > 0 ? ", and the keys of the authorities" : "");
+        return r < 0 ? diag_wrap(diag, r, "fleetd backup") : 0;
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Checks and writes fleet.conf. */
+
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/base/state.h"
+#include "lib/pki/files.h"
+#include "lib/serve/serve.h"
+#include "machine/store-choice.h"
+#include "programs/admin/join/setup.h"
+#include "programs/admin/pki/machine.h"
+
+int configure_check_certificate(const Setup *setup, const char *key, const char *value,
+                                const char *effect, Diag *diag) {
+        if (setup->options.is_forced || !*value || state_is_path(STATE_MACHINE_CERTIFICATE, value))
+                return 0;
+        return diag_set(
+                diag, -EALREADY,
+                "TLS was set up by hand here (%s=%s), and keeps working as it is. --force replaces "
+                "it; then %s",
+                key, value, effect);
+}
+
+static void set_file(Setup *setup, const char *prefix, const char *suffix, const char *path) {
+        char key[32];
+
+        (void)snprintf(key, sizeof(key), "%s_%s", prefix, suffix);
+        edit_set(&setup->edit, key, path);
+}
+
+void configure_files(Setup *setup, const char *prefix, StateFile authority) {
+        const bool is_set = authority != _STATE_FILE_MAX;
+
+        set_file(setup, prefix, "certfile",
+                 is_set ? state_path(STATE_MACHINE_CERTIFICATE).text : NULL);
+        set_file(setup, prefix, "keyfile", is_set ? state_path(STATE_MACHINE_KEY).text : NULL);
+        set_file(setup, prefix, "cafile", is_set ? state_path(authority).text : NULL);
+}
+
+void configure_listen(Setup *setup, const char *key, const char *address, uint16_t port) {
+        char text[32];
+
+        (void)snprintf(text, sizeof(text), "%s:%u", strchr(address, ':') ? "[::]" : "0.0.0.0",
+                       port);
+        edit_set(&setup->edit, key, text);
+}
+
+void configure_machine(Setup *setup, const char *address) {
+        _cleanup_(freep) char *keeps = edit_get(setup->edit.text ?: "", "keep_schedule");
+
+        if (!keeps)
+                edit_set(&setup->edit, "keep_schedule", "true");
+        if (!*setup->config.api_listen)
+                configure_listen(setup, "api_listen", address, SETUP_API_PORT);
+        configure_files(setup, "api", STATE_PEOPLE_CA);
+        if (*setup->options.address)
+                edit_set(&setup->edit, "public_ip", setup->options.address);
+        if (setup->options.metadata)
+                edit_set(&setup->edit, "metadata", setup->options.metadata);
+}
+
+void configure_no_serving(Setup *setup) {
+        if (setup->config.store == STORE_MODE_BUILTIN)
+                edit_set(&setup->edit, "store", NULL);
+        edit_set(&setup->edit, "store_listen", NULL);
+        edit_delete(&setup->edit, "store_admit_plain");
+        configure_files(setup, "store", _STATE_FILE_MAX);
+}
+
+void configure_copy_shared(Edit *to, const char *from, const char *own) {
+        static const char keys[][20] = { "agent_ttl", "eviction_limit", "etcd_compact_after",
+                                         "backup_generations", "schedule_max_age" };
+        /* `own` may be the text of `to`, which each change replaces. */
+        bool is_own[ELEMENTSOF(keys)];
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++) {
+                _cleanup_(freep) char *value = edit_get(own, keys[i]);
+
+                is_own[i] = value != NULL;
+        }
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (!is_own[i])
+                        edit_copy(to, from, keys[i]);
+}
+
+void configure_no_etcd(Setup *setup) {
+        if (setup->config.store == STORE_MODE_ETCD)
+                edit_set(&setup->edit, "store", NULL);
+        edit_set(&setup->edit, "etcd_servers", NULL);
+        edit_set(&setup->edit, "etcd_username", NULL);
+        edit_set(&setup->edit, "etcd_password", NULL);
+        configure_files(setup, "etcd", _STATE_FILE_MAX);
+}
+
+bool configure_uses_builtin(const Setup *setup) {
+        const Config *config = &setup->config;
+        _cleanup_(freep) char *remembered = store_recall();
+        StoreFacts facts = { .mode = config->store,
+                             .serves = config->store_listen.n_items > 0,
+                             .names_etcd = config->etcd_servers.n_items > 0 ||
+                                           *config->etcd_username,
+                             .remembered = remembered,
+                             .has_records = true };
+
+        if (facts.mode == STORE_MODE_AUTO && !facts.serves && !facts.names_etcd && !remembered)
+                facts.answering = store_find_local_etcd();
+        return store_choose(&facts).is_builtin;
+}
+
+bool configure_has_no_store(const Setup *setup) {
+        const Config *config = &setup->config;
+
+        return config->store == STORE_MODE_AUTO && config->store_listen.n_items == 0 &&
+               config->etcd_servers.n_items == 0 && !*config->etcd_username &&
+               !state_has(STATE_STORE_CHOICE);
+}
+
+bool configure_port_is_taken(const char *listen) {
+        ServeAddress address;
+        AddressList parsed;
+        int fd;
+
+        if (serve_address_parse(listen, &address, NULL) < 0)
+                return false;
+        parsed = address_list_parse(address.host, address.port);
+        fd = address_listen(&parsed.items[0], true);
+        if (fd >= 0)
+                (void)close(fd);
+        return fd == -EADDRINUSE;
+}
+
+static int check_port(const char *key, const char *listen, Diag *diag) {
+        if (!configure_port_is_taken(listen))
+                return 0;
+        return diag_set(
+                diag, -EADDRINUSE,
+                "another program listens at %s: stop it, or set another %s in " CONFIG_DEFAULT_PATH,
+                listen, key);
+}
+
+static int parse_edit(const Setup *setup, Config *ret_config, Diag *diag) {
+        _cleanup_(freep) char *text = strdup(setup->edit.text ? setup->edit.text : "");
+        _cleanup_(strlist_done) StrList notices = { 0 };
+
+        if (!text || setup->edit.error < 0)
+                return diag_set(diag, -EBADMSG, "cannot change " CONFIG_DEFAULT_PATH ": %s",
+                                strerror(text ? -setup->edit.error : ENOMEM));
+        if (config_read(ret_config, CONFIG_DEFAULT_PATH, text, strlen(text), (char *[]){ NULL },
+                        &notices, diag) < 0)
+                return diag_wrap(diag, -EBADMSG, "the new configuration would be invalid");
+        return 0;
+}
+
+int configure_check(const Setup *setup, Diag *diag) {
+        _cleanup_(config_done) Config next = { 0 };
+        int r = parse_edit(setup, &next, diag);
+
+        /* Once this machine has a certificate, the listener is likely its own fleetd, with a former fleet.conf. */
+        if (r < 0 || state_has(STATE_MACHINE_CERTIFICATE))
+                return r;
+        if (!*setup->config.api_listen)
+                r = check_port("api_listen", next.api_listen, diag);
+        if (r == 0 && setup->config.store_listen.n_items == 0 && next.store_listen.n_items > 0)
+                r = check_port("store_listen", next.store_listen.items[0], diag);
+        return r;
+}
+
+/* Keeps its mode and owner, since it may hold a password, and a link that leads to it. */
+static int replace_file(const char *text, Diag *diag) {
+        char path[PATH_MAX], *slash;
+        struct stat st;
+
+        if (!realpath(CONFIG_DEFAULT_PATH, path) || stat(path, &st) < 0) {
+                (void)snprintf(path, sizeof(path), "%s", CONFIG_DEFAULT_PATH);
+                st = (struct stat){ .st_mode = 0644 };
+        }
+        slash = strrchr(path, '/');
+        if (!slash)
+                return -ENOENT;
+        *slash = '\0';
+        if (mkdir(path, 0755) == 0)
+                (void)chmod(path, 0755);
+        if (pki_file_write(path, slash + 1, text, st.st_mode & 0777, diag) < 0)
+                return -EIO;
+        *slash = '/';
+        if (chown(path, st.st_uid, st.st_gid) < 0)
+                return diag_set(diag, -EIO, "cannot keep the owner of %s: %s", path,
+                                strerror(errno));
+        return 0;
+}
+
+int configure_write(Setup *setup, Diag *diag) {
+        const char *text = setup->edit.text ? setup->edit.text : "";
+        _cleanup_(config_done) Config next = { 0 };
+        int r = parse_edit(setup, &next, diag);
+
+        if (r < 0 || file_has_text(CONFIG_DEFAULT_PATH, text))
+                return r;
+        r = service_note_restart(diag);
+        if (r == 0)
+                r = replace_file(text, diag);
+        if (r < 0)
+                return r;
+        config_done(&setup->config);
+        setup->config = next;
+        next = (Config){ 0 };
+        setup_report(setup, "wrote " CONFIG_DEFAULT_PATH);
+        return 0;
+}

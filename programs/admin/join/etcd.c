@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/join/etcd.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/file.h"
+#include "lib/base/text.h"
+#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/machine.h"
+
+/* fleet-etcd.service knows these. */
+#define DATA_PATH        "/var/lib/fleet-etcd/member"
+#define FIRST_START_PATH "/run/fleet-etcd.env"
+
+enum { POLL_MS = 100 };
+
+void etcd_format_url(const char *host, uint16_t port, char ret_url[static ETCD_URL_BYTES]) {
+        (void)snprintf(ret_url, ETCD_URL_BYTES, "https://%s", address_join_port(host, port).text);
+}
+
+bool etcd_has_data(void) {
+        return access(DATA_PATH "/wal", F_OK) == 0;
+}
+
+int etcd_check_machine(char ret_version[static PEER_VERSION_BYTES], Diag *diag) {
+        int r = peer_version(ret_version, diag);
+
+        if (r < 0)
+                return r;
+        if (strverscmp(ret_version, "3.4") < 0)
+                return diag_set(diag, -EPROTONOSUPPORT,
+                                "etcd %s is installed, and the store needs 3.4 or later",
+                                ret_version);
+        for (unsigned port = ETCD_CLIENT_PORT; port <= ETCD_PEER_PORT && !peer_is_here(); port++) {
+                char listen[32];
+
+                (void)snprintf(listen, sizeof(listen), "0.0.0.0:%u", port);
+                if (configure_port_is_taken(listen))
+                        return diag_set(diag, -EADDRINUSE,
+                                        "another program listens at port %u, which " ETCD_UNIT
+                                        " needs: stop it",
+                                        port);
+        }
+        return 0;
+}
+
+int etcd_configure(const Setup *setup, const char *address, Diag *diag) {
+        char client[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        _cleanup_(freep) char *text = NULL;
+
+        etcd_format_url(address, ETCD_CLIENT_PORT, client);
+        etcd_format_url(address, ETCD_PEER_PORT, peer);
+        text = text_format("ETCD_NAME=%s\nETCD_ADVERTISE_CLIENT_URLS=%s\n"
+                           "ETCD_INITIAL_ADVERTISE_PEER_URLS=%s\n",
+                           setup->identity.machine, client, peer);
+        return text ? state_write(STATE_ETCD_ENVIRONMENT, text, diag) : -ENOMEM;
+}
+
+int etcd_set_aside(Setup *setup, Diag *diag) {
+        char to[sizeof(DATA_PATH) + 24];
+        int r = service_do("stop", ETCD_UNIT, diag);
+
+        (void)unlink(FIRST_START_PATH);
+        if (r < 0 || access(DATA_PATH, F_OK) < 0)
+                return r;
+        for (unsigned long long stamp = machine_now_s();; stamp++) {
+                (void)snprintf(to, sizeof(to), DATA_PATH ".%llu", stamp);
+                if (access(to, F_OK) < 0)
+                        break;
+        }
+        if (rename(DATA_PATH, to) < 0)
+                return diag_set(diag, -EIO, "cannot rename " DATA_PATH ": %s", strerror(errno));
+        setup_report(setup, "moved the former data of etcd to %s", to);
+        return 0;
+}
+
+/* The cluster's ID follows from the token, so members of an earlier store at the same addresses are
+ * not taken for those of this one. */
+static int write_first_start(const char *members, bool is_first, Diag *diag) {
+        _cleanup_(freep) char *text = text_format(
+                "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
+                "ETCD_INITIAL_CLUSTER_TOKEN=fleet-%llu\n",
+                members, is_first ? "new" : "existing",
+                (unsigned long long)env_wall_us(env_system()));
+        int r = text ? file_write(FIRST_START_PATH, text, strlen(text), 0644) : -ENOMEM;
+
+        return r < 0 ? diag_set(diag, -EIO, "cannot write " FIRST_START_PATH ": %s", strerror(-r))
+                     : 0;
+}
+
+int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
+        int r = write_first_start(members, is_first, diag);
+
+        r = r ?: service_do("restart", ETCD_UNIT, diag);
+        while (r == 0 && !etcd_has_data())
+                if (!retry_pause(&retry))
+                        r = diag_set(diag, -ETIMEDOUT,
+                                     "etcd does not start. Check that its disk has room, and that "
+                                     "no firewall blocks port %d "
+                                     "between the members; see: journalctl -u " ETCD_UNIT,
+                                     ETCD_PEER_PORT);
+
+        (void)unlink(FIRST_START_PATH);
+        if (r == 0)
+                setup_report(setup, "started " ETCD_UNIT);
+        return r;
+}
+
+int etcd_retire(Setup *setup, Diag *diag) {
+        static const StateFile names[] = { STATE_AUTHORITY_PEERS, STATE_PEER_CERTIFICATE,
+                                           STATE_PEERS_CA, STATE_ETCD_UNUSED,
+                                           STATE_ETCD_ENVIRONMENT };
+        int r;
+
+        if (!peer_is_here())
+                return 0;
+        r = service_do("disable", ETCD_UNIT, diag);
+        r = r ?: etcd_set_aside(setup, diag);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(names); i++)
+                r = state_remove(names[i], diag);
+        if (r == 0)
+                setup_report(setup, "disabled " ETCD_UNIT);
+        return r;
+}
+
+/* ---- the record */
+
+typedef struct Entry {
+        ClusterMember member;
+        bool is_first;
+        bool is_new;
+} Entry;
+
+static int add_entry(ClusterRecord *record, void *userdata, Diag *diag) {
+        Entry *entry = userdata;
+        const ClusterMember *stored = cluster_record_member(record, entry->member.machine);
+        int r;
+
+        /* Adding it again would undo a removal that is under way. */
+        if (stored || (entry->is_first && record->n_members > 0))
+                return 0;
+        entry->is_new = true;
+        r = cluster_record_add_member(record, &entry->member);
+        return r < 0 ? diag_set(diag, r, "%s", strerror(-r)) : 0;
+}
+
+int etcd_record(Setup *setup, bool is_first, Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
+        _cleanup_(strlist_done) StrList own = { 0 };
+        char url[ETCD_URL_BYTES];
+        Entry entry = { .member = { .machine = setup->identity.machine,
+                                    .hostname = setup->identity.hostname,
+                                    .url = url },
+                        .is_first = is_first };
+        int r;
+
+        if (peer_own_address(&own) < 0 || own.n_items == 0)
+                return diag_set(diag, -EBADMSG, "cannot read %s",
+                                state_path(STATE_ETCD_ENVIRONMENT).text);
+        (void)unlink(FIRST_START_PATH); /* of a run that was interrupted */
+        etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
+        while ((r = cluster_update(add_entry, &entry, diag)) == -EAGAIN && retry_pause(&retry))
+                continue;
+        if (r < 0)
+                return diag_wrap(diag, r, "cannot record this member of the store");
+        if (entry.is_new)
+                setup_report(setup, "announced the member of the store at %s", url);
+        return 0;
+}

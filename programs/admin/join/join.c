@@ -1,0 +1,693 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd join: exchanges a token for a certificate, and makes this machine a member. A machine whose certificate is
+ * valid does not use the token, so the command can be repeated after that has expired. */
+
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/keyring.h"
+#include "lib/base/state.h"
+#include "lib/base/text.h"
+#include "lib/builtin/builtin.h"
+#include "lib/model/record/history.h"
+#include "machine/address.h"
+#include "programs/admin/join/command.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/machine.h"
+
+enum { TOKEN_FILE_MAX_BYTES = 4096 };
+
+/* What the store that this machine uses now says about the token. */
+typedef enum Listed {
+        LISTED_UNKNOWN, /* it cannot be asked */
+        LISTED_YES,     /* so it is the token's cluster */
+        LISTED_NO,
+} Listed;
+
+/* The state of a run. All is owned. */
+typedef struct Join {
+        PkiToken token;
+        char *host; /* of the authority, as it was given */
+        Credentials credentials;
+        PkiCertificate certificate;
+        Listed listed;
+        bool uses_builtin;
+        char *key;
+        PkiGrant grant;
+        Edit settings;
+        bool has_new_settings;
+        char version[PEER_VERSION_BYTES]; /* of etcd, with --store */
+        bool has_member;                  /* of this cluster's store, or the beginnings of one */
+        ClusterRecord cluster;            /* as the authority has sent it */
+} Join;
+
+static void join_done(Join *join) {
+        explicit_bzero(&join->token, sizeof(join->token));
+        free(join->host);
+        pki_secret_freep(&join->key);
+        pki_grant_done(&join->grant);
+        edit_done(&join->settings);
+        cluster_record_done(&join->cluster);
+}
+
+/* ---- looking */
+
+static int read_token(const SetupOptions *options, PkiToken *ret_token, Diag *diag) {
+        char text[TOKEN_FILE_MAX_BYTES] = "";
+        FILE *own = NULL;
+        int r;
+
+        if (options->token)
+                return pki_token_parse(options->token, ret_token, diag);
+        if (!streq(options->token_file, "-")) {
+                own = fopen(options->token_file, "re");
+                if (!own)
+                        return diag_set(diag, -EINVAL, "cannot read the file of --token-file: %s",
+                                        strerror(errno));
+        }
+        text[fread(text, 1, sizeof(text) - 1, own ? own : stdin)] = '\0';
+        if (own)
+                (void)fclose(own);
+        r = pki_token_parse(text, ret_token, diag);
+        explicit_bzero(text, sizeof(text));
+        return r;
+}
+
+static Listed find_token(const PkiToken *token) {
+        _cleanup_(token_list_done) TokenList list = { 0 };
+
+        if (service_get("tokens", &token_list_schema, &list, &(Diag){ 0 }) < 0)
+                return LISTED_UNKNOWN;
+        for (size_t i = 0; i < list.n_items; i++)
+                if (streq(list.items[i].id, token->id))
+                        return LISTED_YES;
+        return LISTED_NO;
+}
+
+/* If that cannot be found out, assume so. */
+static bool has_own_units(void) {
+        const StatePath path = state_path(STATE_STORE);
+        _cleanup_(page_done) Page page = { 0 };
+        Diag diag = { 0 };
+        bool has = true;
+
+        if (service_get("units", &page_schema, &page, &diag) == 0)
+                return page.n_units > 0;
+        if (!state_has(STATE_STORE))
+                return false;
+        (void)builtin_has_lasting(&(BuiltinOptions){ .path = path.text }, "/" HISTORY_WORD, &has,
+                                  &diag);
+        return has;
+}
+
+/* What can be refused without using the token. */
+static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
+        if (setup->options.is_forced)
+                return 0;
+        if (peer_is_here() && authority_is_here() && join->credentials == CREDENTIALS_FOREIGN)
+                return diag_set(diag, -EALREADY,
+                                "this machine is a member of the store of another cluster than the "
+                                "token, whose quorum counts on it: first run 'fleetctl remove' for "
+                                "it there. --force joins the token's cluster, and stops the units "
+                                "that it does not have");
+        if ((authority_is_here() && !join->has_member) ||
+            (join->credentials == CREDENTIALS_FOREIGN && join->listed != LISTED_YES))
+                return diag_set(diag, -EALREADY,
+                                "this machine belongs to another cluster than the token, or the "
+                                "authorities were "
+                                "replaced. --force joins the token's cluster, and stops the units "
+                                "that it does not have");
+        if (join->uses_builtin && setup->config.store_listen.n_items > 0)
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine serves the store of a cluster; to secure that, run 'fleetd "
+                        "init'. "
+                        "--force leaves its members without a store, and stops the units here");
+        if (join->uses_builtin && has_own_units())
+                return diag_set(diag, -EALREADY,
+                                "this machine has units in a store of its own, which would stop. "
+                                "Destroy them, or "
+                                "give --force; either way, submit them to the cluster afterwards");
+        return configure_check_certificate(setup, "api_certfile", setup->config.api_certfile,
+                                           "people need an invitation", diag);
+}
+
+static void format_url(const char *scheme, const char *host, const char *port,
+                       char ret_url[static PATH_MAX]) {
+        (void)snprintf(ret_url, PATH_MAX, strchr(host, ':') ? "%s://[%s]:%s" : "%s://%s:%s", scheme,
+                       host, port);
+}
+
+static bool names_server(const Config *config, const char *scheme, const char *host,
+                         const char *port) {
+        char url[PATH_MAX];
+
+        format_url(scheme, host, port, url);
+        return strlist_has(&config->etcd_servers, url);
+}
+
+/* What needs the authority's answer. */
+static int check_store(const Setup *setup, const Join *join, Diag *diag) {
+        _cleanup_(freep) char *port = edit_get(join->settings.text, "store_port");
+        const Config *config = &setup->config;
+        bool is_same = join->listed == LISTED_YES || join->credentials >= CREDENTIALS_UNUSABLE;
+        int r = 0;
+
+        if (setup->options.is_forced || join->uses_builtin)
+                return 0;
+        /* Installing etcd-server starts an etcd, which fleetd would use, or has used for nothing. */
+        if (port &&
+            (configure_has_no_store(setup) ||
+             (config->etcd_servers.n_items == 0 && join->listed == LISTED_NO && !has_own_units())))
+                return 0;
+        if (port)
+                r = configure_check_certificate(
+                        setup, "etcd_certfile", config->etcd_certfile,
+                        "this machine uses the certificate that it gets for the token", diag);
+        /* A store that is silent may be closed to this machine by now, or be an etcd that it has never used. */
+        if (!is_same && join->listed == LISTED_UNKNOWN)
+                is_same = !port || names_server(config, "http", join->host, port) ||
+                          names_server(config, "http", join->grant.host, port) ||
+                          names_server(config, "https", join->grant.host, port);
+        if (r < 0 || is_same)
+                return r;
+        return diag_set(
+                diag, -EALREADY,
+                "this machine uses the store of another cluster than the token, as far as can be "
+                "seen. "
+                "--force joins the token's cluster, and stops the units that it does not have");
+}
+
+/* ---- the authority */
+
+static const char *own_address(const Setup *setup) {
+        return *setup->options.address ? setup->options.address : setup->config.public_ip;
+}
+
+static int send_request(const PkiRequest *request, Join *join, Diag *diag) {
+        return request->token ? pki_request(request, &join->grant, diag)
+                              : machine_request(*request, &join->grant, diag);
+}
+
+/* Completes the request. A token, and `fleetd follow`, wait for an authority that is not up yet. */
+static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
+        _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
+        int r = strlist_add(&authorities, setup->options.authority);
+
+        if (r == 0)
+                r = machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
+        if (r < 0)
+                return r;
+        request.kind = PKI_MACHINE;
+        request.authorities = &authorities;
+        request.addresses = &addresses;
+        request.key = join->key;
+        request.attempt_us = setup->options.timeout_us < 20 * US_PER_S ? setup->options.timeout_us
+                                                                       : 0;
+        r = send_request(&request, join, diag);
+        if ((r != -EAGAIN && r != -ETIME) ||
+            (!request.token && (setup->options.token || setup->options.token_file)))
+                return r;
+
+        (void)fprintf(stderr, "Waiting: %s\n", diag->message);
+        request.retry_for_us = setup->options.timeout_us;
+        r = send_request(&request, join, diag);
+        return r == -EAGAIN ? diag_wrap(diag, r,
+                                        "check that 'fleetd init' has run there, and that no "
+                                        "firewall blocks the port")
+                            : r;
+}
+
+static int need_new_key(Diag *diag) {
+        return diag_wrap(diag, -EALREADY, "this machine needs --force to join with a new key");
+}
+
+static int check_members(const Setup *setup, Join *join, Diag *diag) {
+        const char *json = pki_message_get(&join->grant.reply, "cluster");
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        int r = json ? cluster_record_decode(json, strlen(json), &join->cluster, diag) : 0;
+
+        if (r < 0 || !setup->options.wants_store)
+                return r;
+        r = machine_addresses(own_address(setup), MACHINE_ADDRESSES_MAX, &addresses, diag);
+        return r ?: learner_check(setup, &join->cluster, &addresses, diag);
+}
+
+/* A removed machine keeps its key, and with it the refusal, unless it is forced. */
+static int redeem(const Setup *setup, Join *join, Diag *diag) {
+        const bool keeps_key = join->credentials >= CREDENTIALS_EXPIRED &&
+                               !setup->options.is_forced;
+        int r = keeps_key ? state_read(STATE_MACHINE_KEY, &join->key, diag)
+                          : pki_key_new(&join->key);
+
+        if (r == 0)
+                r = ask(setup, join,
+                        (PkiRequest){ .token = &join->token,
+                                      .machine_id = setup->identity.machine,
+                                      .hostname = setup->identity.hostname,
+                                      .etcd_version = setup->options.wants_store ? join->version
+                                                                                 : NULL },
+                        diag);
+        if (keeps_key && r == -EKEYREVOKED)
+                return need_new_key(diag);
+        if (r < 0)
+                return r;
+        if (!join->grant.settings)
+                return diag_set(diag, -EBADMSG,
+                                "the authority has no settings for the cluster: run 'fleetd init' "
+                                "on its machine");
+        edit_done(&join->settings);
+        join->settings.text = strdup(join->grant.settings);
+        if (!join->settings.text)
+                return -ENOMEM;
+        edit_set(&join->settings, "host", join->grant.host);
+        edit_set(&join->settings, "pin", join->token.pin);
+        join->has_new_settings = true;
+        return check_members(setup, join, diag) ?: check_store(setup, join, diag);
+}
+
+/* The certificate is valid, but the machine is out. The authority knows whether it was removed, and may have moved. */
+static int inquire(const Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(freep) char *host = edit_get(join->settings.text, "host");
+        int r = ask(setup, join, (PkiRequest){ 0 }, diag);
+
+        if (r == -EKEYREJECTED || r == -EKEYREVOKED)
+                return need_new_key(diag);
+        if (r < 0)
+                return r == -EAGAIN ? 0 : r;
+        if (host && streq(host, join->grant.host)) {
+                pki_grant_done(&join->grant);
+                return 0;
+        }
+        edit_set(&join->settings, "host", join->grant.host);
+        join->has_new_settings = true;
+        return 0;
+}
+
+/* ---- changing */
+
+static void edit_store(Setup *setup, const Join *join, const char *host, const char *port) {
+        const Config *config = &setup->config;
+        char url[PATH_MAX];
+
+        configure_no_serving(setup);
+        if (port) {
+                format_url("https", host, port, url);
+                edit_set(&setup->edit, "etcd_servers", url);
+                edit_set(&setup->edit, "etcd_username", NULL);
+                edit_set(&setup->edit, "etcd_password", NULL);
+                configure_files(setup, "etcd", STATE_MACHINES_CA);
+                return;
+        }
+
+        /* The way to etcd may differ from machine to machine, so one that was written for it stays. */
+        if (state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile) &&
+            join->listed != LISTED_YES)
+                configure_no_etcd(setup);
+        else if (config->etcd_servers.n_items > 0 &&
+                 (join->listed != LISTED_NO || join->credentials >= CREDENTIALS_UNUSABLE))
+                return;
+        edit_set(&setup->edit, "store", "etcd");
+        edit_copy(&setup->edit, join->settings.text, "etcd_servers");
+}
+
+static int edit_config(Setup *setup, const Join *join, Diag *diag) {
+        _cleanup_(freep) char *host = edit_get(join->settings.text, "host"),
+                              *port = edit_get(join->settings.text, "store_port"),
+                              *prefix = edit_get(join->settings.text, "etcd_key_prefix");
+
+        if (!host || !prefix)
+                return diag_set(diag, -EBADMSG,
+                                "the settings of the cluster are damaged: give --force, with a "
+                                "valid token");
+
+        /* Later the admin may have moved the cluster to another store, or have put back a former fleet.conf. */
+        if (join->has_new_settings || join->uses_builtin ||
+            (port && names_server(&setup->config, "http", host, port))) {
+                edit_store(setup, join, host, port);
+                if (!streq(prefix, setup->config.etcd_key_prefix))
+                        edit_set(&setup->edit, "etcd_key_prefix", prefix);
+                configure_copy_shared(&setup->edit, join->settings.text, setup->edit.text);
+        }
+        configure_machine(setup, *own_address(setup) ? own_address(setup) : host);
+        return configure_check(setup, diag);
+}
+
+/* They may still be needed for the members that stay behind. */
+int join_retire_authorities(Setup *setup, Diag *diag) {
+        return service_stop_authority(diag)
+                       ?: setup_set_aside(setup, STATE_AUTHORITY, "authorities", diag);
+}
+
+/* With --store, learner.c decides by what etcd says. */
+static bool keeps_member(const Setup *setup, const Join *join) {
+        const char *machine = setup->identity.machine;
+
+        return join->has_member && (setup->options.wants_store || !setup->options.is_forced ||
+                                    (cluster_record_member(&join->cluster, machine) &&
+                                     !strlist_has(&join->cluster.removed, machine)));
+}
+
+static int install(Setup *setup, Join *join, Diag *diag) {
+        int r = join->settings.error;
+
+        /* They are of another cluster. */
+        if (r == 0 && join->credentials < CREDENTIALS_UNUSABLE)
+                r = setup_set_aside(setup, STATE_BACKUPS, "backups", diag);
+        if (r == 0 && !keeps_member(setup, join))
+                r = etcd_retire(setup, diag);
+        if (r == 0 && !keeps_member(setup, join) && authority_is_here())
+                r = join_retire_authorities(setup, diag);
+        if (r == 0 && (join->credentials < CREDENTIALS_UNUSABLE ||
+                       (join->key && setup->options.is_forced && !keeps_member(setup, join))))
+                r = state_remove(STATE_CLUSTER, diag);
+        /* With a token, the admin has chosen the store as it is now. */
+        if (r == 0 && join->key)
+                r = state_remove(STATE_WITNESS, diag);
+        /* A run that was interrupted has done that, and has left a key that nothing uses. */
+        if (r == 0 && join->key &&
+            (join->credentials > CREDENTIALS_UNUSABLE || !state_has(STATE_JOIN_NEW_SETTINGS)) &&
+            !streq(join->grant.issued.fingerprint, join->certificate.fingerprint))
+                r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
+        if (r == 0)
+                r = service_note_restart(diag);
+        if (r == 0)
+                r = state_write(STATE_JOIN_NEW_SETTINGS, join->settings.text, diag);
+        if (r == 0)
+                r = machine_install(&join->grant, join->key, diag);
+        /* Nobody else gets a certificate for the address of a member. */
+        if (r == 0 && authority_is_here())
+                r = authority_certify_self(setup->identity.machine, own_address(setup), NULL, diag);
+        if (r < 0)
+                return r;
+        join->certificate = join->grant.issued;
+        setup_report(setup, "installed a certificate in %s", state_path(STATE_PKI).text);
+        return 0;
+}
+
+/* On a user's etcd, a machine also becomes a member of the wrong cluster, and with a revoked key. */
+static int check_key(const Setup *setup, const Join *join, Diag *diag) {
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        int r = local_get("keys", &key_list_schema, &keys, setup->options.timeout_us, diag);
+
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < keys.n_items; i++) {
+                if (!streq(keys.items[i].fingerprint, join->certificate.fingerprint))
+                        continue;
+                if (keys.items[i].key.revoked_s == 0)
+                        return 0;
+                return diag_set(diag, -EALREADY,
+                                "this machine was removed from the cluster, and needs --force to "
+                                "join with a new key");
+        }
+        return diag_set(
+                diag, -EIO,
+                "the store that this machine uses does not know its key: check etcd_servers and "
+                "etcd_key_prefix in " CONFIG_DEFAULT_PATH
+                ". After a restore of the store, give --force");
+}
+
+/* Unless they are of another cluster than the token. */
+static bool read_settings(Join *join, StateFile name) {
+        _cleanup_(freep) char *text = NULL, *pin = NULL;
+
+        if (state_read(name, &text, NULL) == 0)
+                pin = edit_get(text, "pin");
+        if (!pin || !streq(pin, join->token.pin))
+                return false;
+        join->settings.text = TAKE(text);
+        return true;
+}
+
+/* The first member of a replicated store has never joined. */
+static void read_own_settings(Join *join) {
+        if (state_read(STATE_AUTHORITY_JOIN_CONF, &join->settings.text, NULL) < 0)
+                return;
+        edit_set(&join->settings, "host", join->host);
+        edit_set(&join->settings, "pin", join->token.pin);
+}
+
+static int obtain(Setup *setup, Join *join, Diag *diag) {
+        int r;
+
+        join->has_new_settings = read_settings(join, STATE_JOIN_NEW_SETTINGS);
+        if (!join->has_new_settings && !read_settings(join, STATE_JOIN_SETTINGS) &&
+            join->has_member)
+                read_own_settings(join);
+        join->listed = find_token(&join->token);
+        join->uses_builtin = configure_uses_builtin(setup);
+        r = check_machine(setup, join, diag);
+        if (r < 0)
+                return r;
+        if (join->credentials != CREDENTIALS_VALID || !join->settings.text ||
+            !state_has(STATE_SECRETS_KEY) ||
+            (setup->options.wants_store && !(join->has_member && authority_is_here())))
+                return redeem(setup, join, diag);
+
+        /* A member in good standing stays as it is, even with --force. */
+        if (setup->options.is_forced &&
+            (join->listed == LISTED_UNKNOWN || check_key(setup, join, &(Diag){ 0 }) < 0))
+                return redeem(setup, join, diag);
+        return join->listed == LISTED_UNKNOWN ? inquire(setup, join, diag) : 0;
+}
+
+/* A clone has the fleet.conf of its original. */
+static void drop_inherited_address(Setup *setup, const Join *join) {
+        char *address = setup->config.public_ip;
+
+        if (join->credentials != CREDENTIALS_UNUSABLE || address_is_here(address) ||
+            !machine_certificate_names(address) ||
+            (streq(join->certificate.name, setup->identity.machine) && !state_has(STATE_CLONE)))
+                return;
+        edit_delete(&setup->edit, "public_ip");
+        *address = '\0';
+}
+
+static int become_member(Setup *setup, Join *join, Diag *diag) {
+        int r;
+
+        drop_inherited_address(setup, join);
+        r = obtain(setup, join, diag);
+        if (r == 0)
+                r = edit_config(setup, join, diag);
+        if (r == 0 && join->grant.certificate)
+                r = install(setup, join, diag);
+        if (r == 0)
+                r = configure_write(setup, diag);
+        if (r == 0)
+                r = state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
+        if (r == 0)
+                r = state_remove(STATE_JOIN_NEW_SETTINGS, diag);
+        if (r == 0)
+                r = service_start_fleet(setup, diag);
+        return r < 0 ? r : check_key(setup, join, diag);
+}
+
+/* Finds the address in this machine's record. */
+typedef struct RecordedAddress {
+        const char *machine;
+        char text[ADDRESS_BYTES];
+} RecordedAddress;
+
+static int note_address(const Machine *machine, void *userdata) {
+        RecordedAddress *own = userdata;
+
+        if (streq(machine->id, own->machine) && machine->primary_ip)
+                (void)snprintf(own->text, sizeof(own->text), "%s", machine->primary_ip);
+        return 0;
+}
+
+static int join_store(Setup *setup, const Join *join, Diag *diag) {
+        RecordedAddress own = { .machine = setup->identity.machine };
+        int r = service_each_machine(note_address, &own, diag);
+
+        if (r == 0 && !address_is_reachable(own.text))
+                r = diag_set(diag, -EINVAL,
+                             "this machine knows no address by which the other members could reach "
+                             "it: give --address");
+        if (r == 0 && !peer_is_here())
+                r = etcd_configure(setup, own.text, diag);
+        if (r == 0 && !authority_is_here())
+                r = service_note_restart(diag) ?: peer_receive_keys(&join->grant.reply, diag);
+        return r ?: learner_join(setup, own.text, join->version, diag);
+}
+
+static int prepare_store(Join *join, Diag *diag) {
+        int r = etcd_check_machine(join->version, diag);
+
+        if (r == 0 && authority_is_here() && !join->has_member &&
+            join->credentials >= CREDENTIALS_UNUSABLE)
+                return diag_set(diag, -EINVAL,
+                                "this is the first machine of the cluster: use 'fleetd init "
+                                "--replicated' here");
+        /* The store may have no quorum without it. */
+        if (r == 0 && join->has_member && etcd_has_data())
+                r = service_do("start", ETCD_UNIT, diag);
+        return r;
+}
+
+/* Otherwise its store may have been restored at that address; or it is a clone, whose certificate names the original. */
+static bool is_own_authority(const Join *join) {
+        const bool is_elsewhere = address_is_reachable(join->host) && !address_is_here(join->host);
+
+        return authority_is_here() && machine_certificate_names(join->host) &&
+               !(is_elsewhere && join->credentials == CREDENTIALS_UNUSABLE);
+}
+
+static int run(Setup *setup, Diag *diag) {
+        _cleanup_(join_done) Join join = { 0 };
+        uint16_t port;
+        int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
+
+        if (r == 0)
+                r = read_token(&setup->options, &join.token, diag);
+        if (r < 0)
+                return r;
+        join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
+        join.has_member = peer_is_here() && join.credentials >= CREDENTIALS_UNUSABLE;
+        r = setup->options.wants_store ? prepare_store(&join, diag) : 0;
+        if (r < 0)
+                return r;
+        if (authority_is_here() && join.credentials >= CREDENTIALS_UNUSABLE && !join.has_member &&
+            (!setup->options.is_forced || is_own_authority(&join))) {
+                if (join.credentials != CREDENTIALS_VALID || *setup->options.address ||
+                    setup->options.metadata)
+                        return diag_set(diag, -EINVAL,
+                                        "this is the first machine of the cluster: use 'fleetd "
+                                        "init' here, or --force on a clone of it");
+                r = service_start_fleet(setup, diag);
+        } else
+                r = become_member(setup, &join, diag);
+        if (r == 0 && setup->options.wants_store)
+                r = join_store(setup, &join, diag);
+        if (r < 0)
+                return r;
+
+        if (setup->config.store_listen.n_items == 0 &&
+            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
+                (void)puts("Only the API is secured. etcd is yours: whoever can write to it is "
+                           "root on every machine.");
+        (void)printf("%s machine is a member of the cluster%s.\n",
+                     setup->has_changed ? "This" : "Unchanged: this",
+                     setup->options.wants_store ? ", and of its store" : "");
+        return 0;
+}
+
+int command_join(int argc, char **argv, Diag *diag) {
+        (void)diag;
+        return setup_main(argc, argv, run);
+}
+
+/* ---- fleetd follow: as a join, with the machine's certificate in place of a token */
+
+/* Has the authority another address, or the store other members, than this machine knows? */
+static bool is_renumbered(const Join *join, const ClusterRecord *known, const char *settings) {
+        _cleanup_(freep) char *host = edit_get(settings, "host");
+
+        return !authority_is_here() &&
+               (!streq_optional(host, join->grant.host) ||
+                (join->cluster.n_members > 0 && !cluster_record_equals(&join->cluster, known)));
+}
+
+static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
+        const char *epoch;
+        int r = ask(setup, join, (PkiRequest){ 0 }, diag);
+
+        if (r == -EKEYREJECTED || r == -EKEYREVOKED || r == -ENOKEY)
+                return diag_wrap(diag, r,
+                                 "this machine needs 'fleetd join --force', with a token from "
+                                 "'fleetctl create-token' there");
+        r = r ?: check_members(setup, join, diag);
+        if (r < 0)
+                return r;
+
+        epoch = pki_message_get(&join->grant.reply, "epoch");
+        join->cluster.epoch = epoch ? strtoull(epoch, NULL, 10) : 0;
+        join->settings.text = strdup(join->grant.settings ?: "");
+        if (!join->settings.text)
+                return -ENOMEM;
+        edit_set(&join->settings, "host", join->grant.host);
+        edit_set(&join->settings, "pin", join->token.pin);
+        edit_set(&join->settings, "followed", "true"); /* so that a repeat is not refused */
+        join->has_new_settings = true;
+        return 0;
+}
+
+/* The epoch on disk is raised last: until then, a further run does it all again. */
+static int follow_switch(Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(freep) char *json = NULL;
+        int r = cluster_record_encode(&join->cluster, &json);
+
+        r = r ?: edit_config(setup, join, diag);
+        r = r ?: install(setup, join, diag);
+        r = r ?: configure_write(setup, diag);
+        r = r ?: state_write(STATE_JOIN_SETTINGS, join->settings.text, diag);
+        r = r ?: state_write(STATE_CLUSTER, json, diag);
+        return r ?: state_remove(STATE_JOIN_NEW_SETTINGS, diag);
+}
+
+static int follow_store(Setup *setup, Join *join, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(freep) char *settings = NULL, *followed = NULL;
+        int r = follow_ask(setup, join, diag);
+
+        if (r < 0)
+                return r;
+        (void)cluster_record_load(&known, NULL);
+        (void)state_read(STATE_JOIN_SETTINGS, &settings, NULL);
+        if (join->cluster.epoch == known.epoch && is_renumbered(join, &known, settings))
+                return follow_switch(setup, join, diag);
+        followed = edit_get(settings, "followed");
+        if (join->cluster.epoch == 0 && (!followed || known.epoch > 0 || authority_is_here()))
+                return diag_set(diag, -EALREADY,
+                                "the store at %s has never been restored: give the address that "
+                                "'fleetd restore' has printed",
+                                join->host);
+        if (join->cluster.epoch < known.epoch)
+                return diag_set(diag, -EALREADY,
+                                "the store at %s has the epoch %" PRIu64 ", and this machine has "
+                                "followed a later restore, with the epoch %" PRIu64
+                                ": run 'fleetd follow' there instead",
+                                join->host, join->cluster.epoch, known.epoch);
+        /* A former member's fleetd may have found the restored store by itself. */
+        return join->cluster.epoch > known.epoch || state_has(STATE_JOIN_NEW_SETTINGS) ||
+                               (authority_is_here() &&
+                                !cluster_record_member(&join->cluster, setup->identity.machine))
+                       ? follow_switch(setup, join, diag)
+                       : 0;
+}
+
+static int run_follow(Setup *setup, Diag *diag) {
+        _cleanup_(join_done) Join join = { 0 };
+        _cleanup_(freep) char *pin = NULL;
+        uint16_t port;
+        int r = pki_address_parse(setup->options.authority, &join.host, &port, diag);
+
+        if (r < 0)
+                return r;
+        if (state_read(STATE_PIN, &pin, NULL) == 0)
+                (void)snprintf(join.token.pin, sizeof(join.token.pin), "%s", pin);
+        join.credentials = setup_credentials(setup, join.token.pin, &join.certificate);
+        if (join.credentials != CREDENTIALS_VALID)
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine has no valid certificate: run 'fleetctl create-token' "
+                        "there, and here the 'fleetd join' command that it prints, with "
+                        "--force");
+        r = is_own_authority(&join) ? 0 : follow_store(setup, &join, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        if (r == 0)
+                (void)printf("%s machine is a member of the cluster.\n",
+                             setup->has_changed ? "This" : "Unchanged: this");
+        return r;
+}
+
+int command_follow(int argc, char **argv, Diag *diag) {
+        (void)diag;
+        return setup_main(argc, argv, run_follow);
+}

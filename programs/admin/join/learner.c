@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd join --store: a further member of the store.
+ *
+ *   absent --add, start--> learner --has caught up: promote--> voter --> in the record `cluster`
+ *      ^                      |
+ *      +-- no data, timeout --+
+ *
+ * Each step follows from etcd's list of members, so a run continues where another was interrupted. A
+ * learner does not count for the quorum, and nothing here stops or removes a voter. */
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/text.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/members/admin.h"
+#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/machine.h"
+
+enum {
+        POLL_MS = 250,
+        QUIET_US = 10 * US_PER_S,     /* a longer wait is explained */
+        ABANDONED_US = 30 * US_PER_S, /* after which another's learner that is silent is removed */
+        MEMBERS_MAX_BYTES = 16 * 1024,
+};
+
+/* The state of a run. */
+typedef struct Learner {
+        Setup *setup;
+        const char *address, *version;
+        char peer_url[ETCD_URL_BYTES];
+        uint64_t other_id;       /* the learner of another machine... */
+        uint64_t other_since_us; /* ...and since when it has been silent */
+
+        /* As of the last look: */
+        ClusterRecord cluster;
+        const char *url; /* of a voter; borrowed from `cluster` */
+        AdminMembers members;
+} Learner;
+
+static uint64_t now_us(void) {
+        return env_now_us(env_system());
+}
+
+static int refuse_listed(const char *machine, Diag *diag) {
+        return diag_set(diag, -EEXIST,
+                        "the store still counts a member with this machine's ID or address, whose "
+                        "data is not here. Run 'fleetctl remove %s' on another machine, and repeat "
+                        "this with --force",
+                        machine);
+}
+
+int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrList *addresses,
+                  Diag *diag) {
+        for (size_t i = 0; i < cluster->n_members; i++) {
+                const ClusterMember *member = &cluster->members[i];
+                char host[CLUSTER_HOST_BYTES];
+                uint16_t port;
+
+                if (strlist_has(&cluster->removed, member->machine))
+                        continue;
+                if (streq(member->machine, setup->identity.machine)
+                            ? !etcd_has_data()
+                            : cluster_url_parse(member->url, host, &port) &&
+                                      strlist_has(addresses, host))
+                        return refuse_listed(member->machine, diag);
+        }
+        return 0;
+}
+
+/* ---- looking */
+
+/* Takes the first member that has a leader. */
+static int look(Learner *learner, Diag *diag) {
+        const ClusterRecord *cluster = &learner->cluster;
+        int r;
+
+        learner->url = NULL;
+        cluster_record_done(&learner->cluster);
+        r = cluster_get(&learner->cluster, diag);
+        if (r < 0)
+                return r;
+        if (cluster->n_members == 0)
+                return diag_set(diag, -EOPNOTSUPP, "the store of this cluster is not replicated");
+        for (size_t i = 0; i < cluster->n_members; i++) {
+                const char *url = cluster->members[i].url;
+                AdminStatus status;
+
+                if (!strlist_has(&cluster->removed, cluster->members[i].machine) &&
+                    admin_status(url, &status, diag) == 0 && status.leader != 0 &&
+                    admin_list(url, &learner->members, diag) == 0) {
+                        learner->url = url;
+                        return 0;
+                }
+        }
+        return diag_set(diag, -EAGAIN, "no member of the store answers, or it has no quorum");
+}
+
+static const AdminMember *find_self(const Learner *learner) {
+        return admin_find(&learner->members, learner->setup->identity.machine, learner->peer_url);
+}
+
+/* The authority knows only the version that is installed on its machine. */
+static int check_voters(const Learner *learner, Diag *diag) {
+        int r = 0;
+
+        if (learner->members.n_items >= CLUSTER_MEMBERS_MAX)
+                return diag_set(diag, -ENOBUFS, "the store has %d members, which is the limit",
+                                CLUSTER_MEMBERS_MAX);
+        for (size_t i = 0; r == 0 && i < learner->members.n_items; i++) {
+                const AdminMember *member = &learner->members.items[i];
+                char version[PEER_VERSION_BYTES];
+                AdminStatus status;
+
+                if (admin_status(member->client_url, &status, diag) < 0)
+                        return diag_set(diag, -EAGAIN,
+                                        "the member %s at %s does not answer, and none is added "
+                                        "while one is missing: start it, or run 'fleetctl remove'",
+                                        member->name, member->client_url);
+                if (peer_version_parse(status.version, version))
+                        r = peer_version_check(learner->version, version, diag);
+        }
+        return r;
+}
+
+/* ---- the steps; each returns -EAGAIN unless this machine is a voter, or cannot become one */
+
+/* etcd takes one learner at a time, so one whose join was killed would block all others. */
+static int await_other(Learner *learner, const AdminMember *other, Diag *diag) {
+        AdminStatus status;
+
+        if (learner->other_id != other->id ||
+            (*other->client_url && admin_status(other->client_url, &status, diag) == 0)) {
+                learner->other_id = other->id;
+                learner->other_since_us = now_us();
+        }
+        if (now_us() - learner->other_since_us >= ABANDONED_US &&
+            admin_remove(learner->url, other->id, diag) == 0)
+                setup_report(learner->setup, "removed the learner at %s, which does not answer",
+                             other->peer_url);
+        return diag_set(diag, -EAGAIN,
+                        "another machine is joining the store, at %s. If that was interrupted, "
+                        "repeat it there, or stop " ETCD_UNIT " there",
+                        other->peer_url);
+}
+
+static int start(Learner *learner, const AdminMember *self, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make(MEMBERS_MAX_BYTES);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < learner->members.n_items; i++) {
+                const AdminMember *member = &learner->members.items[i];
+
+                r = buf_printf(&text, "%s%s=%s", i > 0 ? "," : "",
+                               member == self ? learner->setup->identity.machine : member->name,
+                               member->peer_url);
+        }
+        r = r ?: etcd_start_new(learner->setup, text.data, false, diag);
+        return r ?: diag_set(diag, -EAGAIN, "this member has not caught up");
+}
+
+static int add(Learner *learner, Diag *diag) {
+        Setup *setup = learner->setup;
+        const AdminMember *self;
+        int r;
+
+        for (size_t i = 0; i < learner->members.n_items; i++)
+                if (learner->members.items[i].is_learner)
+                        return await_other(learner, &learner->members.items[i], diag);
+        r = check_voters(learner, diag);
+        r = r ?: etcd_set_aside(setup, diag);
+        r = r ?: etcd_configure(setup, learner->address, diag);
+        r = r ?: authority_certify_self(setup->identity.machine, learner->address, NULL, diag);
+        if (r < 0)
+                return r;
+
+        /* It also refuses if another machine has been faster. */
+        if (admin_add_learner(learner->url, learner->peer_url, &learner->members, diag) < 0)
+                return diag_wrap(diag, -EAGAIN, "etcd adds no learner");
+        self = find_self(learner);
+        if (!self || !self->is_learner || *self->name)
+                return diag_set(diag, -EAGAIN, "the members of the store are changing");
+        setup_report(setup, "added this machine to the store, as a learner");
+        return start(learner, self, diag);
+}
+
+static bool answers_here(const AdminMember *self, Diag *diag) {
+        char url[ETCD_URL_BYTES];
+        AdminStatus status;
+
+        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, url);
+        return admin_status(url, &status, diag) >= 0 && status.id == self->id;
+}
+
+static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
+        int r = service_enable(learner->setup, ETCD_UNIT, diag); /* a voter must survive a boot */
+
+        if (r < 0)
+                return r;
+        /* etcd judges by the last index that it has heard of, even if the learner has died since. */
+        if (!answers_here(self, diag) || admin_promote(learner->url, self->id, diag) < 0)
+                return diag_set(diag, -EAGAIN,
+                                "this member has not caught up. Check that no firewall blocks port "
+                                "%d between the members; see: journalctl -u " ETCD_UNIT,
+                                ETCD_PEER_PORT);
+        setup_report(learner->setup, "promoted the learner to a voting member");
+        return 0;
+}
+
+static int step(Learner *learner, Diag *diag) {
+        const AdminMember *self;
+        bool has_its_data;
+        int r = look(learner, diag);
+
+        if (r < 0)
+                return r;
+        self = find_self(learner);
+        if (!self)
+                return add(learner, diag);
+
+        has_its_data = etcd_has_data() &&
+                       (!*self->name || streq(self->name, learner->setup->identity.machine));
+        if (self->is_learner && has_its_data)
+                return promote(learner, self, diag);
+        if (self->is_learner)
+                return admin_remove(learner->url, self->id, diag)
+                               ?: diag_set(diag, -EAGAIN, "a former learner is being removed");
+        if (strlist_has(&learner->cluster.removed, self->name) &&
+            cluster_record_member(&learner->cluster, self->name))
+                return diag_set(diag, -EAGAIN, "the former member is still being removed");
+        r = has_its_data ? service_enable(learner->setup, ETCD_UNIT, diag)
+                         : refuse_listed(self->name, diag);
+        if (r == 0 && !answers_here(self, diag))
+                return diag_set(diag, -EAGAIN,
+                                "the etcd here does not answer; see: journalctl -u " ETCD_UNIT
+                                ". If its data is damaged, first run 'fleetctl remove' for this "
+                                "machine on another one");
+        return r;
+}
+
+static int become_voter(Learner *learner, Diag *diag) {
+        const uint64_t began_us = now_us();
+        bool has_explained = false;
+
+        for (;;) {
+                int r = step(learner, diag);
+
+                if (r != -EAGAIN || now_us() - began_us >= learner->setup->options.timeout_us)
+                        return r;
+                if (!has_explained && now_us() - began_us >= QUIET_US) {
+                        (void)fprintf(stderr, "Waiting: %s\n", diag->message);
+                        has_explained = true;
+                }
+                service_pause(POLL_MS);
+        }
+}
+
+/* After a failure the machine is an ordinary member again, if it is certain that it has no vote. */
+static void withdraw(Learner *learner) {
+        const AdminMember *self;
+        Diag diag = { 0 };
+
+        if (look(learner, &diag) < 0)
+                return;
+        self = find_self(learner);
+        if (self && (!self->is_learner || admin_remove(learner->url, self->id, &diag) < 0))
+                return;
+        (void)service_stop_authority(&diag);
+        (void)state_remove(STATE_AUTHORITY, &diag);
+        (void)etcd_retire(learner->setup, &diag);
+}
+
+int learner_join(Setup *setup, const char *address, const char *version, Diag *diag) {
+        Learner learner = { .setup = setup, .address = address, .version = version };
+        int r;
+
+        etcd_format_url(address, ETCD_PEER_PORT, learner.peer_url);
+        r = become_voter(&learner, diag);
+        if (r < 0)
+                withdraw(&learner);
+        cluster_record_done(&learner.cluster);
+        r = r ?: service_enable(setup, "fleet-authority.socket", diag);
+        r = r ?: etcd_record(setup, false, diag);
+
+        /* Only a fleetd that starts with the authorities asks whether the store was restored elsewhere. */
+        return r < 0 ? r : service_start_fleet(setup, diag);
+}

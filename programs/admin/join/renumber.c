@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd init on a machine whose address has changed. A member of the replicated store keeps its data:
+ *
+ *   sign for both addresses --> etcd's peer URL --> etcd.env --> restart etcd --> fleet.conf --> `cluster`
+ *
+ * The peer URL changes through etcd's log, so no write is lost, and it takes a quorum. Two members talk as
+ * long as one of them can connect to the other. The record comes last: until then a run does it all again. */
+
+#include <stdio.h>
+
+#include "lib/serve/serve.h"
+#include "machine/address.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/members/admin.h"
+#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/machine.h"
+
+enum { POLL_MS = 250, LISTEN_MAX_BYTES = 4096 };
+
+static bool is_gone(const char *host) {
+        return address_is_reachable(host) && !address_is_here(host);
+}
+
+/* Put `address` in place of the host of the first listener for other machines, if that is gone. */
+static int move_listener(Setup *setup, const char *key, char *const *items, size_t n_items,
+                         const char *address) {
+        _cleanup_(buf_done) Buf text = buf_make(LISTEN_MAX_BYTES);
+        bool has_seen = false, has_moved = false;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < n_items; i++) {
+                const char *item = items[i];
+                char url[ETCD_URL_BYTES];
+                ServeAddress listener;
+
+                if (!has_seen && serve_address_parse(item, &listener, NULL) == 0 &&
+                    !listener.is_loopback) {
+                        has_seen = true;
+                        has_moved = is_gone(listener.host);
+                        etcd_format_url(address, listener.port, url);
+                        item = has_moved ? url + strlen("https://") : item;
+                }
+                r = buf_printf(&text, "%s%s", i > 0 ? "," : "", item);
+        }
+        if (r == 0 && has_moved)
+                edit_set(&setup->edit, key, text.data);
+        return r;
+}
+
+/* The first is shown with tokens. A name that the admin gave stays first. */
+static bool shows_address(const char *address) {
+        _cleanup_(authority_done) Authority authority = { 0 };
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        PkiCertificate own;
+
+        return authority_load(&authority, &(Diag){ 0 }) < 0 ||
+               authority.settings.hosts.n_items > 0 ||
+               machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
+               hosts.n_items == 0 || streq(hosts.items[0], address);
+}
+
+int renumber_prepare(Setup *setup, const char *address, Diag *diag) {
+        const Config *config = &setup->config;
+
+        setup->must_certify |= !shows_address(address);
+        if (!is_gone(address))
+                return move_listener(setup, "store_listen", config->store_listen.items,
+                                     config->store_listen.n_items, address)
+                               ?: move_listener(setup, "api_listen", &config->api_listen, 1,
+                                                address);
+        if (*setup->options.address)
+                return 0;
+
+        /* Another address might be on a network that the admin has kept the store from. */
+        if (peer_is_here() || !streq(address, config->public_ip))
+                return diag_set(diag, -EAGAIN,
+                                CONFIG_DEFAULT_PATH " names %s, which this machine does not have: "
+                                                    "wait for the network, or give --address",
+                                address);
+        (void)fprintf(stderr,
+                      "This machine does not have public_ip=%s. Unless that is due to NAT, give "
+                      "--address.\n",
+                      address);
+        return 0;
+}
+
+/* ---- a member of the replicated store */
+
+static int update_peer_url(const Setup *setup, const char *former, const char *address,
+                           Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
+        char local[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        AdminStatus status;
+        int r;
+
+        etcd_format_url("127.0.0.1", ETCD_CLIENT_PORT, local);
+        etcd_format_url(address, ETCD_PEER_PORT, peer);
+        do
+                r = admin_status(local, &status, diag)
+                            ?: admin_update(local, status.id, peer, diag);
+        while (r == -EAGAIN && retry_pause(&retry));
+        if (r == -EAGAIN)
+                return diag_wrap(
+                        diag, r,
+                        "the store needs a quorum to move this member from %s to %s. Start "
+                        "the other members; if they run, repeat this command. If they have new "
+                        "addresses, too, make the "
+                        "former ones reachable until all have moved; fleet's recovery.md "
+                        "says how",
+                        former, address);
+        return r < 0 ? diag_wrap(diag, r, "cannot move this member to %s", address) : 0;
+}
+
+/* Not one that is being removed, which that would undo. */
+static bool lists_other_url(const ClusterRecord *record, const ClusterMember *own) {
+        const ClusterMember *listed = cluster_record_member(record, own->machine);
+
+        return listed && !streq(listed->url, own->url) &&
+               !strlist_has(&record->removed, own->machine);
+}
+
+static int replace_url(ClusterRecord *record, void *userdata, Diag *diag) {
+        (void)diag;
+        return lists_other_url(record, userdata) ? cluster_record_add_member(record, userdata) : 0;
+}
+
+static int move_member(Setup *setup, const char *former, const char *address, ClusterMember *own,
+                       Diag *diag) {
+        /* With that file, only etcd_servers says that the data counts, and it is about to change. */
+        int r = state_remove(STATE_ETCD_UNUSED, diag);
+        Retry retry;
+
+        r = r ?: authority_certify_self(own->machine, address, NULL, diag);
+        r = r ?: service_enable(setup, ETCD_UNIT, diag);
+        r = r ?: update_peer_url(setup, former, address, diag);
+        r = r ?: etcd_configure(setup, address, diag);
+        r = r ?: service_do("restart", ETCD_UNIT, diag);
+        /* The authority gives no other machine an address that this certificate has. */
+        r = r ?: authority_certify_self(own->machine, address, NULL, diag);
+        edit_set(&setup->edit, "etcd_servers", own->url);
+        r = r ?: service_note_restart(diag);
+        r = r ?: replicate_resume(setup, address, diag);
+        if (r < 0)
+                return r;
+
+        retry = retry_for(setup->options.timeout_us, POLL_MS);
+        while ((r = cluster_update(replace_url, own, diag)) == -EAGAIN && retry_pause(&retry))
+                continue;
+        if (r < 0)
+                return diag_wrap(diag, r, "cannot record the new address of this member");
+        setup_report(setup, "moved the member of the store to %s", own->url);
+        return 0;
+}
+
+int renumber_member(Setup *setup, const char *address, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(strlist_done) StrList former = { 0 };
+        char url[ETCD_URL_BYTES];
+        ClusterMember own = { setup->identity.machine, setup->identity.hostname, url };
+
+        if (peer_own_address(&former) < 0 || former.n_items == 0 || !etcd_has_data())
+                return replicate_resume(setup, address, diag);
+        if (!*setup->options.address && address_is_here(former.items[0]))
+                address = former.items[0];
+        etcd_format_url(address, ETCD_CLIENT_PORT, url);
+        (void)cluster_record_load(&known, NULL);
+        if (is_gone(address) || (streq(address, former.items[0]) && !lists_other_url(&known, &own)))
+                return replicate_resume(setup, address, diag);
+        return move_member(setup, former.items[0], address, &own, diag);
+}

@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd init --replicated: the first member of the store.
+ *
+ *   start etcd --> serve the present store --> close and copy it --> write fleet.conf --> restart fleetd
+ *
+ * Until fleet.conf names the new store nobody uses it, so an interrupted run begins again. The other
+ * machines follow when the present store goes away (fleetd/jobs/locate.c). */
+
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/retry.h"
+#include "lib/base/state.h"
+#include "lib/base/text.h"
+#include "lib/registry/migrate.h"
+#include "lib/serve/serve.h"
+#include "machine/store-choice.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/pki/machine.h"
+#include "programs/store/place.h"
+
+/* fleetd has the file open, so a store that is not shared is served here while it is copied. */
+#define LOCAL_LISTEN "127.0.0.1:4378"
+
+enum { POLL_MS = 200 };
+
+static bool names_store(const Config *config) {
+        return config->store_listen.n_items == 0 && config->store != STORE_MODE_BUILTIN &&
+               config->etcd_servers.n_items > 0 &&
+               state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile);
+}
+
+bool replicate_is_done(const Setup *setup) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+        char url[ETCD_URL_BYTES];
+
+        if (!authority_is_here() || peer_own_address(&own) < 0 || own.n_items == 0)
+                return false;
+        etcd_format_url(own.items[0], ETCD_CLIENT_PORT, url);
+        return !state_has(STATE_ETCD_UNUSED) || strlist_has(&setup->config.etcd_servers, url);
+}
+
+/* ---- the present store */
+
+/* The etcd that fleetd has found on this machine by itself, or NULL. The caller frees it. */
+static char *found_etcd(const Config *config) {
+        _cleanup_(freep) char *remembered = store_recall();
+
+        if (config->store != STORE_MODE_AUTO || config->store_listen.n_items > 0 || !remembered ||
+            streq(remembered, STORE_BUILTIN_NAME))
+                return NULL;
+        return TAKE(remembered);
+}
+
+static int refuse_other(const Machine *machine, void *userdata) {
+        return streq(machine->id, userdata) ? 0 : -EALREADY;
+}
+
+int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
+        const Config *config = &setup->config;
+        _cleanup_(freep) char *found = found_etcd(config);
+        int r = 0;
+
+        if (uses_builtin)
+                return 0;
+        if (config->store == STORE_MODE_ETCD || config->etcd_servers.n_items > 0 ||
+            *config->etcd_username)
+                r = -EALREADY;
+        else if (found) {
+                r = service_do("start", "fleet.service", diag);
+                r = r ?: service_await_member(setup, diag);
+                r = r ?: service_each_machine(refuse_other, (char *)setup->identity.machine, diag);
+        }
+        if (r != -EALREADY)
+                return r;
+        return diag_set(
+                diag, -EOPNOTSUPP,
+                "this cluster uses an etcd of your own, which --replicated leaves alone. To "
+                "give that up, first move to the built-in store with 'fleetd store copy'");
+}
+
+int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        ServeAddress listener = { .host = "127.0.0.1", .port = ETCD_CLIENT_PORT };
+        int r = config->store_listen.n_items > 0
+                        ? serve_address_parse(config->store_listen.items[0], &listener, diag)
+                        : 0;
+
+        etcd_format_url(streq(listener.host, "0.0.0.0") ? "127.0.0.1"
+                        : streq(listener.host, "::")    ? "::1"
+                                                        : listener.host,
+                        listener.port, ret_url);
+        return r;
+}
+
+/* Does not wait for the API: an interrupted run may have left the store closed. */
+static int serve_builtin(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        int r;
+
+        if (setup->config.store_listen.n_items == 0)
+                edit_set(&setup->edit, "store_listen", LOCAL_LISTEN);
+        configure_files(setup, "store", STATE_MACHINES_CA);
+        r = configure_write(setup, diag);
+        r = r ?: service_restart_fleet(setup, diag);
+        return r ?: etcd_own_url(&setup->config, ret_url, diag);
+}
+
+/* `ret_url` is "" if there is no store yet. */
+static int find_source(Setup *setup, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
+        _cleanup_(freep) char *found = found_etcd(&setup->config);
+
+        (void)snprintf(ret_url, ETCD_URL_BYTES, "%s", found ? found : "");
+        if (found || (!state_has(STATE_STORE) && !service_is_active("fleet.service")))
+                return 0;
+        return serve_builtin(setup, ret_url, diag);
+}
+
+/* ---- the move */
+
+/* `loop` is that of the other store, or NULL. */
+static int open_place(const Setup *setup, Loop *loop, const char *url, StorePlace *place,
+                      Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, POLL_MS);
+        Config config = setup->config; /* borrowed */
+        const StorePlaceOptions options = { url, config.etcd_key_prefix,
+                                            begins_with(url, "https:") ? NULL : &config,
+                                            .loop = loop };
+
+        config.etcd_username = config.etcd_password = (char *)"";
+        while (store_place_open(place, &options, diag) < 0)
+                if (!retry_pause(&retry))
+                        return -ETIMEDOUT;
+        return 0;
+}
+
+static int copy(Setup *setup, BlockingStore *from, BlockingStore *to, Diag *diag) {
+        const RegistryMigrateOptions options = { .copier = "'fleetd init --replicated'",
+                                                 .moves = true,
+                                                 .replaces = true };
+        RegistryMigrateReport report;
+
+        if (registry_migrate(from, to, &options, &report, diag) < 0)
+                return diag_wrap(diag, -EIO, "cannot copy the records");
+        setup_report(setup, "moved %zu records to the replicated store", report.n_records);
+        return 0;
+}
+
+static void edit_store(Setup *setup, const char *address) {
+        char url[ETCD_URL_BYTES];
+
+        etcd_format_url(address, ETCD_CLIENT_PORT, url);
+        configure_no_serving(setup);
+        edit_set(&setup->edit, "etcd_servers", url);
+        edit_set(&setup->edit, "etcd_username", NULL);
+        edit_set(&setup->edit, "etcd_password", NULL);
+        configure_files(setup, "etcd", STATE_MACHINES_CA);
+}
+
+/* `from` is zeroed if there is nothing to copy. */
+static int switch_over(Setup *setup, BlockingStore *from, BlockingStore *to, const char *address,
+                       Diag *diag) {
+        int r = from->store ? copy(setup, from, to, diag) : 0;
+        const bool has_closed = from->store && r == 0;
+
+        edit_store(setup, address);
+        r = r ?: configure_write(setup, diag);
+        if (r < 0 && has_closed)
+                (void)registry_open_store(from, &(Diag){ 0 });
+        r = r ?: state_remove(STATE_ETCD_UNUSED, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        return r ?: etcd_record(setup, true, diag);
+}
+
+/* The cluster accepts no changes meanwhile, so a lost terminal must not end this halfway. */
+static int switch_undisturbed(Setup *setup, BlockingStore *from, BlockingStore *to,
+                              const char *address, Diag *diag) {
+        static const int signals[] = { SIGHUP, SIGINT, SIGTERM };
+        struct sigaction former[ELEMENTSOF(signals)];
+        int r;
+
+        for (size_t i = 0; i < ELEMENTSOF(signals); i++)
+                (void)sigaction(signals[i], &(struct sigaction){ .sa_handler = SIG_IGN },
+                                &former[i]);
+        r = switch_over(setup, from, to, address, diag);
+        for (size_t i = 0; i < ELEMENTSOF(signals); i++)
+                (void)sigaction(signals[i], &former[i], NULL);
+        return r;
+}
+
+int replicate_begin(Setup *setup, const char *address, Diag *diag) {
+        int r = state_write(STATE_ETCD_UNUSED, "", diag);
+
+        r = r ?: etcd_set_aside(setup, diag);
+        r = r ?: etcd_configure(setup, address, diag);
+        return r ?: peer_authority_create(diag);
+}
+
+int replicate_move(Setup *setup, const char *address, bool moves, Diag *diag) {
+        char from[ETCD_URL_BYTES] = "", to[ETCD_URL_BYTES], peer[ETCD_URL_BYTES];
+        _cleanup_(store_place_close) StorePlace target = { 0 }, source = { 0 };
+        _cleanup_(freep) char *members = NULL;
+        int r;
+
+        etcd_format_url(address, ETCD_CLIENT_PORT, to);
+        etcd_format_url(address, ETCD_PEER_PORT, peer);
+        members = text_format("%s=%s", setup->identity.machine, peer);
+        r = members ? etcd_start_new(setup, members, true, diag) : -ENOMEM;
+        r = r ?: open_place(setup, NULL, to, &target, diag);
+        r = r ?: service_enable(setup, ETCD_UNIT, diag);
+        if (r == 0 && moves)
+                r = find_source(setup, from, diag);
+        if (r == 0 && *from)
+                r = open_place(setup, target.own_loop, from, &source, diag);
+        return r ?: switch_undisturbed(setup, &source.blocking, &target.blocking, address, diag);
+}
+
+int replicate_resume(Setup *setup, const char *address, Diag *diag) {
+        int r;
+
+        if (!etcd_has_data())
+                return diag_set(
+                        diag, -ENODATA,
+                        "the member of the store on this machine has no data. If other "
+                        "members run, use 'fleetd join --store'; otherwise 'fleetd restore'");
+        if (!names_store(&setup->config))
+                edit_store(setup, address);
+        r = service_enable(setup, ETCD_UNIT, diag);
+        r = r ?: configure_write(setup, diag);
+        r = r ?: state_remove(STATE_ETCD_UNUSED, diag);
+        r = r ?: service_start_fleet(setup, diag);
+        return r ?: etcd_record(setup, true, diag);
+}

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Secures a built-in store that was open, while the cluster runs.
+ *
+ *   open --init--> plain and TLS --all members have joined, or --close--> TLS --discard--> secured
+ *
+ * Until the last step anybody may have written tokens and roles. So from before the authority exists until then, it
+ * accepts only the tokens that init has listed on this machine's disk, and no invitation. */
+
+#include <stdio.h>
+
+#include "lib/base/env.h"
+#include "lib/base/text.h"
+#include "programs/admin/join/awaited.h"
+#include "programs/admin/join/command.h"
+#include "programs/admin/join/setup.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/machine.h"
+
+enum {
+        NAMES_BYTES = 300,
+        LIST_MAX_BYTES = 64 * 1024,
+        ADMITTED_MAX = 64, /* a further token displaces the oldest */
+        LOOK_MS = 1000,
+        WATCHER_TIMEOUT_US = 120 * US_PER_S,
+};
+
+static const char watcher[] = "fleet-secure.service";
+
+/* ---- tokens */
+
+bool secure_is_replacing(void) {
+        return state_has(STATE_AUTHORITY_REPLACED_PIN);
+}
+
+bool secure_is_pending(void) {
+        return state_has(STATE_AUTHORITY_ONLY_TOKENS) && !secure_is_replacing();
+}
+
+int secure_begin(Diag *diag) {
+        return secure_is_pending()
+                       ? 0
+                       : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &(StrList){ 0 }, diag);
+}
+
+bool secure_admits(const char *id, const char *hash) {
+        _cleanup_(freep) char *line = text_format("%s:%s", id, hash);
+        _cleanup_(strlist_done) StrList lines = { 0 };
+
+        return !state_has(STATE_AUTHORITY_ONLY_TOKENS) ||
+               (line && state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, NULL) == 0 &&
+                strlist_has(&lines, line));
+}
+
+int secure_admit(const char *id, const char *hash, Diag *diag) {
+        _cleanup_(strlist_done) StrList lines = { 0 };
+        int r;
+
+        if (!state_has(STATE_AUTHORITY_ONLY_TOKENS))
+                return 0;
+        r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
+        if (r == 0 && lines.n_items >= ADMITTED_MAX)
+                strlist_remove(&lines, lines.items[0]);
+        if (r == 0)
+                r = strlist_addf(&lines, "%s:%s", id, hash);
+        return r < 0 ? r : state_write_lines(STATE_AUTHORITY_ONLY_TOKENS, &lines, diag);
+}
+
+static int discard(const Setup *setup, Diag *diag) {
+        _cleanup_(discard_request_done) DiscardRequest request = { 0 };
+        _cleanup_(buf_done) Buf json = buf_make(LIST_MAX_BYTES);
+        int r = state_read_lines(STATE_AUTHORITY_ONLY_TOKENS, &request.keep, diag);
+
+        if (r == 0)
+                r = discard_request_encode(&request, &json);
+        if (r == 0)
+                r = local_send("POST", "discard", json.data, setup->options.timeout_us, NULL, diag);
+        return r < 0 ? diag_wrap(diag, r, "cannot discard the former tokens and roles") : 0;
+}
+
+/* ---- members */
+
+/* The members that fail a condition. */
+typedef struct Survey {
+        StrList members;
+        KeyList keys;
+} Survey;
+
+static void survey_done(Survey *survey) {
+        strlist_done(&survey->members);
+        key_list_done(&survey->keys);
+}
+
+static int note_unswitched(const Machine *machine, void *userdata) {
+        Survey *survey = userdata;
+
+        return awaited_note(&survey->members, machine, &survey->keys);
+}
+
+static int note_old(const Machine *machine, void *userdata) {
+        return machine->level < feature_level(FEATURE_ACCESS) ? note_unswitched(machine, userdata)
+                                                              : 0;
+}
+
+int secure_check_members(const Setup *setup, Diag *diag) {
+        _cleanup_(survey_done) Survey survey = { 0 };
+        char names[NAMES_BYTES];
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
+        int r = service_await_member(setup, diag);
+
+        if (r < 0)
+                return r;
+        do
+                r = service_each_machine(note_old, &survey, diag);
+        while (r == -EAGAIN && retry_pause(&retry));
+        if (r < 0 || survey.members.n_items == 0)
+                return r;
+        awaited_format(&survey.members, names, sizeof(names));
+        return diag_set(
+                diag, -EPROTONOSUPPORT,
+                "all members need fleet %s or later to join: upgrade and restart it on %s, which "
+                "touches no unit. Nothing was changed",
+                feature_release(FEATURE_ACCESS), names);
+}
+
+/* Writes who is missing; "" if nobody is. */
+static int find_missing(const Setup *setup, char ret_names[static NAMES_BYTES], Diag *diag) {
+        _cleanup_(survey_done) Survey survey = { 0 };
+        int r;
+
+        *ret_names = '\0';
+        if (!setup->config.store_admit_plain)
+                return 0;
+        r = state_read_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
+        if (r == 0)
+                r = service_get("keys", &key_list_schema, &survey.keys, diag);
+        if (r == 0)
+                r = service_each_machine(note_unswitched, &survey, diag);
+        if (r == 0)
+                r = state_write_lines(STATE_AUTHORITY_AWAITED, &survey.members, diag);
+        awaited_format(&survey.members, ret_names, NAMES_BYTES);
+        return r;
+}
+
+/* ---- closing */
+
+static int finish(Setup *setup, Diag *diag) {
+        const bool was_open = setup->config.store_admit_plain || state_has(STATE_AUTHORITY_AWAITED);
+        int r;
+
+        /* The restart also ends the plain connections. */
+        edit_delete(&setup->edit, "store_admit_plain");
+        r = configure_write(setup, diag);
+        if (r == 0)
+                r = service_start_fleet(setup, diag);
+        if (r == 0)
+                r = discard(setup, diag);
+        if (r == 0)
+                r = state_remove(STATE_AUTHORITY_AWAITED, diag);
+        if (r == 0)
+                r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
+        if (r < 0 || !was_open)
+                return r;
+        setup_report(setup, "closed the store to clients without a certificate, and discarded the "
+                            "tokens and roles that others wrote");
+        return service_do("disable", watcher, diag);
+}
+
+int secure_continue(Setup *setup, Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS);
+        char missing[NAMES_BYTES];
+        int r;
+
+        if (!secure_is_pending())
+                return 0;
+        do
+                r = find_missing(setup, missing, diag);
+        while (!setup->options.wants_close && r == -EAGAIN && retry_pause(&retry));
+        if (r < 0 && !setup->options.wants_close)
+                return r;
+        if (*missing && setup->options.wants_close)
+                (void)printf(
+                        "Giving up on %s: they are cut off until 'fleetd join' is run there.\n",
+                        missing);
+        if (!*missing || setup->options.wants_close)
+                return finish(setup, diag);
+
+        r = discard(setup, diag);
+        if (r == 0)
+                r = service_enable(setup, watcher, diag);
+        if (r == 0)
+                (void)printf("The store is STILL OPEN to anybody, until these members have run "
+                             "'fleetd join': %s.\n"
+                             "It then closes by itself. To give up on those that are down: fleetd "
+                             "init --close\n",
+                             missing);
+        return r;
+}
+
+int secure_await(Setup *setup, Diag *diag) {
+        const Retry retry = retry_for(setup->options.timeout_us, LOOK_MS / 10);
+        _cleanup_(strlist_done) StrList awaited = { 0 };
+        char missing[NAMES_BYTES];
+
+        if (!secure_is_pending())
+                return 0;
+        setup_close(setup);
+        while (secure_is_pending() && retry_pause(&retry))
+                continue;
+        if (!secure_is_pending()) {
+                (void)puts("All members have joined, and the store admits only machines with a "
+                           "certificate.");
+                return 0;
+        }
+        (void)state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, NULL);
+        awaited_format(&awaited, missing, sizeof(missing));
+        if (!*missing)
+                return diag_set(diag, -ETIMEDOUT,
+                                "the store is not secured yet; see: journalctl -u %s", watcher);
+        return diag_set(diag, -ETIMEDOUT,
+                        "the store is still open: run 'fleetd join' on %s, or give up on them with "
+                        "'fleetd init --close'",
+                        missing);
+}
+
+/* ---- fleet-secure.service */
+
+/* Sets `news` to what the log should say. */
+static void look(Diag *news) {
+        Setup setup = { .options.timeout_us = WATCHER_TIMEOUT_US, .lock_fd = -1 };
+        char missing[NAMES_BYTES] = "";
+        int r = setup_open(&setup, news);
+
+        /* An init may have finished meanwhile; and a fleet that was stopped is not to be started from here. */
+        if (r == 0 && secure_is_pending() && service_is_active("fleet.service")) {
+                r = find_missing(&setup, missing, news);
+                if (r == 0 && !*missing)
+                        r = finish(&setup, news);
+        }
+        if (r == 0)
+                (void)diag_set(news, 0,
+                               *missing ? "The store stays open until these members have run "
+                                          "'fleetd join': %s"
+                                        : "%s",
+                               missing);
+        setup_close(&setup);
+}
+
+int command_secure(int argc, char **argv, Diag *diag) {
+        Diag former = { 0 };
+
+        (void)argv;
+        if (argc > 1)
+                return diag_set(diag, -EINVAL, "Usage: fleet-pki secure");
+        (void)setvbuf(stdout, NULL, _IOLBF, 0);
+        while (secure_is_pending()) {
+                Diag news = { 0 };
+
+                look(&news);
+                if (*news.message && !streq(news.message, former.message))
+                        (void)puts(news.message);
+                former = news;
+                service_pause(LOOK_MS);
+        }
+        return 0;
+}

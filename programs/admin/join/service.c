@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Starts the services, by systemctl, and asks fleetd. */
+
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/file.h"
+#include "lib/base/spawn.h"
+#include "lib/base/text.h"
+#include "lib/model/record/record.h"
+#include "programs/admin/join/setup.h"
+#include "programs/admin/pki/local.h"
+
+enum {
+        CALL_US = 10 * US_PER_S,
+        POLL_MS = 100,
+        SYSTEMCTL_MAX_S = 600, /* a machine that leaves hands its units over first */
+        PROPERTY_MAX_BYTES = 64 * 1024,
+};
+
+static const char fleet[] = "fleet.service";
+
+/* A boot restarts fleetd, too, so this need not outlive one. */
+static const char restart_path[] = "/run/fleet-setup.restart";
+
+void service_pause(unsigned ms) {
+        (void)poll(NULL, 0, (int)ms);
+}
+
+/* Its errors go to ours. */
+static bool systemctl(const char *option, const char *verb, const char *unit, Buf *out) {
+        const char *argv[] = { "systemctl", "--no-ask-password", option, verb, unit, NULL };
+
+        return spawn_run((char *const *)argv, NULL, out, (uint64_t)SYSTEMCTL_MAX_S * US_PER_S) == 0;
+}
+
+/* Of fleet.service; borrowed from `out`, and empty if it is not known. */
+static const char *property(const char *option, Buf *out) {
+        char *equals;
+
+        buf_clear(out);
+        equals = systemctl(option, "show", fleet, out) && out->data ? strchr(out->data, '=') : NULL;
+        return equals ? text_trim(equals + 1) : "";
+}
+
+int service_do(const char *verb, const char *unit, Diag *diag) {
+        if (systemctl("--quiet", verb, unit, NULL))
+                return 0;
+        return diag_set(diag, -EIO, "'systemctl %s %s' has failed; see: journalctl -u %s", verb,
+                        unit, unit);
+}
+
+bool service_is_active(const char *unit) {
+        return systemctl("--quiet", "is-active", unit, NULL);
+}
+
+int service_check_environment(Diag *diag) {
+        static const char *const prefixes[] = { "FLEET_STORE",         "FLEET_ETCD_SERVERS",
+                                                "FLEET_ETCD_KEY",      "FLEET_ETCD_CAFILE",
+                                                "FLEET_ETCD_CERTFILE", "FLEET_API_" };
+        _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
+        const char *variables = property("--property=Environment", &out);
+
+        for (size_t i = 0; i < ELEMENTSOF(prefixes); i++) {
+                const char *found = strstr(variables, prefixes[i]);
+
+                if (found)
+                        return diag_set(
+                                diag, -EIO,
+                                "fleet.service sets %.*s, which overrides " CONFIG_DEFAULT_PATH
+                                ": move it to that file (systemctl cat fleet)",
+                                (int)strcspn(found, "="), found);
+        }
+        return 0;
+}
+
+static int enable(Setup *setup, const char *unit, Diag *diag) {
+        int r;
+
+        if (systemctl("--quiet", "is-enabled", unit, NULL))
+                return 0;
+        r = service_do("enable", unit, diag);
+        if (r == 0)
+                setup_report(setup, "enabled %s", unit);
+        return r;
+}
+
+int service_enable(Setup *setup, const char *unit, Diag *diag) {
+        int r = enable(setup, unit, diag);
+
+        if (r < 0 || service_is_active(unit))
+                return r;
+        r = service_do("start", unit, diag);
+        if (r == 0)
+                setup_report(setup, "started %s", unit);
+        return r;
+}
+
+int service_stop_authority(Diag *diag) {
+        int r = service_do("disable", "fleet-authority.socket", diag);
+
+        r = r ?: service_do("stop", "fleet-authority.socket", diag);
+        return r ?: service_do("stop", "fleet-authority.service", diag);
+}
+
+int service_note_restart(Diag *diag) {
+        int r = file_write(restart_path, "", 0, 0600);
+
+        return r < 0 ? diag_set(diag, -EIO, "cannot write %s: %s", restart_path, strerror(-r)) : 0;
+}
+
+int service_restart_fleet(Setup *setup, Diag *diag) {
+        const char *listen = setup->config.api_listen;
+        const bool was_active = service_is_active(fleet);
+        int r = enable(setup, fleet, diag);
+
+        if (r == 0 &&
+            (!was_active || access(restart_path, F_OK) == 0 || !service_is_active("fleet.socket") ||
+             (*listen && !configure_port_is_taken(listen)))) {
+                r = service_do("restart", fleet, diag);
+                if (r < 0)
+                        return r;
+                (void)unlink(restart_path);
+                setup_report(setup, was_active ? "restarted %s" : "started %s", fleet);
+        }
+        return r;
+}
+
+int service_start_fleet(Setup *setup, Diag *diag) {
+        const char *listen = setup->config.api_listen;
+        int r = service_restart_fleet(setup, diag);
+
+        if (r == 0)
+                r = service_await_member(setup, diag);
+        if (r == 0 && *listen && !configure_port_is_taken(listen))
+                return diag_set(diag, -EIO,
+                                "fleetd does not listen at api_listen=%s; see: journalctl -u fleet",
+                                listen);
+        return r;
+}
+
+/* What fleetd has told systemd (fleetd/daemon-status.c). */
+static long status_errno(void) {
+        _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
+
+        return strtol(property("--property=StatusErrno", &out), NULL, 10);
+}
+
+bool service_has_lost_store(void) {
+        return status_errno() == ENODATA;
+}
+
+int service_await_member(const Setup *setup, Diag *diag) {
+        const uint64_t deadline_us = env_now_us(env_system()) + setup->options.timeout_us;
+        _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
+
+        for (unsigned n = 1; local_call("GET", "machines", NULL, CALL_US, NULL, diag) != 200; n++) {
+                const bool is_late = env_now_us(env_system()) >= deadline_us;
+                const long error = is_late || n % 5 == 0 ? status_errno() : 0;
+                const char *status = is_late || error ? property("--property=StatusText", &out)
+                                                      : "";
+
+                if (error == ENODATA)
+                        return diag_set(diag, -ENODATA,
+                                        "fleetd does not use its store. Its status: %s", status);
+                if (error == ENOTUNIQ)
+                        return diag_set(diag, -ENOTUNIQ,
+                                        "a member of the cluster has this machine's ID, %s. If "
+                                        "both were made "
+                                        "from one image, give this one an ID of its "
+                                        "own: " MACHINE_NEW_ID_COMMAND
+                                        ". Then run this command again",
+                                        setup->identity.machine);
+                if (is_late)
+                        return diag_set(
+                                diag, -ETIMEDOUT,
+                                "this machine is not a member yet; fleetd keeps trying. Check that "
+                                "the store "
+                                "runs, that no firewall blocks its port, and the clocks; see: "
+                                "journalctl -u fleet. Its status: %s",
+                                *status ? status : "none");
+                service_pause(POLL_MS);
+        }
+        return 0;
+}
+
+/* A request would start it, and with it units. */
+static int check_active(Diag *diag) {
+        return service_is_active(fleet) ? 0 : diag_set(diag, -EAGAIN, "fleetd does not run");
+}
+
+int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag) {
+        const int r = check_active(diag) ?: local_get(path, schema, ret_value, 0, diag);
+
+        return r == -EREMOTEIO ? -EAGAIN : r; /* an older fleetd lacks the route */
+}
+
+int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
+                         Diag *diag) {
+        return check_active(diag) ?: local_each_machine(fn, userdata, 0, diag);
+}

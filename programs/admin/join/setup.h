@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* What `fleetd init` and `fleetd join` share. They run in fleet-pki, and block.
+ *
+ * Each first looks at the machine, and refuses before it has changed anything. Then every step compares what is
+ * there with what should be, and replaces whole files; so an interrupted run is finished by the next.
+ *
+ * Functions return 0, or a negative errno with a message. setup_main() says which have an exit status of their
+ * own. */
+
+#include "lib/base/retry.h"
+#include "lib/base/state.h"
+#include "lib/model/entity/access.h"
+#include "lib/model/entity/entity.h"
+#include "lib/pki/token.h"
+#include "machine/config.h"
+#include "machine/identity.h"
+#include "programs/admin/join/edit.h"
+#include "programs/admin/join/options.h"
+#include "programs/admin/pki/local.h"
+
+/* Whoever changes the state on disk, other than fleetd and its renewals, has an flock() on it. */
+#define SETUP_LOCK_PATH "/run/fleet-setup.lock"
+
+/* Unless fleet.conf has others. */
+enum { SETUP_API_PORT = 4443, SETUP_STORE_PORT = 2379 };
+
+/* A run. All is owned. */
+typedef struct Setup {
+        SetupOptions options;
+        Identity identity;
+        Config config; /* as it is on disk */
+        Edit edit;     /* its text, with the changes that are yet to be written */
+        int lock_fd;
+        bool has_changed;
+        bool must_certify; /* its certificate may be that of a member, which lacks the names of a store */
+} Setup;
+
+/* Parse the command line, call `run` with the lock held, and report its error. Returns the exit status. */
+int setup_main(int argc, char **argv, int (*run)(Setup *setup, Diag *diag));
+
+/* Wait for other runs to end; read the identity and the configuration. `lock_fd` must be -1. */
+int setup_open(Setup *setup, Diag *diag);
+
+/* Undo that; the options stay. */
+void setup_close(Setup *setup);
+
+/* Print a line "Changed: ...". */
+void setup_report(Setup *setup, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* The state of this machine's certificate. */
+typedef enum Credentials {
+        CREDENTIALS_NONE,
+        CREDENTIALS_FOREIGN,  /* of another authority */
+        CREDENTIALS_UNUSABLE, /* damaged, incomplete, or for another machine ID */
+        CREDENTIALS_EXPIRED,
+        CREDENTIALS_VALID,
+} Credentials;
+
+/* Judge it for the authority with this pin. `ret_certificate` is set if it is expired or valid. */
+Credentials setup_credentials(const Setup *setup, const char *pin, PkiCertificate *ret_certificate);
+
+/* For `fleetd restore`: do what `fleetd init` does, and print nothing but the changes. `ret_token` has
+ * PKI_TOKEN_BYTES, or is NULL for no token. */
+int init_restored(Setup *setup, char ret_address[static ADDRESS_BYTES], char *ret_token,
+                  Diag *diag);
+
+/* For `fleetd replace-authorities`: record this machine's key; and create a token for machines, with which the
+ * authority admits them also while it accepts no others. */
+int init_record_key(const Setup *setup, const PkiCertificate *certificate, Diag *diag);
+int init_create_token(const Setup *setup, const char *pin, bool is_for_store,
+                      char ret_text[static PKI_TOKEN_BYTES], Diag *diag);
+
+/* Set a file or folder aside, if it exists, and report that. `what` names it for people. */
+int setup_set_aside(Setup *setup, StateFile file, const char *what, Diag *diag);
+
+/* Repair what the survey finds on a machine with the authorities, or refuse (state/repair.c). */
+int repair_files(Setup *setup, Diag *diag);
+
+/* Set aside the store and the backups, so that `fleetd init` begins a new cluster. */
+int repair_begin_afresh(Setup *setup, Diag *diag);
+
+/* Stop this machine's authority, and rename its folder. */
+int join_retire_authorities(Setup *setup, Diag *diag);
+
+/* ---- the configuration (configure.c) */
+
+/* Refuse, unless forced, if this value of `key` is a certificate that was installed by hand. */
+int configure_check_certificate(const Setup *setup, const char *key, const char *value,
+                                const char *effect, Diag *diag);
+
+/* Edit: PREFIX_certfile, _keyfile and _cafile become this machine's files, and the file `authority`. With
+ * _STATE_FILE_MAX they are unset. */
+void configure_files(Setup *setup, const char *prefix, StateFile authority);
+
+/* Edit: the key becomes this port on all addresses of the family of `address`. */
+void configure_listen(Setup *setup, const char *key, const char *address, uint16_t port);
+
+/* Edit: the API over TLS, --address and --metadata. `address` is as above. */
+void configure_machine(Setup *setup, const char *address);
+
+/* Edit: the machine serves no store; it uses no etcd. */
+void configure_no_serving(Setup *setup);
+void configure_no_etcd(Setup *setup);
+
+/* Copy the settings that a cluster's machines share from the text `from`, except those that the text `own`
+ * has. Both may be NULL. */
+void configure_copy_shared(Edit *to, const char *from, const char *own);
+
+/* Does the configuration on disk select the built-in store? */
+bool configure_uses_builtin(const Setup *setup);
+
+/* Does it name no store, and has fleetd never chosen one here? */
+bool configure_has_no_store(const Setup *setup);
+
+/* Would fleetd start with the edited text, and find its new ports free? */
+int configure_check(const Setup *setup, Diag *diag);
+
+/* Check and write the edited text, if it differs, and note that fleetd must be restarted. */
+int configure_write(Setup *setup, Diag *diag);
+
+/* Does anything listen at this value of api_listen or store_listen? */
+bool configure_port_is_taken(const char *listen);
+
+/* ---- systemd and fleetd (service.c) */
+
+/* Run `systemctl --quiet VERB UNIT`. */
+int service_do(const char *verb, const char *unit, Diag *diag);
+
+/* Does the unit run? */
+bool service_is_active(const char *unit);
+
+/* Refuse if fleet.service has variables that would override what is written to fleet.conf. */
+int service_check_environment(Diag *diag);
+
+/* Stop and disable the authority. */
+int service_stop_authority(Diag *diag);
+
+/* Enable and start a unit, unless it is both. */
+int service_enable(Setup *setup, const char *unit, Diag *diag);
+
+/* Have the next service_start_fleet() restart fleetd, also that of a later run. */
+int service_note_restart(Diag *diag);
+
+/* Enable fleet, and start or restart it if needed. */
+int service_restart_fleet(Setup *setup, Diag *diag);
+
+/* The same; then wait as service_await_member(). */
+int service_start_fleet(Setup *setup, Diag *diag);
+
+/* Wait until the API answers, which it does on a member. -ENOTUNIQ if another machine has our ID; -ENODATA
+ * if the built-in store has lost its records. */
+int service_await_member(const Setup *setup, Diag *diag);
+
+/* Does fleetd say that its built-in store has lost its records? */
+bool service_has_lost_store(void);
+
+/* local_get() and local_each_machine(), with one attempt, and without starting fleetd. */
+int service_get(const char *path, const Schema *schema, void *ret_value, Diag *diag);
+int service_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
+                         Diag *diag);
+
+/* Wait this long. */
+void service_pause(unsigned ms);
+
+/* ---- securing an open store (secure.c) */
+
+/* Is an open store being secured? */
+bool secure_is_pending(void);
+
+/* Is `fleetd replace-authorities` under way? It has STATE_AUTHORITY_ONLY_TOKENS, too. */
+bool secure_is_replacing(void);
+
+/* Refuse if a member's fleetd is too old to join. */
+int secure_check_members(const Setup *setup, Diag *diag);
+
+/* Create STATE_AUTHORITY_ONLY_TOKENS if it is missing. While it exists, the authority accepts no other tokens. */
+int secure_begin(Diag *diag);
+
+/* If that exists: discard what others have written, and either close the plain port, or say who is missing and
+ * have fleet-secure.service close it later. */
+int secure_continue(Setup *setup, Diag *diag);
+
+/* Would the authority accept this token, as far as that file says? */
+bool secure_admits(const char *id, const char *hash);
+
+/* Add the token to that file, if it exists. */
+int secure_admit(const char *id, const char *hash, Diag *diag);
+
+/* Give up the lock, and wait until the plain port is closed. */
+int secure_await(Setup *setup, Diag *diag);

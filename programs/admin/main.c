@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-pki: the authority of a cluster, and its clients on a machine (docs/authority.md). */
+
+#include <signal.h>
+#include <stdio.h>
+
+#include "lib/base/macro.h"
+#include "programs/admin/backup/command.h"
+#include "programs/admin/join/command.h"
+#include "programs/admin/members/command.h"
+#include "programs/admin/pki/command.h"
+#include "programs/admin/restore/command.h"
+#include "programs/admin/state/facts.h"
+
+static const struct {
+        const char *name;
+        int (*run)(int argc, char **argv, Diag *diag);
+} commands[] = {
+        { "backup", command_backup }, { "backups", command_backups },
+        { "init", command_init },     { "join", command_join },
+        { "locate", command_locate }, { "restore", command_restore },
+        { "follow", command_follow }, { "succession", command_succession },
+        { "secure", command_secure }, { "members", command_members },
+        { "renew", command_renew },   { "replace-authorities", command_replace },
+        { "serve", command_serve },   { "check", command_check },
+};
+
+int main(int argc, char **argv) {
+        (void)signal(SIGPIPE, SIG_IGN);
+        for (size_t i = 0; argc > 1 && i < ELEMENTSOF(commands); i++) {
+                Diag diag = { 0 };
+                int r;
+
+                if (!streq(argv[1], commands[i].name))
+                        continue;
+                r = commands[i].run(argc - 1, argv + 1, &diag);
+                if (r < 0)
+                        (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));
+                return r < 0 ? EXIT_FAILURE : r;
+        }
+        (void)fputs("fleet-pki is run by fleetd and systemd; see fleetd(8)\n", stderr);
+        return 2;
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/members/command.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/members/private.h"
+#include "programs/admin/members/revoked.h"
+#include "programs/admin/pki/machine.h"
+
+enum { RETRY_MIN_MS = 500, RETRY_MAX_MS = 16000, IDLE_MS = 300000 };
+
+static int round_run(Keeper *keeper, Diag *diag) {
+        Diag ignored;
+        int installed = revoked_install(false, diag), r;
+        bool has_store;
+
+        if (installed < 0)
+                diag = &ignored;
+        cluster_record_done(&keeper->cluster);
+        has_store = service_get("cluster", &cluster_record_schema, &keeper->cluster, diag) == 0;
+        if (!has_store)
+                (void)cluster_record_load(&keeper->cluster, NULL);
+
+        r = retire_if_removed(keeper, has_store, diag);
+        if (r == 0 && has_store)
+                r = tasks_run(keeper, diag);
+        else if (r == 0)
+                r = diag_set(diag, -EAGAIN, "Waiting for fleetd and the store");
+        return installed ?: r;
+}
+
+static bool has_news(int fd) {
+        char bytes[4096] __attribute__((aligned(__alignof__(struct inotify_event))));
+        bool has = false;
+
+        for (ssize_t n; (n = read(fd, bytes, sizeof(bytes))) > 0;)
+                for (size_t i = 0; i < (size_t)n;) {
+                        const struct inotify_event *event = (const void *)(bytes + i);
+
+                        has |= event->len == 0 || streq(event->name, state_name(STATE_KEY_TABLE)) ||
+                               streq(event->name, state_name(STATE_CLUSTER));
+                        i += sizeof(*event) + event->len;
+                }
+        return has;
+}
+
+/* Returns whether fleetd has saved one of its two files before the time was up. */
+static bool await_news(int fd, unsigned timeout_ms) {
+        const uint64_t deadline_us = env_now_us(env_system()) + (uint64_t)timeout_ms * US_PER_MS;
+
+        for (uint64_t now_us; (now_us = env_now_us(env_system())) < deadline_us;) {
+                (void)poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1,
+                           (int)((deadline_us - now_us) / US_PER_MS) + 1);
+                if (has_news(fd))
+                        return true;
+        }
+        return false;
+}
+
+static void keep(Keeper *keeper, int fd) {
+        unsigned retry_ms = RETRY_MIN_MS;
+        Diag last = { 0 };
+
+        while (peer_is_here()) {
+                Diag diag = { 0 };
+                int r = round_run(keeper, &diag);
+                bool is_idle = r == 0 && !keeper->cluster.busy;
+
+                if (r < 0 && !streq(diag.message, last.message))
+                        (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));
+                last = r < 0 ? diag : (Diag){ 0 };
+                if (!peer_is_here())
+                        return;
+                if (await_news(fd, is_idle ? IDLE_MS : retry_ms) || is_idle)
+                        retry_ms = RETRY_MIN_MS;
+                else if (retry_ms < RETRY_MAX_MS)
+                        retry_ms *= 2;
+        }
+}
+
+int command_members(int argc, char **argv, Diag *diag) {
+        _cleanup_(identity_done) Identity identity = { 0 };
+        Keeper keeper = { 0 };
+        char directory[PATH_MAX];
+        int r, fd;
+
+        if (argc == 2 && streq(argv[1], "--crl"))
+                return revoked_install(true, diag);
+        if (argc > 1)
+                return diag_set(diag, -EINVAL, "Usage: fleet-pki members [--crl]");
+        r = identity_read(&identity, "", diag);
+        if (r < 0)
+                return r;
+        (void)state_directory(NULL, directory);
+        fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+        if (fd < 0 || inotify_add_watch(fd, directory, IN_MOVED_TO) < 0) {
+                r = diag_set(diag, -errno, "cannot watch %s: %s", directory, strerror(errno));
+        } else {
+                keeper.machine = identity.machine;
+                keep(&keeper, fd);
+        }
+        if (fd >= 0)
+                (void)close(fd);
+        cluster_record_done(&keeper.cluster);
+        return r;
+}

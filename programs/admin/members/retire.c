@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <errno.h>
+#include <glob.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/file.h"
+#include "lib/base/text.h"
+#include "lib/model/record/operation.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/members/private.h"
+#include "programs/admin/members/rules.h"
+#include "programs/admin/pki/local.h"
+#include "programs/admin/pki/machine.h"
+
+enum { FIRST_ASK_US = 3 * US_PER_S, ASK_INTERVAL_US = 30 * US_PER_S, ASK_US = 3 * US_PER_S };
+enum { PROGRESS_MAX_BYTES = 1024 * 1024 };
+
+/* A machine that joins again is in etcd's list before the record says so, at first without its name. */
+static bool is_unlisted(const Keeper *keeper) {
+        _cleanup_(strlist_done) StrList own = { 0 };
+        char peer_url[ETCD_URL_BYTES];
+
+        if (peer_own_address(&own) < 0 || own.n_items == 0)
+                return false;
+        etcd_format_url(own.items[0], ETCD_PEER_PORT, peer_url);
+        for (size_t i = 0; i < keeper->cluster.n_members; i++) {
+                AdminMembers members;
+
+                if (admin_list(keeper->cluster.members[i].url, &members, &(Diag){ 0 }) == 0)
+                        return !admin_find(&members, keeper->machine, peer_url);
+        }
+        return false;
+}
+
+/* For a member that was off when it was removed: the store refuses it without a reason. */
+static bool is_refused(void) {
+        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
+
+        return machine_ask("", ASK_US, &grant, &(Diag){ 0 }) == -EKEYREVOKED;
+}
+
+static bool has_moved_all(const ProgressRecord *progress) {
+        for (size_t i = 0; i < progress->units.n_items; i++)
+                if (progress->units.items[i].state == PROGRESS_STUCK ||
+                    progress->units.items[i].state == PROGRESS_MISFIT)
+                        return false;
+        return progress->is_done;
+}
+
+/* A member whose etcd is down is taken out while its machine is still being drained, and stopping fleet
+ * would end the units that have not moved. Without an answer, the last one holds. */
+static void look_at_drain(Keeper *keeper) {
+        _cleanup_(progress_record_done) ProgressRecord progress = { 0 };
+        _cleanup_(freep) char *path = text_format("drains/%s", keeper->machine);
+        _cleanup_(buf_done) Buf body = buf_make(PROGRESS_MAX_BYTES);
+        Diag ignored = { 0 };
+        const int status = path ? local_call("GET", path, NULL, ASK_US, &body, &ignored) : -ENOMEM;
+
+        if (status == 202 || status == 204)
+                keeper->is_drained = status == 204;
+        else if (status == 200 && body.data &&
+                 progress_record_decode(body.data, body.n_bytes, &progress, &ignored) == 0)
+                keeper->is_drained = has_moved_all(&progress);
+}
+
+static bool is_removed(const Keeper *keeper) {
+        return (rules_is_taken_out(&keeper->cluster, keeper->machine) && keeper->is_drained &&
+                is_unlisted(keeper)) ||
+               is_refused();
+}
+
+/* Not in every short outage of the store, and not while an admin keeps fleet stopped. */
+static bool is_time_to_ask(Keeper *keeper, bool has_store) {
+        const uint64_t now_us = env_now_us(env_system());
+
+        if (has_store || keeper->ask_after_us == 0)
+                keeper->ask_after_us = has_store ? 0 : now_us + FIRST_ASK_US;
+        if (has_store || now_us < keeper->ask_after_us)
+                return false;
+        keeper->ask_after_us = now_us + ASK_INTERVAL_US;
+        return service_is_active("fleet.service");
+}
+
+/* `fleetd follow` sets aside the keys that a restored cluster still uses. Those of other clusters stay. */
+static void remove_copies(StateFile file) {
+        _cleanup_(freep) char *pattern = text_format("%s.*/%s", state_path(STATE_AUTHORITY).text,
+                                                     strchr(state_name(file), '/') + 1);
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        glob_t found;
+
+        if (!pattern || state_read(file, &key, NULL) < 0 || glob(pattern, 0, NULL, &found) != 0)
+                return;
+        for (size_t i = 0; i < found.gl_pathc; i++) {
+                _cleanup_(pki_secret_freep) char *copy = NULL;
+
+                if (file_read(found.gl_pathv[i], strlen(key), &copy, NULL) == 0 && streq(copy, key))
+                        (void)unlink(found.gl_pathv[i]);
+        }
+        globfree(&found);
+}
+
+/* Until etcd_retire() has ended, an interrupted run is repeated. The backups have the authorities' keys,
+ * under a key that this machine knows. Stopping fleet closes its connections to the store, which spares
+ * two remaining members a restart. */
+static int retire(Setup *setup, Diag *diag) {
+        int r = service_stop_authority(diag);
+
+        for (StateFile file = STATE_AUTHORITY_MACHINES; file <= STATE_AUTHORITY_PEERS; file++)
+                remove_copies(file);
+        r = r ?: state_remove(STATE_AUTHORITY, diag);
+        r = r ?: state_remove(STATE_BACKUPS, diag);
+        r = r ?: service_do("disable", "fleet.service", diag);
+        r = r ?: etcd_retire(setup, diag);
+        return r ?: service_do("stop", "fleet.service", diag);
+}
+
+int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
+        _cleanup_(setup_close) Setup setup = { .lock_fd = -1 };
+        const bool is_taken_out = rules_is_taken_out(&keeper->cluster, keeper->machine);
+        int r;
+
+        if (!is_taken_out)
+                keeper->is_drained = false;
+        if (!is_taken_out && !is_time_to_ask(keeper, has_store))
+                return 0;
+        if (is_taken_out && has_store)
+                look_at_drain(keeper);
+        if (!is_removed(keeper))
+                return is_taken_out
+                               ? diag_set(diag, -EAGAIN, "%s",
+                                          keeper->is_drained
+                                                  ? "This machine is not a member of the store yet"
+                                                  : "This machine was taken out of the store, and "
+                                                    "waits until it is drained")
+                               : 0;
+
+        /* `fleetd join` may be making it a member again. */
+        r = setup_open(&setup, diag);
+        if (r < 0 || !is_removed(keeper))
+                return r;
+        (void)fputs(
+                "This machine was removed from the cluster: stopping etcd and fleet, and deleting "
+                "the keys of the authorities\n",
+                stderr);
+        return retire(&setup, diag);
+}

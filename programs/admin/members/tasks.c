@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/base/env.h"
+#include "lib/model/machine-name.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/members/private.h"
+#include "programs/admin/members/revoked.h"
+#include "programs/admin/members/rules.h"
+#include "programs/admin/pki/cluster.h"
+
+enum {
+        /* Longer than any task takes. Each member times it by its own clock. */
+        LOCK_EXPIRY_US = 180 * US_PER_S,
+        RETURN_US = 60 * US_PER_S,
+        TAKE_OUT_US = 15 * US_PER_S,
+        POLL_MS = 250,
+        /* After the whole store has paused, machines renew their leases before it pauses again. */
+        SETTLE_MS = 5000,
+        MIB = 1024 * 1024,
+};
+
+static uint64_t now_us(void) {
+        return env_now_us(env_system());
+}
+
+static const char *own_url(const Keeper *keeper) {
+        return cluster_record_member(&keeper->cluster, keeper->machine)->url;
+}
+
+static int read_quorum(Quorum *ret_quorum, Diag *diag) {
+        return service_get("members", &quorum_schema, ret_quorum, diag);
+}
+
+/* ---- the lock */
+
+static int lock_take(ClusterRecord *record, void *userdata, Diag *diag) {
+        const Keeper *keeper = userdata;
+        const ClusterMember *holder;
+
+        if (!record->busy)
+                return text_copy(keeper->machine, &record->busy);
+        if (streq(record->busy, keeper->machine))
+                return 0;
+        holder = cluster_record_member(record, record->busy);
+        return diag_set(diag, -EBUSY, "waiting for member %s",
+                        holder && holder->hostname ? holder->hostname : record->busy);
+}
+
+static bool lock_has_expired(const Keeper *keeper, const ClusterRecord *record) {
+        return !cluster_record_member(record, record->busy) ||
+               (record->revision == keeper->lock_revision &&
+                now_us() - keeper->lock_since_us >= LOCK_EXPIRY_US);
+}
+
+static int lock_release(ClusterRecord *record, void *userdata, Diag *diag) {
+        const Keeper *keeper = userdata;
+
+        (void)diag;
+        if (record->busy &&
+            (streq(record->busy, keeper->machine) || lock_has_expired(keeper, record)))
+                free_text(TAKE(record->busy));
+        return 0;
+}
+
+/* Releases what an earlier round or a dead member has left. */
+static int lock_tidy(Keeper *keeper, Diag *diag) {
+        if (!keeper->cluster.busy)
+                return 0;
+        if (keeper->cluster.revision != keeper->lock_revision) {
+                keeper->lock_revision = keeper->cluster.revision;
+                keeper->lock_since_us = now_us();
+        }
+        return cluster_update(lock_release, keeper, diag);
+}
+
+static int check(const char *machine, MemberTask task, Diag *diag) {
+        _cleanup_(quorum_done) Quorum quorum = { 0 };
+        int r = read_quorum(&quorum, diag);
+
+        return r ?: rules_check_task(&quorum, machine, task, diag);
+}
+
+typedef int (*TaskFn)(Keeper *keeper, const char *machine, Diag *diag);
+
+/* The second check counts: a reboot may have become due before the lock was taken. The first keeps a
+ * member that has to wait from writing. */
+static int run_locked(Keeper *keeper, const char *machine, MemberTask task, TaskFn fn, Diag *diag) {
+        int r = check(machine, task, diag), released;
+
+        r = r ?: cluster_update(lock_take, keeper, diag);
+        if (r < 0)
+                return r;
+        r = check(machine, task, diag);
+        r = r ?: fn(keeper, machine, diag);
+        released = cluster_update(lock_release, keeper, r < 0 ? &(Diag){ 0 } : diag);
+        return r ?: released;
+}
+
+/* ---- taking a member out */
+
+static int forget(ClusterRecord *record, void *userdata, Diag *diag) {
+        (void)diag;
+        if (strlist_has(&record->removed, userdata))
+                cluster_record_delete_member(record, userdata);
+        return 0;
+}
+
+/* Spares the store an election. */
+static void take_over_from(const Keeper *keeper, const AdminMember *member) {
+        AdminStatus own;
+        Diag ignored;
+
+        if (admin_status(own_url(keeper), &own, &ignored) == 0 && own.leader == member->id)
+                (void)admin_move_leader(member->client_url, own.id, &ignored);
+}
+
+static int take_out(Keeper *keeper, const char *machine, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord now = { 0 };
+        const uint64_t deadline_us = now_us() + TAKE_OUT_US;
+        const AdminMember *member;
+        AdminMembers members;
+        int r = admin_list(own_url(keeper), &members, diag);
+
+        /* In this order: the machine may have been taken out by another member, and have joined again. */
+        r = r ?: cluster_get(&now, diag);
+        if (r < 0 || !strlist_has(&now.removed, machine) || !cluster_record_member(&now, machine))
+                return r;
+
+        member = admin_find(&members, machine, NULL);
+        if (member)
+                take_over_from(keeper, member);
+        while (member && (r = admin_remove(own_url(keeper), member->id, diag)) == -EAGAIN &&
+               now_us() < deadline_us)
+                service_pause(POLL_MS);
+        r = r ?: cluster_update(forget, (void *)machine, diag);
+        if (r == 0)
+                (void)fprintf(
+                        stderr, "Took the member of machine %s out of the store\n",
+                        machine_name(machine, cluster_record_member(&now, machine)->hostname, false)
+                                .text);
+        return r;
+}
+
+/* The lock may be that of the member itself, which will never release it. */
+static int take_out_next(Keeper *keeper, Diag *diag) {
+        const ClusterMember *member = rules_next_to_take_out(&keeper->cluster, keeper->machine);
+        _cleanup_(quorum_done) Quorum quorum = { 0 };
+        const QuorumMember *state;
+        int r;
+
+        if (!member)
+                return 0;
+        r = read_quorum(&quorum, diag);
+        if (r < 0)
+                return r;
+        state = quorum_find(&quorum, member->machine);
+        if (state && state->health != QUORUM_DOWN)
+                return run_locked(keeper, member->machine, TASK_TAKE_OUT, take_out, diag);
+        r = rules_check_task(&quorum, member->machine, TASK_TAKE_OUT, diag);
+        return r ?: take_out(keeper, member->machine, diag);
+}
+
+/* ---- restarting */
+
+static int await_return(const Keeper *keeper, Diag *diag) {
+        const uint64_t deadline_us = now_us() + RETURN_US;
+
+        do {
+                _cleanup_(quorum_done) Quorum quorum = { 0 };
+                const QuorumMember *own = NULL;
+
+                if (read_quorum(&quorum, diag) == 0)
+                        own = quorum_find(&quorum, keeper->machine);
+                if (own && own->health == QUORUM_HEALTHY) {
+                        if (quorum_decide(&quorum, keeper->machine, QUORUM_RESTART, NULL) ==
+                            QUORUM_TOO_FEW)
+                                service_pause(SETTLE_MS);
+                        return 0;
+                }
+                service_pause(POLL_MS);
+        } while (now_us() < deadline_us);
+        return diag_set(diag, -ETIMEDOUT,
+                        "this member has not caught up again; see: journalctl -u " ETCD_UNIT);
+}
+
+static int restart(Keeper *keeper, const char *machine, Diag *diag) {
+        int r;
+
+        (void)machine;
+        if (!revoked_restart_is_due())
+                return 0;
+        (void)fputs("Restarting " ETCD_UNIT ", to close the connections of removed machines\n",
+                    stderr);
+        r = service_do("try-restart", ETCD_UNIT, diag);
+        return r ?: await_return(keeper, diag);
+}
+
+static int refuse_revoked(const Machine *machine, void *userdata) {
+        return rules_is_revoked(userdata, machine->id) ? -EKEYREVOKED : 0;
+}
+
+static int restart_if_due(Keeper *keeper, Diag *diag) {
+        _cleanup_(key_list_done) KeyList keys = { 0 };
+        int r;
+
+        if (!revoked_restart_is_due())
+                return 0;
+        r = service_get("keys", &key_list_schema, &keys, diag);
+        r = r ?: service_each_machine(refuse_revoked, &keys, diag);
+        if (r < 0 && r != -EKEYREVOKED)
+                return r;
+        return run_locked(keeper, keeper->machine, r < 0 ? TASK_RESTART_URGENT : TASK_RESTART,
+                          restart, diag);
+}
+
+/* ---- defragmenting */
+
+static int defragment(Keeper *keeper, const char *machine, Diag *diag) {
+        AdminStatus after;
+        int r = admin_defragment(own_url(keeper), diag);
+
+        (void)machine;
+        r = r ?: admin_status(own_url(keeper), &after, diag);
+        if (r == 0)
+                (void)fprintf(stderr,
+                              "Defragmented this member: its file has %" PRIu64 " MiB now\n",
+                              after.size_bytes / MIB);
+        return r;
+}
+
+/* A full store cannot record a lock, so the members go in the order of the record. Returns -EBUSY while
+ * one of the first `n` has yet to. */
+static int await_others(const Keeper *keeper, size_t n, Diag *diag) {
+        for (size_t i = 0; i < n; i++) {
+                const ClusterMember *member = &keeper->cluster.members[i];
+                AdminStatus status;
+
+                if (admin_status(member->url, &status, diag) == 0 && rules_is_fragmented(&status))
+                        return diag_set(diag, -EBUSY, "the store is full; waiting for member %s",
+                                        member->hostname ?: member->machine);
+        }
+        return 0;
+}
+
+static int make_room(Keeper *keeper, const AdminStatus *status, Diag *diag) {
+        const ClusterRecord *cluster = &keeper->cluster;
+        size_t i_own = (size_t)(cluster_record_member(cluster, keeper->machine) - cluster->members);
+        int r = 0;
+
+        if (rules_is_fragmented(status)) {
+                r = await_others(keeper, i_own, diag);
+                r = r ?: defragment(keeper, keeper->machine, diag);
+                keeper->owes_disarm |= r == 0;
+        }
+        if (r < 0 || !keeper->owes_disarm)
+                return r;
+        r = await_others(keeper, cluster->n_members, diag);
+        r = r ?: admin_disarm(own_url(keeper), diag);
+        keeper->owes_disarm = r < 0;
+        return r;
+}
+
+static int defragment_if_due(Keeper *keeper, Diag *diag) {
+        AdminStatus status;
+
+        if (admin_status(own_url(keeper), &status, diag) < 0)
+                return 0;
+        if (status.is_full)
+                return make_room(keeper, &status, diag);
+        keeper->owes_disarm = false;
+        if (!rules_is_fragmented(&status))
+                return 0;
+        return run_locked(keeper, keeper->machine, TASK_DEFRAGMENT, defragment, diag);
+}
+
+/* One task that has to wait must not hold up the others. The first reason is reported. */
+int tasks_run(Keeper *keeper, Diag *diag) {
+        static const struct {
+                char doing[32];
+                int (*run)(Keeper *keeper, Diag *diag);
+        } tasks[] = {
+                { "release the lock", lock_tidy },
+                { "take a member out", take_out_next },
+                { "restart etcd", restart_if_due },
+                { "defragment etcd", defragment_if_due },
+        };
+        int first = 0;
+
+        if (!cluster_record_member(&keeper->cluster, keeper->machine) ||
+            strlist_has(&keeper->cluster.removed, keeper->machine))
+                return 0;
+        for (size_t i = 0; i < ELEMENTSOF(tasks); i++) {
+                Diag why = { 0 };
+                int r = tasks[i].run(keeper, &why);
+
+                if (r < 0 && first == 0)
+                        first = diag_set(diag, r, "Cannot %s yet: %.400s", tasks[i].doing,
+                                         *why.message ? why.message : strerror(-r));
+        }
+        return first;
+}

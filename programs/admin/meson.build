@@ -1,0 +1,9 @@
+foreach directory : ['backup', 'members', 'join', 'restore', 'pki']
+  subdir(directory)
+endforeach
+
+fleet_pki = executable('fleet-pki', 'main.c',
+  include_directories: root,
+  link_with: [restore_parts, join_parts, members_parts, backup_parts, pki_parts, machine, pki, model, unit, base],
+  install: true,
+  install_dir: guard_dir)

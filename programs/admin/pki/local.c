@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/pki/local.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "lib/base/retry.h"
+
+enum { CALL_US = 60 * US_PER_S, RETRY_MS = 250 };
+
+/* In HTTP/1.0 the reply is not chunked, and ends with the connection. */
+static int converse(int fd, const struct sockaddr_un *address, const char *method, const char *path,
+                    const char *json, uint64_t timeout_us, Buf *reply) {
+        const struct timeval limit = { .tv_sec = (time_t)(timeout_us / US_PER_S),
+                                       .tv_usec = (suseconds_t)(timeout_us % US_PER_S) };
+
+        if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) < 0 ||
+            connect(fd, (const struct sockaddr *)address, sizeof(*address)) < 0 ||
+            dprintf(fd,
+                    "%s /fleet/v1/%s HTTP/1.0\r\nHost: localhost\r\n"
+                    "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n%s",
+                    method, path, strlen(json), json) < 0)
+                return -errno;
+        return buf_append_fd(reply, fd);
+}
+
+static int read_reply(const Buf *reply, Buf *body, Diag *diag) {
+        const char *end = reply->data ? strstr(reply->data, "\r\n\r\n") : NULL;
+        _cleanup_(freep) const char *message = NULL;
+        int status = 0, code;
+        size_t n_bytes;
+
+        if (end && begins_with(reply->data, "HTTP/1."))
+                status = (int)strtol(reply->data + strcspn(reply->data, " "), NULL, 10);
+        if (status < 200 || status > 599)
+                return diag_set(diag, -ECONNRESET, "fleetd has closed the connection");
+        end += 4;
+        n_bytes = reply->n_bytes - (size_t)(end - reply->data);
+        if (body) {
+                buf_clear(body);
+                if (buf_append(body, end, n_bytes) < 0)
+                        return diag_set(diag, -ENOBUFS, "the reply of fleetd is too long");
+        }
+        if (status < 300)
+                return status;
+        if (error_decode(end, n_bytes, &code, &message) == 0 && *message)
+                return diag_set(diag, status, "%s", message);
+        return diag_set(diag, status, "fleetd answers with status %d", status);
+}
+
+/* fleet.socket may have another path, so fleetd leaves a link in its runtime directory, which its
+ * children inherit. An older fleetd leaves none. */
+static void find_socket(struct sockaddr_un *address) {
+        const char *const directories[] = { getenv("RUNTIME_DIRECTORY") ?: "/run/fleet",
+                                            "/run/fleet" };
+        const char *given = getenv("FLEET_PKI_SOCKET");
+        char link[PATH_MAX];
+
+        for (size_t i = 0; !given && i < ELEMENTSOF(directories); i++) {
+                (void)snprintf(link, sizeof(link), "%.*s/api.sock",
+                               (int)strcspn(directories[i], ":"), directories[i]);
+                if (readlink(link, address->sun_path, sizeof(address->sun_path) - 1) > 0)
+                        return;
+        }
+        (void)snprintf(address->sun_path, sizeof(address->sun_path), "%s",
+                       given ?: "/run/fleet.sock");
+}
+
+/* A connection would start fleetd again after `systemctl stop fleet`. That is for people, not for fleet's own
+ * services, whose units set the variable. systemd has the link from the beginning of a start to the end of a stop. */
+static bool must_stay_stopped(void) {
+        struct stat status;
+
+        return getenv("FLEET_PKI_IS_SERVICE") &&
+               lstat("/run/systemd/units/invocation:fleet.service", &status) < 0 &&
+               errno == ENOENT && access("/run/systemd/units", F_OK) == 0;
+}
+
+int local_call(const char *method, const char *path, const char *json, uint64_t timeout_us,
+               Buf *body, Diag *diag) {
+        _cleanup_(buf_done) Buf reply = buf_make(LOCAL_BODY_MAX_BYTES);
+        struct sockaddr_un address = { .sun_family = AF_UNIX };
+        int r, fd;
+
+        if (must_stay_stopped())
+                return diag_set(diag, -ECONNREFUSED, "fleet.service is stopped on this machine");
+        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        if (fd < 0)
+                return diag_set(diag, -errno, "cannot make a socket: %s", strerror(errno));
+        find_socket(&address);
+        r = converse(fd, &address, method, path, json ? json : "", timeout_us, &reply);
+        (void)close(fd);
+        if (r == -EAGAIN)
+                r = -ETIMEDOUT;
+        if (r < 0)
+                return diag_set(diag, r, "cannot ask fleetd at %s: %s", address.sun_path,
+                                strerror(-r));
+        return read_reply(&reply, body, diag);
+}
+
+static int error_of(int status) {
+        if (status < 0 || status > 500)
+                return -EAGAIN;
+        return status < 300 ? 0 : status == 409 ? -EBUSY : status == 410 ? -ESTALE : -EREMOTEIO;
+}
+
+int local_send(const char *method, const char *path, const char *json, uint64_t retry_us, Buf *body,
+               Diag *diag) {
+        const Retry retry = retry_for(retry_us, RETRY_MS);
+        int r;
+
+        do
+                r = error_of(local_call(method, path, json, CALL_US, body, diag));
+        while (r == -EAGAIN && retry_pause(&retry));
+        return r;
+}
+
+int local_get(const char *path, const Schema *schema, void *ret_value, uint64_t retry_us,
+              Diag *diag) {
+        _cleanup_(buf_done) Buf body = buf_make(LOCAL_BODY_MAX_BYTES);
+
+        return local_send("GET", path, NULL, retry_us, &body, diag)
+                       ?: schema_decode(schema, body.data ?: "", body.n_bytes, ret_value, diag);
+}
+
+int local_each_machine(int (*fn)(const Machine *machine, void *userdata), void *userdata,
+                       uint64_t retry_us, Diag *diag) {
+        char path[1024] = "machines?facts=true";
+
+        for (;;) {
+                _cleanup_(page_done) Page page = { 0 };
+                int r = local_get(path, &page_schema, &page, retry_us, diag);
+
+                for (size_t i = 0; r == 0 && i < page.n_machines; i++)
+                        r = fn(&page.machines[i], userdata);
+                if (r < 0 || !page.next_page_token)
+                        return r;
+                (void)snprintf(path, sizeof(path), "machines?facts=true&nextPageToken=%s",
+                               page.next_page_token);
+        }
+}

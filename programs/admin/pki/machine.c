@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/pki/machine.h"
+
+#include <ifaddrs.h>
+#include <limits.h>
+#include <stdio.h>
+
+#include "lib/base/address.h"
+#include "lib/base/env.h"
+#include "lib/base/keyring.h"
+#include "lib/base/state.h"
+#include "lib/base/text.h"
+#include "lib/model/record/cluster.h"
+#include "programs/admin/pki/peers.h"
+
+/* Several attempts fit into what is left of the shortest lifetime. */
+enum { RENEW_ATTEMPT_US = 10 * US_PER_S };
+
+uint64_t machine_now_s(void) {
+        return env_wall_us(env_system()) / US_PER_S;
+}
+
+int machine_addresses(const char *first, size_t n_max, StrList *addresses, Diag *diag) {
+        struct ifaddrs *all;
+        int r = first && *first ? strlist_add_once(addresses, first) : 0;
+
+        if (getifaddrs(&all) < 0)
+                return diag_set(diag, -errno, "cannot list the addresses of this machine: %s",
+                                strerror(errno));
+        for (const struct ifaddrs *one = all; one && r == 0; one = one->ifa_next) {
+                char text[ADDRESS_BYTES];
+
+                if (addresses->n_items < n_max && one->ifa_addr &&
+                    address_format(one->ifa_addr, text) && address_is_reachable(text))
+                        r = strlist_add_once(addresses, text);
+        }
+        freeifaddrs(all);
+        return r < 0 ? diag_set(diag, r, "out of memory") : 0;
+}
+
+int machine_read_certificate(StateFile file, PkiCertificate *ret_certificate, StrList *hosts,
+                             Diag *diag) {
+        _cleanup_(pki_secret_freep) char *text = NULL;
+        const int r = state_read(file, &text, diag);
+
+        if (r == 0 && (pki_certificate_read(text, ret_certificate) < 0 ||
+                       (hosts && pki_certificate_hosts(text, hosts) < 0)))
+                return diag_set(diag, -EBADMSG, "%s is damaged", state_path(file).text);
+        return r;
+}
+
+bool machine_certificate_names(const char *host) {
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        PkiCertificate own;
+
+        return machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) == 0 &&
+               strlist_has(&hosts, host);
+}
+
+static int write_files(const PkiGrant *grant, const char *key, const char *pin, Diag *diag) {
+        const struct {
+                StateFile file;
+                const char *text;
+        } files[] = {
+                { STATE_MACHINES_CA, grant->machines_ca },
+                { STATE_PEOPLE_CA, grant->people_ca },
+                { STATE_MACHINE_KEY, key },
+                { STATE_MACHINE_CERTIFICATE, grant->certificate },
+                { STATE_PIN, pin },
+        };
+        int r = 0;
+
+        if (grant->keyring)
+                r = keyring_install(state_path(STATE_SECRETS_KEY).text, grant->keyring,
+                                    strlen(grant->keyring), diag);
+        for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
+                if (files[i].text)
+                        r = state_write(files[i].file, files[i].text, diag);
+        return r ?: state_write_lines(STATE_AUTHORITIES, &grant->authorities, diag);
+}
+
+int machine_install(const PkiGrant *grant, const char *key, Diag *diag) {
+        char pin[PKI_DIGEST_BYTES + 1];
+        PkiCertificate authority;
+
+        if (pki_certificate_read(grant->machines_ca, &authority) < 0)
+                return diag_set(diag, -EBADMSG, "the certificate of the authority is damaged");
+        (void)snprintf(pin, sizeof(pin), "%s\n", authority.fingerprint);
+        return write_files(grant, key, pin, diag);
+}
+
+/* A member of the store signs for itself, and its authority refuses to sign for it. */
+static int follow_members(StrList *authorities) {
+        _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
+        _cleanup_(strlist_done) StrList own = { 0 };
+        int r;
+
+        if (cluster_record_load(&cluster, NULL) < 0)
+                return 0;
+        r = peer_own_address(&own);
+        if (r == 0 && own.n_items > 0)
+                strlist_done(authorities);
+        r = r ?: cluster_record_authorities(&cluster, authorities);
+        if (r == 0 && own.n_items > 0)
+                r = pki_address_add(&own, own.items[0], PKI_PORT);
+        if (r == 0 && own.n_items > 1)
+                strlist_remove(authorities, own.items[1]);
+        return r;
+}
+
+/* A join may replace the key while a renewal is under way. */
+static bool is_for_installed_key(const PkiGrant *grant) {
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        char fingerprint[PKI_DIGEST_BYTES];
+
+        return state_read(STATE_MACHINE_KEY, &key, NULL) == 0 &&
+               pki_key_fingerprint(key, fingerprint) == 0 &&
+               streq(fingerprint, grant->issued.fingerprint);
+}
+
+int machine_request(PkiRequest request, PkiGrant *ret_grant, Diag *diag) {
+        _cleanup_(freep) char *certificate = NULL, *machines_ca = NULL;
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        int r = state_read(STATE_MACHINE_KEY, &key, diag);
+
+        r = r ?: state_read(STATE_MACHINE_CERTIFICATE, &certificate, diag);
+        r = r ?: state_read(STATE_MACHINES_CA, &machines_ca, diag);
+        request.kind = PKI_MACHINE;
+        request.key = key;
+        request.certificate = certificate;
+        request.machines_ca = machines_ca;
+        return r ?: pki_request(&request, ret_grant, diag);
+}
+
+int machine_ask(const char *address, uint64_t attempt_us, PkiGrant *ret_grant, Diag *diag) {
+        _cleanup_(strlist_done) StrList authorities = { 0 }, addresses = { 0 };
+        const PkiRequest request = { .authorities = &authorities,
+                                     .addresses = &addresses,
+                                     .attempt_us = attempt_us };
+        int r = state_read_lines(STATE_AUTHORITIES, &authorities, diag);
+
+        r = r ?: follow_members(&authorities);
+        r = r ?: machine_addresses(address, MACHINE_ADDRESSES_MAX, &addresses, diag);
+        return r ?: machine_request(request, ret_grant, diag);
+}
+
+int machine_renew(const char *address, Diag *diag) {
+        _cleanup_(pki_grant_done) PkiGrant grant = { 0 };
+        int r = machine_ask(address, RENEW_ATTEMPT_US, &grant, diag);
+
+        return r < 0 || !is_for_installed_key(&grant) ? r : machine_install(&grant, NULL, diag);
+}

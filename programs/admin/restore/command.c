@@ -1,0 +1,501 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleetd restore: makes a built-in store of a backup, and then does what `fleetd init` does.
+ *
+ *   look, and refuse --> write the store --> install the authorities --> note the plan --> carry it out
+ *
+ * Up to the plan, nothing that fleetd uses has changed, and an interrupted run begins again. From then on
+ * it needs no backup, and a further run only finishes the work. The plan has the syntax of fleet.conf. */
+
+#include "programs/admin/restore/command.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/base/durable.h"
+#include "lib/base/file.h"
+#include "lib/base/keyring.h"
+#include "lib/model/machine-name.h"
+#include "lib/pki/sign.h"
+#include "machine/config-value.h"
+#include "programs/admin/backup/folder.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/cluster.h"
+#include "programs/admin/pki/machine.h"
+#include "programs/admin/restore/former.h"
+#include "programs/admin/restore/peers.h"
+#include "programs/admin/state/facts.h"
+
+typedef struct Restore {
+        char path[PATH_MAX];        /* of the backup */
+        char pin[PKI_DIGEST_BYTES]; /* of the authority that the cluster is to have; "" = a new one */
+        char own_pin[PKI_DIGEST_BYTES]; /* of the one that this machine trusts, or "" */
+        PkiCertificate own;
+        Contents contents;
+        Former former;
+        Edit plan;
+        char *secrets_key; /* the text of --secrets-key, or NULL */
+} Restore;
+
+static void restore_done(Restore *restore) {
+        contents_done(&restore->contents);
+        former_done(&restore->former);
+        edit_done(&restore->plan);
+        pki_secret_freep(&restore->secrets_key);
+}
+
+static uint64_t plan_number(const Edit *plan, const char *key) {
+        _cleanup_(freep) char *text = edit_get(plan->text, key);
+
+        return text ? strtoull(text, NULL, 10) : 0;
+}
+
+static void plan_set_number(Edit *plan, const char *key, uint64_t number) {
+        char text[24];
+
+        (void)snprintf(text, sizeof(text), "%" PRIu64, number);
+        edit_set(plan, key, text);
+}
+
+static int plan_write(const Edit *plan, Diag *diag) {
+        return plan->error ?: state_write(STATE_RESTORE_PLAN, plan->text, diag);
+}
+
+/* ---- looking */
+
+/* Is the plan on disk that of this command, and not overtaken? A finished one counts while its store
+ * answers. */
+static bool resumes(const Setup *setup, Restore *restore) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 }, stored = { 0 };
+        const Edit *plan = &restore->plan;
+        Diag diag = { 0 };
+        BackupHead head;
+
+        if (state_read(STATE_RESTORE_PLAN, &restore->plan.text, &diag) < 0)
+                return false;
+        (void)cluster_record_load(&known, &diag);
+        if (known.epoch > plan_number(plan, "epoch"))
+                return false;
+        if (setup->options.backup &&
+            (backup_read(setup->options.backup, &head, NULL, NULL, &diag) < 0 ||
+             head.at_s != plan_number(plan, "at") ||
+             head.revision != plan_number(plan, "revision")))
+                return false;
+        return plan_number(plan, "done") == 0 ||
+               (!setup->options.is_forced && service_is_active("fleet.service") &&
+                cluster_get(&stored, &diag) == 0 && stored.epoch == plan_number(plan, "epoch"));
+}
+
+/* A refusal is to leave nothing behind, so until then the key is read where it is. */
+static int read_secrets_key(const char *from, char **ret_text, Diag *diag) {
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+        int r = file_read(from, KEYRING_TEXT_BYTES, ret_text, NULL);
+
+        if (r < 0)
+                return diag_set(diag, -EINVAL, "--secrets-key: cannot read %s: %s", from,
+                                strerror(-r));
+        r = keyring_parse(*ret_text, strlen(*ret_text), &keyring, diag);
+        return r < 0 ? diag_wrap(diag, -EINVAL, "--secrets-key") : 0;
+}
+
+static int install_secrets_key(const Restore *restore, Diag *diag) {
+        const char *text = restore->secrets_key;
+
+        return text ? keyring_install(state_path(STATE_SECRETS_KEY).text, text, strlen(text), diag)
+                    : 0;
+}
+
+static void read_own(Restore *restore) {
+        _cleanup_(freep) char *keys = NULL;
+        const StatePath path = state_path(STATE_KEY_TABLE);
+        PkiCertificate authority;
+        size_t n_bytes = 0;
+        struct stat st;
+
+        if (machine_read_certificate(STATE_MACHINES_CA, &authority, NULL, NULL) == 0)
+                memcpy(restore->own_pin, authority.fingerprint, PKI_DIGEST_BYTES);
+        if (machine_read_certificate(STATE_MACHINE_CERTIFICATE, &restore->own, NULL, NULL) == 0)
+                restore->contents.own_key = restore->own.fingerprint;
+        if (stat(path.text, &st) < 0 ||
+            file_read(path.text, KEY_TABLE_TEXT_MAX_BYTES, &keys, &n_bytes) < 0)
+                return;
+        key_table_parse(&restore->contents.known, keys, n_bytes);
+        restore->contents.known_s = restore->contents.known.is_incomplete ? 0
+                                                                          : (uint64_t)st.st_mtime;
+}
+
+static int read_pin(const Contents *contents, char ret_pin[static PKI_DIGEST_BYTES]) {
+        _cleanup_(freep) char *certificate = NULL;
+        PkiCertificate authority;
+
+        if (!contents->files[FILE_MACHINES] || !contents->files[FILE_PEOPLE] ||
+            pki_authority_certificate(contents->files[FILE_MACHINES], &certificate) < 0 ||
+            pki_certificate_read(certificate, &authority) < 0)
+                return -EBADMSG;
+        memcpy(ret_pin, authority.fingerprint, PKI_DIGEST_BYTES);
+        return 0;
+}
+
+/* A replacement adds a secrets key, and keeps the former ones. */
+static bool predates_replacement(const Restore *restore) {
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+        char pin[PKI_DIGEST_BYTES];
+
+        return *restore->own_pin && read_pin(&restore->contents, pin) == 0 &&
+               !streq(pin, restore->own_pin) &&
+               keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) == 0 &&
+               keyring_find(&keyring, restore->contents.key) &&
+               strcmp(restore->contents.key, keyring.keys[0].id) < 0;
+}
+
+static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
+        Contents *contents = &restore->contents;
+        char newest[PATH_MAX];
+        int r = 0;
+
+        if (setup->options.backup)
+                (void)snprintf(restore->path, PATH_MAX, "%s", setup->options.backup);
+        else
+                r = backup_folder_newest(restore->path, &contents->head, diag);
+        if (r == -ENOENT)
+                return diag_set(diag, r,
+                                "this machine has no backup in %s: name a file, or run this on a "
+                                "machine that has one",
+                                backup_folder_path("", newest));
+        r = r ?: contents_read(contents, restore->path, true, diag);
+        if (r == -ENOEXEC)
+                return diag_wrap(diag, r,
+                                 "name another file. Only for one of 'fleetd store backup', use "
+                                 "'fleetd store restore'");
+        if ((r == -ENOKEY || r == -EKEYREJECTED) && setup->options.is_forced) {
+                (void)puts("The authorities in the backup cannot be decrypted, so only its records "
+                           "are restored. Its secrets cannot, either: import their key, or set "
+                           "them again.");
+                return 0;
+        }
+        /* The cipher's own remedy needs a running cluster. */
+        if (r == -ENOKEY || r == -EKEYREJECTED)
+                return diag_set(
+                        diag, -EPERM,
+                        "%s the secrets key %s, with which the backup's authorities are encrypted: "
+                        "give --secrets-key, with a copy of %s that has it, from another machine "
+                        "or from before it was pruned. --force restores the units without those "
+                        "authorities, and without usable secrets",
+                        restore->secrets_key ? "this machine and the given file lack"
+                                             : "this machine lacks",
+                        contents->key, state_path(STATE_SECRETS_KEY).text);
+
+        /* They were replaced because somebody else may have them. */
+        if (r == 0 && predates_replacement(restore)) {
+                for (AuthorityFile file = 0; file < _AUTHORITY_FILE_MAX; file++)
+                        pki_secret_freep(&contents->files[file]);
+                memset(contents->files, 0, sizeof(contents->files));
+                contents->has_own_key = true;
+        }
+        /* One of `fleetctl backup` has no keys. */
+        if (r == 0 && !contents->files[FILE_MACHINES] && !authority_is_here() &&
+            backup_folder_newest(newest, &(BackupHead){ 0 }, &(Diag){ 0 }) == 0)
+                r = contents_read_files(contents, newest, diag);
+        return r;
+}
+
+static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
+        char *const *files = restore->contents.files;
+
+        if (!files[FILE_MACHINES] && authority_is_here())
+                memcpy(restore->pin, restore->own_pin, PKI_DIGEST_BYTES);
+        else if (files[FILE_MACHINES] && read_pin(&restore->contents, restore->pin) < 0)
+                return diag_set(diag, -EBADMSG, "the authorities in the backup are damaged");
+        if (!*restore->own_pin || streq(restore->own_pin, restore->pin))
+                return 0;
+
+        /* Whoever has a role under the one authority has none under the other. */
+        restore->contents.known_s = 0;
+        if (setup->options.is_forced && *restore->pin)
+                (void)puts("The backup has other authorities than this machine. Machines that "
+                           "trust this machine's need 'fleetd join --force'. If those of the "
+                           "backup were replaced, run 'fleetd replace-authorities' again.");
+        if (setup->options.is_forced)
+                return 0;
+        return diag_set(
+                diag, -EALREADY, "%s",
+                *restore->pin ? "the backup is of another cluster than this machine, or from "
+                                "before the authorities were replaced. --force uses the "
+                                "authorities of the backup"
+                              : "the backup has no authorities, and this machine has no automatic "
+                                "one to take them from: run this on a machine that has. --force "
+                                "makes new ones, and all machines and people need new tokens");
+}
+
+static int check_machine(const Setup *setup, Diag *diag) {
+        char version[PEER_VERSION_BYTES], listen[32];
+        const Config *config = &setup->config;
+        int r = configure_check_certificate(setup, "store_certfile", config->store_certfile,
+                                            "the other machines must run 'fleetd join --force'",
+                                            diag);
+
+        r = r
+                    ?: configure_check_certificate(setup, "api_certfile", config->api_certfile,
+                                                   "people need an invitation", diag);
+        if (r < 0 || setup->options.wants_store)
+                return r ?: etcd_check_machine(version, diag);
+
+        (void)snprintf(listen, sizeof(listen), "0.0.0.0:%d", SETUP_STORE_PORT);
+        if (config->store_listen.n_items == 0 && configure_port_is_taken(listen))
+                return diag_set(
+                        diag, -EADDRINUSE,
+                        "another program listens at %s, such as the distribution's etcd: stop "
+                        "it, or give --replicated",
+                        listen);
+        return 0;
+}
+
+/* ---- making the plan */
+
+/* What to type for the machine: its host name, unless that is ambiguous or not safe in a shell. */
+static const char *word_for(const Contents *contents, const FormerMachine *machine,
+                            const Identity *own) {
+        static const char safe[] =
+                "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+        const char *hostname = machine->hostname;
+        bool is_shared = machine_hostnames_equal(hostname, own->hostname);
+
+        for (size_t i = 0; i < contents->n_machines; i++)
+                is_shared |= &contents->machines[i] != machine &&
+                             machine_hostnames_equal(hostname, contents->machines[i].hostname);
+        return hostname && hostname[0] != '-' && hostname[strspn(hostname, safe)] == '\0' &&
+                               streq(machine_name(machine->id, hostname, is_shared).text, hostname)
+                       ? hostname
+                       : machine->id;
+}
+
+static void make_plan(const Setup *setup, Restore *restore) {
+        const Contents *contents = &restore->contents;
+        const uint64_t now_s = machine_now_s();
+        uint64_t epoch = contents->head.revision / REGISTRY_EPOCH_REVISIONS;
+        Edit *plan = &restore->plan;
+
+        /* The time sets it above a restore that nobody here knows of. */
+        epoch = (epoch > restore->former.epoch ? epoch : restore->former.epoch) + 1;
+        edit_done(plan);
+        *plan = (Edit){ 0 };
+        plan_set_number(plan, "epoch", epoch > now_s ? epoch : now_s);
+        plan_set_number(plan, "at", contents->head.at_s);
+        plan_set_number(plan, "revision", contents->head.revision);
+        plan_set_number(plan, "needs_tokens",
+                        !contents->files[FILE_MACHINES] &&
+                                !(*restore->pin && contents->has_own_key));
+        edit_set(plan, "etcd_key_prefix", contents->head.prefix);
+        configure_copy_shared(plan, contents->files[FILE_JOIN_CONF], setup->edit.text);
+        for (size_t i = 0; i < contents->n_machines; i++)
+                if (contents->machines[i].has_store &&
+                    contents_awaits(&contents->machines[i], setup->identity.machine))
+                        edit_set(plan, "lost",
+                                 word_for(contents, &contents->machines[i], &setup->identity));
+}
+
+static int build_store(const Setup *setup, Restore *restore, Diag *diag) {
+        _cleanup_(freep) char *limit = edit_get(restore->plan.text, "eviction_limit");
+        const StatePath path = state_path(STATE_STORE_BUILDING);
+        Staging staging = { .backup = restore->path,
+                            .store = path.text,
+                            .machine = setup->identity.machine,
+                            .epoch = plan_number(&restore->plan, "epoch"),
+                            .now_s = machine_now_s(),
+                            .eviction_limit = setup->config.eviction_limit };
+        int r = state_remove(STATE_RESTORE_PLAN, diag);
+
+        if (limit)
+                (void)config_value_evictions(limit, &staging.eviction_limit, NULL);
+        r = r ?: state_remove(STATE_STORE_BUILDING, diag);
+
+        return r ?: contents_stage(&restore->contents, &staging, diag);
+}
+
+static int install_authorities(Setup *setup, Restore *restore, Diag *diag) {
+        const bool is_same = *restore->pin && streq(restore->pin, restore->own_pin);
+        char *const *files = restore->contents.files;
+        _cleanup_(edit_done) Edit settings = { .text = strdup(files[FILE_SETTINGS] ?: "") };
+        int r = settings.text ? 0 : -ENOMEM;
+
+        if (r == 0 && (!is_same || restore->contents.is_own_key_revoked))
+                r = setup_set_aside(setup, STATE_MACHINE_KEY, "key of this machine", diag);
+        if (r < 0 || !files[FILE_MACHINES] ||
+            (is_same && authority_is_here() &&
+             state_check_authority(setup->identity.machine, NULL) == 0))
+                return r;
+
+        /* They are those of the machine that made the backup. */
+        edit_delete(&settings, "host");
+        r = settings.error ?: (authority_is_here() ? join_retire_authorities(setup, diag) : 0);
+        for (AuthorityFile file = 0; r == 0 && file < _AUTHORITY_FILE_MAX; file++)
+                if (files[file])
+                        r = state_write(authority_file_name(file),
+                                        file == FILE_SETTINGS ? settings.text : files[file], diag);
+        if (r == 0)
+                setup_report(setup, "installed the authorities in %s",
+                             state_path(STATE_AUTHORITY).text);
+        return r;
+}
+
+/* One that does not follow may restore the store once more. */
+static int note_peers(const Contents *contents, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make(PEERS_MAX * ADDRESS_BYTES + 1);
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < contents->n_machines && i < PEERS_MAX; i++)
+                if (contents->machines[i].address &&
+                    address_is_reachable(contents->machines[i].address))
+                        r = buf_printf(&text, "%s\n", contents->machines[i].address);
+        return r ?: state_write(STATE_PEERS, text.data ?: "", diag);
+}
+
+static void report_backup(Setup *setup, const Restore *restore) {
+        const Contents *contents = &restore->contents;
+        const time_t at = (time_t)contents->head.at_s;
+        char when[32] = "";
+        struct tm tm;
+
+        if (gmtime_r(&at, &tm))
+                (void)strftime(when, sizeof(when), "%F %T UTC", &tm);
+        setup_report(setup, "restored %zu unit%s as of %s from %s", contents->head.n_units,
+                     contents->head.n_units == 1 ? "" : "s", when, restore->path);
+        if (contents->has_secrets && !state_has(STATE_SECRETS_KEY))
+                (void)puts("This machine lacks the key of the secrets in the backup, so units that "
+                           "use "
+                           "them do not start here. Add it with 'fleetd secrets-key'.");
+}
+
+static int begin(Setup *setup, Restore *restore, Diag *diag) {
+        int r = check_machine(setup, diag);
+
+        read_own(restore);
+        r = r ?: read_backup(setup, restore, diag);
+        r = r ?: choose_authority(setup, restore, diag);
+        r = r
+                    ?: former_find(&restore->former, setup, &restore->contents, restore->pin,
+                                   restore->own_pin, diag);
+        if (r < 0)
+                return r;
+
+        make_plan(setup, restore);
+        r = install_secrets_key(restore, diag) ?: build_store(setup, restore, diag);
+        r = r ?: former_close(&restore->former, setup, diag);
+        former_done(&restore->former);
+        r = r ?: install_authorities(setup, restore, diag);
+        r = r ?: note_peers(&restore->contents, diag);
+        r = r ?: plan_write(&restore->plan, diag);
+        if (r == 0)
+                report_backup(setup, restore);
+        return r;
+}
+
+/* ---- carrying it out */
+
+static void edit_config(Setup *setup, const Edit *plan) {
+        _cleanup_(freep) char *prefix = edit_get(plan->text, "etcd_key_prefix");
+
+        configure_no_etcd(setup);
+        if (setup->config.store_listen.n_items > 0 &&
+            !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.store_certfile))
+                configure_no_serving(setup);
+        edit_delete(&setup->edit, "store_admit_plain");
+        edit_set(&setup->edit, "store", "builtin");
+        if (prefix && !streq(prefix, setup->config.etcd_key_prefix))
+                edit_set(&setup->edit, "etcd_key_prefix", prefix);
+        configure_copy_shared(&setup->edit, plan->text, NULL);
+}
+
+/* fleet.conf must not name the built-in store before that is the restored one. */
+static int switch_store(Setup *setup, Edit *plan, Diag *diag) {
+        _cleanup_(freep) char *json = NULL;
+        const StatePath from = state_path(STATE_STORE_BUILDING),
+                        to = state_path(state_has(STATE_STORE) || state_has(STATE_STORE_STAGED)
+                                                ? STATE_STORE_STAGED
+                                                : STATE_STORE);
+        int r = cluster_record_encode(&(ClusterRecord){ .epoch = plan_number(plan, "epoch") },
+                                      &json);
+
+        /* SQLite would apply a log that a lost file has left to the new one. */
+        if (r == 0 && !state_has(STATE_STORE))
+                r = state_set_aside(STATE_STORE, &(StatePath){ 0 }, diag);
+        if (r == 0 && state_has(STATE_STORE_BUILDING) &&
+            (r = durable_rename(from.text, to.text, true)) < 0)
+                r = diag_set(diag, -EIO, "cannot rename %s: %s", from.text, strerror(-r));
+        r = r ?: state_write(STATE_BACKUP_DUE, "", diag);
+        r = r ?: state_write(STATE_CLUSTER, json, diag);
+        r = r ?: state_remove(STATE_WITNESS, diag);
+        r = r ?: etcd_retire(setup, diag);
+        r = r ?: service_note_restart(diag);
+        edit_config(setup, plan);
+        r = r ?: configure_write(setup, diag);
+        plan_set_number(plan, "switched", 1);
+        return r ?: plan_write(plan, diag);
+}
+
+static void conclude(const Setup *setup, const Edit *plan, const char *address, const char *token) {
+        _cleanup_(freep) char *lost = edit_get(plan->text, "lost");
+
+        (void)printf("%s machine has the restored store. On every other machine, run:\n\n",
+                     setup->has_changed ? "This" : "Unchanged: this");
+        if (*token)
+                (void)printf("    fleetd join --force %s %s\n\n", address, token);
+        else
+                (void)printf("    fleetd follow %s\n\n", address);
+        (void)puts("Exclusive units wait until each has done so, or was removed with 'fleetctl "
+                   "remove'.");
+        if (lost)
+                (void)printf("If the one that had the store will not return: fleetctl remove %s\n",
+                             lost);
+        (void)puts("'fleetctl doctor' names these machines, and the units that differ from the "
+                   "backup.");
+}
+
+/* The former store may have come back since the run that was interrupted. */
+static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord stored = { 0 };
+
+        if (!setup->options.is_forced && former_answers_here(setup) &&
+            cluster_get(&stored, &(Diag){ 0 }) == 0 &&
+            stored.epoch < plan_number(&restore->plan, "epoch"))
+                return diag_set(
+                        diag, -EALREADY,
+                        "the former store answers again. --force finishes the restore, and "
+                        "discards all changes since the backup. To keep that store, 'fleetctl "
+                        "remove' this machine on another one, and run 'fleetd join --force' here");
+        return install_secrets_key(restore, diag);
+}
+
+static int run(Setup *setup, Diag *diag) {
+        _cleanup_(restore_done) Restore restore = { 0 };
+        char address[ADDRESS_BYTES], token[PKI_TOKEN_BYTES] = "";
+        Edit *plan = &restore.plan;
+        const char *key = restore.contents.secrets_key = setup->options.secrets_key;
+        int r = key ? read_secrets_key(key, &restore.secrets_key, diag) : 0;
+
+        if (r == 0)
+                r = resumes(setup, &restore) ? resume(setup, &restore, diag)
+                                             : begin(setup, &restore, diag);
+        if (r == 0 && plan_number(plan, "switched") == 0)
+                r = switch_store(setup, plan, diag);
+        if (r < 0)
+                return r;
+
+        setup->options.is_forced = true;
+        setup->must_certify = plan_number(plan, "done") == 0;
+        r = init_restored(setup, address, plan_number(plan, "needs_tokens") ? token : NULL, diag);
+        plan_set_number(plan, "done", 1);
+        r = r ?: plan_write(plan, diag);
+        if (r == 0)
+                conclude(setup, plan, address, token);
+        return r;
+}
+
+int command_restore(int argc, char **argv, Diag *diag) {
+        (void)diag;
+        return setup_main(argc, argv, run);
+}

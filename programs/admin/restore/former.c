@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/restore/former.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/pki/files.h"
+#include "lib/pki/sign.h"
+#include "machine/address.h"
+#include "programs/admin/join/etcd.h"
+#include "programs/admin/pki/machine.h"
+#include "programs/admin/restore/peers.h"
+
+enum { URLS_MAX_BYTES = 64 * 1024 };
+
+void former_done(Former *former) {
+        const char *const names[] = { state_name(STATE_MACHINES_CA),
+                                      state_name(STATE_MACHINE_CERTIFICATE),
+                                      state_name(STATE_MACHINE_KEY), state_name(STATE_PKI), "" };
+        char path[128];
+
+        store_place_close(&former->place);
+        for (size_t i = 0; *former->directory && i < ELEMENTSOF(names); i++) {
+                (void)snprintf(path, sizeof(path), "%s/%s", former->directory, names[i]);
+                (void)remove(path);
+        }
+        *former->directory = '\0';
+}
+
+/* ---- where it may be */
+
+static void add_url(Peers *peers, const char *url) {
+        char host[CLUSTER_HOST_BYTES];
+        uint16_t port;
+
+        if (!cluster_url_parse(url, host, &port))
+                return;
+        peers_add(peers, host, port);
+        peers_add(peers, host, PKI_PORT);
+}
+
+static void list_peers(Peers *peers, const Setup *setup, const Contents *contents,
+                       const ClusterRecord *known) {
+        _cleanup_(freep) char *port = edit_get(contents->files[FILE_JOIN_CONF], "store_port");
+
+        for (size_t i = 0; i < setup->config.etcd_servers.n_items; i++)
+                add_url(peers, setup->config.etcd_servers.items[i]);
+        for (size_t i = 0; i < known->n_members; i++)
+                add_url(peers, known->members[i].url);
+        for (size_t i = 0; i < contents->cluster.n_members; i++)
+                add_url(peers, contents->cluster.members[i].url);
+        for (size_t i = 0; i < contents->n_machines; i++) {
+                const FormerMachine *machine = &contents->machines[i];
+
+                if (machine->has_store && !streq(machine->id, setup->identity.machine))
+                        peers_add(peers, machine->address,
+                                  port ? (uint16_t)strtoul(port, NULL, 10) : SETUP_STORE_PORT);
+        }
+        for (size_t i = 0; i < contents->n_machines; i++)
+                if (contents_awaits(&contents->machines[i], setup->identity.machine))
+                        peers_add(peers, contents->machines[i].address, PKI_PORT);
+}
+
+static int list_open(const Peers *peers, Buf *urls) {
+        char url[ETCD_URL_BYTES];
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < peers->n_items; i++) {
+                const Peer *peer = &peers->items[i];
+
+                if (peer->port == PKI_PORT || peer->answer != PEER_OPEN)
+                        continue;
+                etcd_format_url(peer->host, peer->port, url);
+                r = buf_printf(urls, "%s%s", urls->n_bytes > 0 ? "," : "", url);
+        }
+        return r;
+}
+
+/* ---- asking it */
+
+static int make_certificate(Former *former, const Setup *setup, const char *authority, Diag *diag) {
+        _cleanup_(freep) char *certificate = NULL, *ca = NULL;
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        int r;
+
+        (void)snprintf(former->directory, sizeof(former->directory), "/run/fleet-restore.XXXXXX");
+        if (!mkdtemp(former->directory))
+                return diag_set(diag, -EIO, "cannot make a folder in /run: %s", strerror(errno));
+        r = pki_file_key(former->directory, state_name(STATE_MACHINE_KEY), &key, diag);
+        r = r
+                    ?: pki_sign(authority,
+                                &(PkiSubject){ PKI_MACHINE, setup->identity.machine, key, NULL,
+                                               PKI_BACKDATE_S },
+                                machine_now_s(), &certificate);
+        r = r ?: pki_authority_certificate(authority, &ca);
+        r = r
+                    ?: pki_file_write(former->directory, state_name(STATE_MACHINE_CERTIFICATE),
+                                      certificate, 0600, diag);
+        return r
+                       ?: pki_file_write(former->directory, state_name(STATE_MACHINES_CA), ca, 0600,
+                                         diag);
+}
+
+static int note_epoch(const Record *record, void *userdata) {
+        *(uint64_t *)userdata = record->cluster.epoch;
+        return 0;
+}
+
+int former_read(BlockingStore *store, uint64_t *ret_epoch, Diag *diag) {
+        *ret_epoch = 0;
+        return blocking_read(store, RECORD_CLUSTER, note_epoch, ret_epoch, diag)
+                       ?: blocking_read_closed(store, diag);
+}
+
+static int note_member(const Record *record, void *userdata) {
+        return record->is_bad
+                       ? 0
+                       : contents_add_member(userdata, record->key.machine, &record->machine) ?: contents_add_later(userdata, record->key.machine, record->machine.hostname);
+}
+
+/* One without a quorum does not answer, and one that is closed or was replaced is not the cluster's. */
+static int ask_store(Former *former, Contents *contents) {
+        BlockingStore *store = &former->place.blocking;
+        Diag diag = { 0 };
+        uint64_t epoch;
+        int r = former_read(store, &epoch, &diag);
+
+        r = r ?: blocking_read(store, RECORD_MACHINE, note_member, contents, &diag);
+        if (r < 0 || store->closed_at > 0 || epoch < former->epoch) {
+                store_place_close(&former->place);
+                return r == -ENOMEM ? r : 0;
+        }
+        former->answers = true;
+        former->epoch = epoch;
+        return 0;
+}
+
+static int find_store(Former *former, const Setup *setup, Contents *contents, const Peers *peers,
+                      Diag *diag) {
+        const char *authority = contents->files[FILE_MACHINES];
+        StorePlaceOptions options = { .prefix = contents->head.prefix, .is_probe = true };
+        _cleanup_(buf_done) Buf urls = buf_make(URLS_MAX_BYTES);
+        _cleanup_(freep) char *configured = NULL;
+        const Config *config = &setup->config;
+        int r = list_open(peers, &urls);
+
+        if (r == 0 && urls.data && authority)
+                r = make_certificate(former, setup, authority, diag);
+        if (r < 0)
+                return r;
+        if (config->etcd_servers.n_items > 0 && contents->has_own_key == !!contents->own_key &&
+            !state_is_path(STATE_MACHINE_CERTIFICATE, config->etcd_certfile)) {
+                /* An etcd of the user's, which takes the certificates or the password of fleet.conf. */
+                options.where = configured = strlist_join(&config->etcd_servers, ",");
+                options.config = config;
+        } else if (authority || contents->own_key) {
+                options.where = urls.data;
+                options.directory = authority ? former->directory : NULL;
+        }
+        if (!options.where || store_place_open(&former->place, &options, &(Diag){ 0 }) < 0)
+                return 0;
+        return ask_store(former, contents);
+}
+
+/* A built-in store without units is that of a fresh machine, or was emptied. */
+bool former_answers_here(const Setup *setup) {
+        _cleanup_(page_done) Page page = { 0 };
+
+        return !service_has_lost_store() &&
+               service_get("units", &page_schema, &page, &(Diag){ 0 }) == 0 &&
+               (page.n_units > 0 || !configure_uses_builtin(setup));
+}
+
+int former_find(Former *former, const Setup *setup, Contents *contents, const char *pin,
+                const char *own_pin, Diag *diag) {
+        _cleanup_(cluster_record_done) ClusterRecord known = { 0 };
+        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
+        const bool is_forced = setup->options.is_forced;
+        const Peer *latest;
+        int r;
+
+        if (!peers)
+                return -ENOMEM;
+        (void)cluster_record_load(&known, NULL);
+        former->epoch = known.epoch > contents->cluster.epoch ? known.epoch
+                                                              : contents->cluster.epoch;
+        for (size_t i = 0; streq(pin, own_pin) && i < known.n_members; i++)
+                if (!strlist_has(&known.removed, known.members[i].machine) &&
+                    contents_add_later(contents, known.members[i].machine,
+                                       known.members[i].hostname) < 0)
+                        return -ENOMEM;
+        list_peers(peers, setup, contents, &known);
+        r = peers_ask(peers, *pin ? pin : NULL) ?: find_store(former, setup, contents, peers, diag);
+        if (r < 0)
+                return r;
+
+        latest = peers_latest(peers);
+        if (latest && latest->epoch > former->epoch && !is_forced)
+                return diag_set(diag, -EALREADY,
+                                "the store has been restored on %s already: run 'fleetd follow %s' "
+                                "here. --force restores it once more",
+                                latest->host, latest->host);
+        if (latest && latest->epoch > former->epoch)
+                former->epoch = latest->epoch;
+        if (is_forced || !(former->answers || former_answers_here(setup)))
+                return 0;
+        return diag_set(diag, -EALREADY,
+                        "the store still answers%s%s. --force replaces it by the backup, and "
+                        "discards all changes since",
+                        former->answers ? " at " : "",
+                        former->answers ? former->place.blocking.name : "");
+}
+
+int former_replace(BlockingStore *store, const char *host, Diag *diag) {
+        char why[256];
+
+        (void)snprintf(why, sizeof(why),
+                       "a restore on %s has replaced it: run 'fleetd follow %s' on this machine",
+                       host, host);
+        return blocking_close(store, why, diag);
+}
+
+int former_close(Former *former, Setup *setup, Diag *diag) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        const char *address = *setup->options.address ? setup->options.address
+                                                      : setup->config.public_ip;
+        char routed[ADDRESS_BYTES];
+        int r;
+
+        if (!former->answers)
+                return 0;
+        if (!*address && address_of_default_route(routed))
+                address = routed;
+        r = machine_addresses(address, 1, &addresses, diag);
+        r = r
+                    ?: former_replace(&former->place.blocking,
+                                      addresses.n_items > 0 ? addresses.items[0] : "ADDRESS", diag);
+        if (r < 0)
+                return diag_wrap(diag, r, "cannot close the former store");
+        setup_report(setup, "closed the former store at %s", former->place.blocking.name);
+        return 0;
+}

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/admin/restore/peers.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/pki/channel.h"
+#include "lib/pki/client.h"
+#include "lib/pki/sign.h"
+
+enum {
+        CONNECT_US = 2500 * US_PER_MS, /* a lost first packet is sent again in this time */
+        ANSWER_US = 10 * US_PER_S,     /* systemd may have to start the authority */
+        POLL_MS = 100,
+        REPLY_MAX_BYTES = 4096,
+};
+
+typedef enum CallState {
+        CALL_OVER,
+        CALL_CONNECTS,
+        CALL_SENDS,
+        CALL_RECEIVES,
+} CallState;
+
+typedef struct Call {
+        CallState state;
+        PkiChannel *channel; /* owned; has the descriptor from CALL_SENDS on */
+        PkiMessage reply;
+} Call;
+
+typedef struct Round {
+        PkiSide *side; /* NULL without a pin */
+        PkiMessage request;
+        Call calls[PEERS_MAX];
+        struct pollfd fds[PEERS_MAX];
+} Round;
+
+void peers_add(Peers *peers, const char *host, uint16_t port) {
+        if (!host || !address_is_reachable(host) || peers->n_items == PEERS_MAX)
+                return;
+        for (size_t i = 0; i < peers->n_items; i++)
+                if (streq(peers->items[i].host, host) && peers->items[i].port == port)
+                        return;
+        peers->items[peers->n_items] = (Peer){ .port = port };
+        (void)snprintf(peers->items[peers->n_items++].host, ADDRESS_BYTES, "%s", host);
+}
+
+const Peer *peers_latest(const Peers *peers) {
+        const Peer *latest = NULL;
+
+        for (size_t i = 0; i < peers->n_items; i++)
+                if (peers->items[i].epoch > (latest ? latest->epoch : 0))
+                        latest = &peers->items[i];
+        return latest;
+}
+
+static void call_end(Call *call, struct pollfd *fd) {
+        if (call->state == CALL_CONNECTS)
+                (void)close(fd->fd);
+        call->channel = pki_channel_free(call->channel);
+        pki_message_done(&call->reply);
+        call->state = CALL_OVER;
+        fd->fd = -1;
+}
+
+static void call_begin(Call *call, struct pollfd *fd, Peer *peer) {
+        const AddressList parsed = address_list_parse(peer->host, peer->port);
+        const Address *to = &parsed.items[0];
+
+        peer->answer = PEER_SILENT;
+        peer->epoch = 0;
+        *fd = (struct pollfd){ .events = POLLOUT };
+        fd->fd = socket(to->any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        if (fd->fd < 0)
+                return;
+        call->state = CALL_CONNECTS;
+        if (connect(fd->fd, &to->any, address_size(to)) == 0 || errno == EINPROGRESS)
+                return;
+        if (errno == ECONNREFUSED)
+                peer->answer = PEER_CLOSED;
+        call_end(call, fd);
+}
+
+/* Returns whether the epoch is to be asked for. */
+static bool call_connected(const Round *round, Call *call, int fd, Peer *peer) {
+        socklen_t size = sizeof(int);
+        int error = EIO;
+
+        (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
+        peer->answer = error == 0 ? PEER_OPEN : error == ECONNREFUSED ? PEER_CLOSED : PEER_SILENT;
+        if (error != 0 || peer->port != PKI_PORT || !round->side)
+                return false;
+        call->state = CALL_SENDS;
+        return pki_channel_new(&call->channel, round->side, fd) == 0;
+}
+
+/* Returns the events to wait for, or not more than 0 at the end. */
+static int call_step(const Round *round, Call *call, int fd, Peer *peer) {
+        _cleanup_(strlist_done) StrList addresses = { 0 };
+        int r;
+
+        if (call->state == CALL_CONNECTS && !call_connected(round, call, fd, peer))
+                return 0;
+        if (call->state == CALL_SENDS) {
+                r = pki_channel_send(call->channel, &round->request);
+                if (r != 0)
+                        return r;
+                call->state = CALL_RECEIVES;
+        }
+        r = pki_channel_receive(call->channel, &call->reply, REPLY_MAX_BYTES);
+        if (r != 0)
+                return r;
+        peer->epoch = strtoull(pki_message_get(&call->reply, "epoch") ?: "0", NULL, 10);
+        peer->is_same_machine = pki_message_get_all(&call->reply, "address", &addresses) == 0 &&
+                                strlist_has(&addresses, peer->host);
+        return 0;
+}
+
+/* Returns whether any call is still open. */
+static bool round_turn(Round *round, Peers *peers, uint64_t began_us) {
+        bool goes_on = false;
+        uint64_t passed_us;
+
+        (void)poll(round->fds, peers->n_items, POLL_MS);
+        passed_us = env_now_us(env_system()) - began_us;
+        for (size_t i = 0; i < peers->n_items; i++) {
+                Call *call = &round->calls[i];
+                struct pollfd *fd = &round->fds[i];
+                int r;
+
+                if (call->state == CALL_OVER)
+                        continue;
+                r = fd->revents ? call_step(round, call, fd->fd, &peers->items[i]) : fd->events;
+                fd->events = (short)r;
+                if (r > 0 && passed_us < (call->state == CALL_CONNECTS ? CONNECT_US : ANSWER_US)) {
+                        goes_on = true;
+                        continue;
+                }
+                if (r > 0)
+                        peers->items[i].answer = PEER_SILENT;
+                call_end(call, fd);
+        }
+        return goes_on;
+}
+
+/* The epoch is told to anybody, so the key is one for this round. */
+static int round_prepare(Round *round, const char *pin, const char *machine) {
+        _cleanup_(pki_secret_freep) char *key = NULL;
+        _cleanup_(freep) char *certificate = NULL;
+        int r = pki_key_new(&key);
+
+        pki_message_add(&round->request, "kind", "epoch");
+        pki_message_add(&round->request, "machine", machine);
+        r = r ?: pki_self_sign(key, &certificate);
+        return r ?: pki_side_new(&round->side, key, certificate, pin);
+}
+
+int peers_ask(Peers *peers, const char *pin) {
+        _cleanup_(freep) Round *round = calloc(1, sizeof(*round));
+        const uint64_t began_us = env_now_us(env_system());
+        int r;
+
+        if (!round)
+                return -ENOMEM;
+        r = pin && peers->n_items > 0 ? round_prepare(round, pin, peers->machine) : 0;
+        for (size_t i = 0; r == 0 && i < peers->n_items; i++)
+                call_begin(&round->calls[i], &round->fds[i], &peers->items[i]);
+        while (r == 0 && peers->n_items > 0 && round_turn(round, peers, began_us))
+                continue;
+        (void)pki_side_free(round->side);
+        pki_message_done(&round->request);
+        return r < 0 ? -ENOMEM : 0;
+}

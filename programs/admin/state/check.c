@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* `fleet-pki check`: adds to the files what only the network and the store know, and repairs by a renewal. */
+
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/base/keyring.h"
+#include "lib/model/entity/secret.h"
+#include "machine/address.h"
+#include "programs/admin/join/setup.h"
+#include "programs/admin/pki/authority.h"
+#include "programs/admin/pki/machine.h"
+#include "programs/admin/restore/peers.h"
+#include "programs/admin/state/facts.h"
+
+enum { STORE_WAIT_US = 5 * US_PER_S };
+
+/* The answer is kept on disk, or the clone would take over whenever the original reboots. */
+void state_look_for_original(const char *machine) {
+        _cleanup_(freep) Peers *peers = calloc(1, sizeof(*peers));
+        _cleanup_(strlist_done) StrList hosts = { 0 };
+        _cleanup_(freep) char *pin = NULL;
+        PkiCertificate own;
+
+        if (!peers || !authority_is_here() || state_read(STATE_PIN, &pin, NULL) < 0 ||
+            machine_read_certificate(STATE_MACHINE_CERTIFICATE, &own, &hosts, NULL) < 0 ||
+            state_is_known_clone(&own))
+                return;
+        peers->machine = machine;
+        for (size_t i = 0; i < hosts.n_items; i++)
+                if (!address_is_here(hosts.items[i]))
+                        peers_add(peers, hosts.items[i], PKI_PORT);
+        (void)peers_ask(peers, text_trim(pin));
+        for (size_t i = 0; i < peers->n_items; i++)
+                if (peers->items[i].is_same_machine && !address_is_here(peers->items[i].host))
+                        (void)state_write(STATE_CLONE, own.fingerprint, NULL);
+}
+
+/* A renewal needs only the key and the certificate, and writes the other files again. The certificate
+ * changes each time, so a file that is newer was written by somebody else. */
+static bool is_repairable(const StateSurvey *survey) {
+        const StateFiles needed = STATE_FILES(STATE_MACHINE_KEY) |
+                                  STATE_FILES(STATE_MACHINE_CERTIFICATE) |
+                                  STATE_FILES(STATE_ETCD_ENVIRONMENT);
+        const StateVerdict verdict = state_judge(&survey->facts).verdict;
+
+        if (verdict == VERDICT_DAMAGED)
+                return !(survey->facts.damaged & needed) &&
+                       streq(survey->own.name, survey->facts.machine);
+        return verdict == VERDICT_SOUND &&
+               state_was_changed_after(STATE_PEOPLE_CA, STATE_MACHINE_CERTIFICATE);
+}
+
+/* Only the store knows which keys are the cluster's. It is asked only about a file that has changed since the machine has joined, so
+ * that thousands of machines that boot do not all list the secrets. */
+static bool is_secrets_key_foreign(void) {
+        _cleanup_(secret_list_done) SecretList list = { 0 };
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+
+        if (!state_was_changed_after(STATE_SECRETS_KEY, STATE_MACHINE_KEY) ||
+            local_get("secrets", &secret_list_schema, &list, STORE_WAIT_US, NULL) < 0 ||
+            keyring_read(state_path(STATE_SECRETS_KEY).text, &keyring, NULL) < 0)
+                return false;
+        for (size_t i = 0; i < list.keys.n_items; i++)
+                if (keyring_find(&keyring, list.keys.items[i]))
+                        return false;
+        return list.keys.n_items > 0;
+}
+
+int state_renew(const char *machine, const char *address, Diag *diag) {
+        if (!authority_is_here())
+                return machine_renew(address, diag);
+        return state_check_authority(machine, diag)
+                       ?: authority_certify_self(machine, address, NULL, diag);
+}
+
+int command_check(int argc, char **argv, Diag *diag) {
+        _cleanup_(strlist_done) StrList notices = { 0 };
+        _cleanup_(identity_done) Identity identity = { 0 };
+        _cleanup_(config_done) Config config = { 0 };
+        const int lock_fd = open(SETUP_LOCK_PATH, O_RDONLY | O_CLOEXEC);
+        StateJudgement judgement;
+        StateSurvey survey;
+        int r;
+
+        if (argc != 2)
+                return diag_set(diag, -EINVAL, "fleet-pki check is run by fleetd");
+        if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
+                return 0;
+        r = identity_read(&identity, "", diag)
+                    ?: config_load(&config, NULL, environ, &notices, diag);
+        if (r < 0)
+                return r;
+
+        state_look_for_original(identity.machine);
+        state_survey(&survey, identity.machine, &config, NULL);
+        if (is_repairable(&survey)) {
+                (void)state_renew(identity.machine, argv[1], diag);
+                state_survey(&survey, identity.machine, &config, NULL);
+        }
+        if (lock_fd >= 0)
+                (void)close(lock_fd);
+        survey.facts.has_none = false; /* fleet.conf names them */
+        if (state_judge(&survey.facts).verdict == VERDICT_SOUND && is_secrets_key_foreign())
+                survey.facts.damaged |= STATE_FILES(STATE_SECRETS_KEY);
+        judgement = state_judge(&survey.facts);
+        (void)printf("%d %d %d\n", judgement.verdict, judgement.file, judgement.has_authority);
+        return 0;
+}

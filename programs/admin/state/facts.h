@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Reads the state directory for state_judge(). It needs OpenSSL and blocks, so it runs in fleet-pki. */
+
+#include "lib/pki/key.h"
+#include "machine/config.h"
+#include "machine/judge.h"
+
+/* What was read. Do not copy it: `facts` borrows from the rest. */
+typedef struct StateSurvey {
+        StateFacts facts;
+        PkiCertificate own;         /* this machine's, unless it is damaged */
+        char pin[PKI_DIGEST_BYTES]; /* of the cluster that the files belong to; or "" */
+} StateSurvey;
+
+/* Read all but the store, which only fleetd can judge. `pin` is that of the expected cluster; it and `config` may be NULL. */
+void state_survey(StateSurvey *ret_survey, const char *machine, const Config *config,
+                  const char *pin);
+
+/* Do both files exist, and has `a` changed later than `b`? */
+bool state_was_changed_after(StateFile a, StateFile b);
+
+/* Has state_look_for_original() found another machine with this certificate's key? */
+bool state_is_known_clone(const PkiCertificate *own);
+
+/* On a machine with the authorities: ask at the addresses that it has had whether it is the clone of a machine that runs there,
+ * which may take some seconds. If so, that holds for state_survey() until it has another key. */
+void state_look_for_original(const char *machine);
+
+/* Returns 0, or -EBADMSG with cause and remedy if a key of the authorities is damaged. Nothing may then be signed, or
+ * put into a backup. */
+int state_check_authority(const char *machine, Diag *diag);
+
+/* Renew this machine's certificate: here if it has the authorities, or else as machine_renew() does. */
+int state_renew(const char *machine, const char *address, Diag *diag);
+
+/* The subcommand `check ADDRESS` of fleet-pki, which fleetd runs. It repairs what a renewal of the certificate
+ * can repair, and prints the three numbers of a StateJudgement; or nothing while a command is changing the
+ * machine. */
+int command_check(int argc, char **argv, Diag *diag);

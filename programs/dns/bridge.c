@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The address is a route and not an address of the loopback interface, so that no program mistakes it
+ * for one of the machine's. */
+
+#include "programs/dns/bridge.h"
+
+#include <arpa/inet.h>
+#include <dirent.h>
+#include <linux/ethtool.h>
+#include <linux/rtnetlink.h>
+#include <linux/sockios.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "lib/base/env.h"
+#include "lib/base/macro.h"
+
+enum { LOOPBACK_INDEX = 1 /* in every network namespace */, CACHE_US = US_PER_S };
+
+int bridge_set_route(const char *address, bool is_wanted) {
+        struct {
+                struct nlmsghdr header;
+                struct rtmsg route;
+                struct rtattr destination_type;
+                struct in_addr destination;
+                struct rtattr interface_type;
+                int interface;
+        } request = {
+                .header = { sizeof(request), is_wanted ? RTM_NEWROUTE : RTM_DELROUTE,
+                            NLM_F_REQUEST | NLM_F_ACK | (is_wanted ? NLM_F_CREATE : 0) },
+                .route = { .rtm_family = AF_INET,
+                           .rtm_dst_len = 32,
+                           .rtm_table = RT_TABLE_LOCAL,
+                           .rtm_protocol = RTPROT_STATIC,
+                           .rtm_scope = RT_SCOPE_HOST,
+                           .rtm_type = RTN_LOCAL },
+                .destination_type = { RTA_LENGTH(sizeof(struct in_addr)), RTA_DST },
+                .interface_type = { RTA_LENGTH(sizeof(int)), RTA_OIF },
+                .interface = LOOPBACK_INDEX,
+        };
+        struct {
+                struct nlmsghdr header;
+                struct nlmsgerr result;
+        } reply = { .result.error = -EPROTO };
+        int fd, r;
+
+        if (inet_pton(AF_INET, address, &request.destination) != 1)
+                return -EINVAL;
+        fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
+        if (fd < 0)
+                return -errno;
+        if (send(fd, &request, sizeof(request), 0) < 0 || recv(fd, &reply, sizeof(reply), 0) < 0)
+                r = -errno;
+        else
+                r = reply.result.error;
+        (void)close(fd);
+        return r == (is_wanted ? -EEXIST : -ESRCH) ? 0 : r;
+}
+
+/* Is it a virtual Ethernet device, or gone? Containers stop while their bridge is examined. */
+static bool is_veth_or_gone(int fd, const char *name) {
+        struct ethtool_drvinfo info = { .cmd = ETHTOOL_GDRVINFO };
+        struct ifreq request = { .ifr_data = (char *)&info };
+
+        memcpy(request.ifr_name, name, strnlen(name, IF_NAMESIZE - 1));
+        return ioctl(fd, SIOCETHTOOL, &request) < 0 ? errno == ENODEV : streq(info.driver, "veth");
+}
+
+static bool is_container_bridge(int fd, int index) {
+        struct ifreq request = { .ifr_ifindex = index };
+        char path[sizeof("/sys/class/net//brif") + IF_NAMESIZE];
+        const struct dirent *port;
+        bool is_admitted = true;
+        DIR *ports;
+
+        if (ioctl(fd, SIOCGIFNAME, &request) < 0)
+                return false;
+        (void)snprintf(path, sizeof(path), "/sys/class/net/%s/brif", request.ifr_name);
+        ports = opendir(path);
+        if (!ports)
+                return false;
+        while (is_admitted && (port = readdir(ports)))
+                is_admitted = port->d_type == DT_DIR || is_veth_or_gone(fd, port->d_name);
+        (void)closedir(ports);
+        return is_admitted;
+}
+
+bool bridge_admits(BridgeCache *cache, int fd, int index, uint64_t now_us) {
+        __typeof__(&cache->items[0]) item = &cache->items[(size_t)index % ELEMENTSOF(cache->items)];
+
+        if (index == LOOPBACK_INDEX)
+                return true;
+        if (item->index != index || now_us >= item->until_us) {
+                item->index = index;
+                item->until_us = now_us + CACHE_US;
+                item->is_admitted = is_container_bridge(fd, index);
+        }
+        return item->is_admitted;
+}

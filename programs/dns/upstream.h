@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* The host's name servers, from resolv.conf(5). */
+
+#include <sys/stat.h>
+
+#include "lib/base/address.h"
+#include "programs/dns/message.h"
+
+enum { UPSTREAM_SERVERS_MAX = 3 /* as in glibc and musl */ };
+
+/* Name servers, in the order in which to ask them. */
+typedef struct UpstreamServers {
+        Address items[UPSTREAM_SERVERS_MAX];
+        size_t n_items;
+        unsigned timeout_s; /* after which clients ask again, or give up */
+} UpstreamServers;
+
+/* The file and what it said; set `path`, add to `own`, and zero the rest. */
+typedef struct Upstream {
+        const char *path; /* borrowed */
+        AddressList own;  /* where the resolver itself listens */
+        UpstreamServers servers;
+        uint64_t silent_until_us
+                [UPSTREAM_SERVERS_MAX]; /* until then, nobody waits for that server */
+        char *search;     /* owned: the search domains, between white space; or NULL */
+        struct stat seen; /* the file when it was read; zeroed if it was missing */
+        bool is_read;
+} Upstream;
+
+/* The servers in the text, which is changed, except those in `own`. A text that names no server means
+ * 127.0.0.1, as it does for the C library, and then systemd-resolved, which needs no such file. The search
+ * domains point into the text, or are NULL. Pure. */
+UpstreamServers upstream_parse(char *text, const AddressList *own, const char **ret_search);
+
+/* The servers; the file is read again if it has changed. */
+UpstreamServers upstream_servers(Upstream *upstream);
+
+/* Is it a name under fleet.internal to which the client has appended a search domain? */
+bool upstream_is_search(Upstream *upstream, const Question *question);
+
+/* Free the members. */
+void upstream_done(Upstream *upstream);

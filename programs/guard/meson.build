@@ -1,0 +1,6 @@
+# Stops the Exclusive units if fleetd cannot.
+guard = executable('fleet-guard', 'main.c',
+  include_directories: root,
+  link_with: [host, unit, base],
+  install: true,
+  install_dir: guard_dir)

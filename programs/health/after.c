@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-after@NAME.service: ends as the start of NAME would with fleet-await
+ * (lib/host/systemd/after.h). It is a process of its own, so it may block. */
+
+#include <poll.h>
+#include <time.h>
+
+#include "lib/base/log.h"
+#include "lib/unit/active-state.h"
+#include "programs/health/private.h"
+
+enum { POLL_MS = 50 };
+
+/* What systemd says of the start. */
+typedef struct Start {
+        enum { START_NONE, START_UP, START_FAILED } state;
+        uint64_t active_us; /* since when it is active, on the monotonic clock */
+        uint64_t timeout_us;
+} Start;
+
+/* The clock of systemd's timestamps. */
+static uint64_t monotonic_us(void) {
+        struct timespec now;
+
+        (void)clock_gettime(CLOCK_MONOTONIC, &now);
+        return (uint64_t)now.tv_sec * US_PER_S + (uint64_t)now.tv_nsec / 1000;
+}
+
+static int read_start(sd_bus *bus, const char *name, Start *ret_start) {
+        _cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+        _cleanup_(freep) char *path = NULL;
+        const char *active = "";
+        const SystemdProperty wanted[] = {
+                { "ActiveState", "s", &active },
+                { "ActiveEnterTimestampMonotonic", "t", &ret_start->active_us },
+                { "TimeoutStartUSec", "t", &ret_start->timeout_us },
+        };
+        int r = sd_bus_path_encode(systemd_unit_path, name, &path);
+
+        if (r >= 0)
+                r = sd_bus_call_method(bus, systemd_service, path,
+                                       "org.freedesktop.DBus.Properties", "GetAll", NULL, &reply,
+                                       "s", "");
+        if (r >= 0)
+                r = systemd_read_properties(reply, wanted, ELEMENTSOF(wanted));
+        ret_start->state = active_state_is_up(active)  ? START_UP
+                           : streq(active, "inactive") ? START_NONE
+                                                       : START_FAILED;
+        return r;
+}
+
+static bool needs_wait(const Checker *checker, const char *name) {
+        _cleanup_(check_spec_done) CheckSpec spec = { 0 };
+
+        return check_spec_read(checker->link_directory, name, &spec) == 0 && spec.is_active_early &&
+               !check_has_passed(checker->directory, checker->link_directory, name);
+}
+
+/* A connection for each look: systemd sends all its signals to the private socket, and drops it when it
+ * executes itself again. */
+static int look(const char *runtime, const char *name, Start *ret_start) {
+        _cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
+        const int r = checker_connect(runtime, &bus);
+
+        return r < 0 ? r : read_start(bus, name, ret_start);
+}
+
+int after_run(const Checker *checker, const char *runtime, const char *name) {
+        uint64_t active_us = 0;
+
+        for (unsigned i = 0; needs_wait(checker, name); i++, (void)poll(NULL, 0, POLL_MS)) {
+                Start start = { 0 };
+
+                /* systemd is asked twice a second. */
+                if (i % 10 != 0 || look(runtime, name, &start) < 0)
+                        continue;
+                /* Nobody has started it, or a condition has skipped it. */
+                if (start.state == START_NONE && active_us == 0)
+                        break;
+                active_us = active_us ?: start.active_us;
+                if (start.state != START_UP || start.active_us != active_us ||
+                    monotonic_us() - active_us >= start.timeout_us) {
+                        log_unit(LOG_ERR, name,
+                                 "Its start has failed before its health check passed");
+                        return AFTER_EXIT_FAILED;
+                }
+        }
+        return EXIT_SUCCESS;
+}

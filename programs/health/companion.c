@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Options are copied unless they are listed here, so a restriction that a later systemd adds applies
+ * to the command, too. docs/health-checks.md has the reasons. */
+
+#include "programs/health/companion.h"
+
+#include <stdio.h>
+
+#include "lib/base/boolean.h"
+#include "lib/unit/needs.h"
+#include "lib/unit/sandbox.h"
+#include "lib/unit/unit-name.h"
+
+/* How the options begin that say what the service runs, how it is supervised, where its input and
+ * output go, and what systemd removes when it ends. */
+static const char own_options[][20] = {
+        "BusName",
+        "Delegate",
+        "ExecCondition",
+        "ExecReload",
+        "ExecStart",
+        "ExecStop",
+        "ExitType",
+        "FailureAction",
+        "FileDescriptorStore",
+        "FinalKillSignal",
+        "GuessMainPID",
+        "Kill",
+        "LogLevelMax",
+        "NFTSet",
+        "NotifyAccess",
+        "OpenFile",
+        "PIDFile",
+        "RebootArgument",
+        "ReloadSignal",
+        "RemainAfterExit",
+        "RemoveIPC",
+        "Restart",
+        "RuntimeMaxSec",
+        "RuntimeRandomized",
+        "SendSIG",
+        "Sockets",
+        "Standard",
+        "StartLimit",
+        "SuccessExitStatus",
+        "TTY",
+        "Timeout",
+        "Type",
+        "USBFunction",
+        "Utmp",
+        "Watchdog",
+};
+
+static bool is_copied(const UnitOption *option) {
+        for (size_t i = 0; i < ELEMENTSOF(own_options); i++)
+                if (begins_with(option->name, own_options[i]))
+                        return false;
+        for (size_t i = 0; i < SANDBOX_DIRECTORIES; i++)
+                if (begins_with(option->name, sandbox_directories[i].setting))
+                        return false;
+        return streq(option->section, "Service");
+}
+
+/* Appends a value, with the specifiers expanded that would differ in the companion. A backslash in a
+ * name is doubled where systemd removes one. */
+static int print_value(const char *name, const char *value, bool has_escapes, Buf *out) {
+        UnitNameParts parts;
+        int r = unit_name_split(name, &parts);
+
+        for (const char *c = value; r == 0 && *c; c++) {
+                const size_t n_bytes = *c != '%'     ? 0
+                                       : c[1] == 'n' ? strlen(name)
+                                       : c[1] == 'N' ? (size_t)(parts.suffix - 1 - name)
+                                       : c[1] == 'p' ? parts.prefix_bytes
+                                                     : 0;
+                const bool is_pair = *c == '%' && c[1];
+
+                if (n_bytes == 0)
+                        r = buf_append(out, c, 1 + is_pair);
+                for (size_t i = 0; r == 0 && i < n_bytes; i++)
+                        r = has_escapes && name[i] == '\\' ? buf_append_string(out, "\\\\")
+                                                           : buf_append(out, name + i, 1);
+                c += is_pair;
+        }
+        return r;
+}
+
+static int print_option(const char *name, const char *key, const char *value, Buf *out) {
+        int r = buf_printf(out, "%s=", key);
+
+        if (r == 0)
+                r = print_value(name, value, streq(key, "Environment"), out);
+        /* The empty line ends a value that ends in a backslash. */
+        return r < 0 ? r : buf_append_string(out, "\n\n");
+}
+
+static bool says_yes(const UnitFile *file, const char *key) {
+        return boolean_parse(unit_file_get_last(file, "Service", key) ?: "") > 0;
+}
+
+/* Without these, a mount would give the command a namespace that its unit does not have. */
+static bool needs_mounts(const UnitFile *file) {
+        static const char keys[][20] = { "DynamicUser",   "ProtectHome",
+                                         "ProtectSystem", "ReadOnlyDirectories",
+                                         "ReadOnlyPaths", "RootDirectory",
+                                         "RootImage",     "TemporaryFileSystem" };
+
+        for (size_t i = 0; i < ELEMENTSOF(keys); i++)
+                if (boolean_parse(unit_file_get_last(file, "Service", keys[i]) ?: "no") != 0)
+                        return true;
+        return false;
+}
+
+/* Is it below a folder `private`, which only root can enter? */
+static bool is_private(const UnitFile *file, const SandboxDirectory *kind) {
+        const char *preserves = unit_file_get_last(file, "Service", "RuntimeDirectoryPreserve");
+
+        return says_yes(file, "DynamicUser") && kind->specifier != 'E' &&
+               (kind->specifier != 't' || boolean_parse(preserves ?: "no") != 0);
+}
+
+/* A word is "DIRECTORY[:LINK[:FLAGS]]". With a root of its own, the unit has the link `DIRECTORY` to the
+ * private one only in its own namespace. */
+static int print_mount(const UnitFile *file, const SandboxDirectory *kind, const char *word,
+                       Buf *out) {
+        const int n = (int)strcspn(word, ":");
+        const char *link = strchr(word, ':'), *flags = link ? strchr(link + 1, ':') : NULL;
+        const char *key = flags && strstr(flags, "ro") ? "BindReadOnlyPaths" : "BindPaths",
+                   c = kind->specifier;
+
+        if (!is_private(file, kind))
+                return buf_printf(out, "%s=-%%%c/%.*s\n", key, c, n, word);
+        if (unit_file_get_last(file, "Service", "RootDirectory") ||
+            unit_file_get_last(file, "Service", "RootImage"))
+                return buf_printf(out, "%s=-%%%c/private/%.*s:%%%c/%.*s\n", key, c, n, word, c, n,
+                                  word);
+        return buf_printf(out, "TemporaryFileSystem=%%%c/private:ro\n%s=-%%%c/private/%.*s\n", c,
+                          key, c, n, word);
+}
+
+/* Given the setting itself, systemd would reset owner and mode for each run, and remove a runtime directory
+ * after it. So the command gets only what follows from it: the variable, and the mounts. But only systemd can
+ * mount a directory whose owner is mapped. */
+static int print_directories(const Companion *companion, const SandboxDirectory *kind, Buf *out,
+                             bool *has_modes) {
+        const UnitFile *file = companion->settings;
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = unit_read_list(file, "Service", kind->setting, companion->name, &words);
+
+        for (size_t i = 0; r == 0 && i < words.n_items && needs_mounts(file); i++) {
+                char path[PATH_MAX];
+                int mode;
+
+                (void)snprintf(path, sizeof(path), "%s/private/%.*s", kind->parent,
+                               (int)strcspn(words.items[i], ":"), words.items[i]);
+                mode = is_private(file, kind) && kind->specifier != 't'
+                               ? companion->mapped_mode(path)
+                               : -1;
+                *has_modes |= mode >= 0;
+                r = mode >= 0 ? buf_printf(out, "%s=%s\n%sMode=%04o\n", kind->setting,
+                                           words.items[i], kind->setting, (unsigned)mode)
+                              : print_mount(file, kind, words.items[i], out);
+        }
+        if (r == 0 && words.n_items > 0)
+                r = buf_printf(out, "Environment=%s=", kind->variable);
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = buf_printf(out, "%%%c/%.*s%c", kind->specifier,
+                               (int)strcspn(words.items[i], ":"), words.items[i],
+                               i + 1 < words.n_items ? ':' : '\n');
+        return r;
+}
+
+/* The time limit only matters if fleet-health is gone. LogLevelMax= silences the lines that systemd
+ * logs about each run. */
+static int print_own(const Companion *companion, Buf *out) {
+        const CheckSpec *spec = companion->spec;
+        int r = buf_printf(out,
+                           "Type=oneshot\nSlice=%s\nTimeoutStartSec=%ums\nTimeoutStopSec=1s\n"
+                           "KillSignal=SIGKILL\nLogLevelMax=alert\n"
+                           "StandardOutput=file:%s\nStandardError=inherit\n",
+                           companion->slice, spec->check.timeout_ms + 3000, companion->output);
+
+        if (r == 0 && *companion->user)
+                r = buf_printf(out, "User=%s\n", companion->user);
+        if (r == 0 && companion->main_pid > 0)
+                r = buf_printf(out, "Environment=MAINPID=%d\n", (int)companion->main_pid);
+        if (r == 0)
+                r = buf_append_string(out, "ExecStart=");
+        if (r == 0 && spec->container)
+                r = print_value(companion->name, spec->container, true, out);
+        if (r == 0 && spec->container)
+                r = buf_append_string(out, " ");
+        if (r == 0)
+                r = print_value(companion->name, spec->check.argument, true, out);
+        return r < 0 ? r : buf_append_string(out, "\n");
+}
+
+int companion_print(const Companion *companion, Buf *out, bool *ret_has_modes) {
+        const UnitFile *settings = companion->settings;
+        int r = buf_printf(out,
+                           "# Written by fleet: runs the command of HealthCheck= (fleet.unit(5)).\n"
+                           "[Unit]\nDescription=fleet: health check of %s\nDefaultDependencies=no\n"
+                           "JoinsNamespaceOf=%s\nCollectMode=inactive-or-failed\n"
+                           "StartLimitIntervalSec=0\n[Service]\n",
+                           companion->name, companion->name);
+
+        for (size_t i = 0; r == 0 && i < settings->n_options; i++)
+                if (is_copied(&settings->options[i]))
+                        r = print_option(companion->name, settings->options[i].name,
+                                         settings->options[i].value, out);
+        *ret_has_modes = false;
+        for (size_t i = 0; r == 0 && i < SANDBOX_DIRECTORIES; i++)
+                r = print_directories(companion, &sandbox_directories[i], out, ret_has_modes);
+        return r < 0 ? r : print_own(companion, out);
+}

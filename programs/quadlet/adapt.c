@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* All that fleet changes in what podman's generator reads and writes. */
+
+#include <stdio.h>
+
+#include "lib/unit/specifier.h"
+#include "programs/quadlet/task.h"
+
+static bool is_dependency(const UnitOption *option) {
+        static const char *const names[] = {
+                "After",
+                "Before",
+                "BindsTo",
+                "Conflicts",
+                "OnFailure",
+                "OnSuccess",
+                "PartOf",
+                "PropagatesReloadTo",
+                "PropagatesStopTo",
+                "ReloadPropagatedFrom",
+                "Requires",
+                "Requisite",
+                "StopPropagatedFrom",
+                "Upholds",
+                "Wants",
+        };
+
+        for (size_t i = 0; i < ELEMENTSOF(names); i++)
+                if (streq(option->section, "Unit") && streq(option->name, names[i]))
+                        return true;
+        return false;
+}
+
+static const char *service_of(const Task *task, const char *name, QuadletName *room) {
+        for (size_t i = 0; i < task->n_sources; i++)
+                if (quadlet_is_same_service(task->sources[i].name, name) ||
+                    streq_optional(
+                            quadlet_alias(task->sources[i].file, task->sources[i].name, room),
+                            name))
+                        return task->sources[i].service.text;
+        return quadlet_service(name, room);
+}
+
+/* Specifiers are left to systemd, unless the word means a unit that has another name on the machine. */
+static int append_dependency(const Task *task, const Source *source, const char *word, Buf *out) {
+        _cleanup_(freep) char *name = NULL;
+        const char *service;
+        QuadletName room;
+        int r = specifier_expand(word, quadlet_service(source->name, &room), &name);
+
+        if (r < 0)
+                return r;
+        service = service_of(task, name, &room);
+        return buf_append_string(out, streq(service, name) ? word : service);
+}
+
+/* Gives each unit the name that it has on the machine. */
+static int rename_dependencies(const Task *task, const Source *source, UnitOption *option) {
+        _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
+        char *rest = option->value;
+        const char *word;
+        int r = 0;
+
+        while (r == 0 && (word = strsep(&rest, " \t"))) {
+                r = append_dependency(task, source, word, &out);
+                if (r == 0 && rest)
+                        r = buf_append_string(&out, " ");
+        }
+        if (r < 0)
+                return r;
+
+        free(option->value);
+        option->value = buf_take_string(&out);
+        return 0;
+}
+
+/* The generator looks for "data@%i.volume" as it is written. */
+static int expand_named(const Task *task, const Source *source, UnitOption *option) {
+        _cleanup_(freep) char *value = NULL;
+        int r = specifier_expand(option->value, source->name, &value);
+
+        for (size_t i = 1; r == 0 && i < task->n_sources; i++)
+                if (strstr(value, task->sources[i].name)) {
+                        free(option->value);
+                        option->value = TAKE(value);
+                        break;
+                }
+        return r;
+}
+
+/* Versions of podman differ in what they call instances other than containers, and some choose names
+ * that they then refuse. These are named like containers: systemd-data_1 for data@1.volume. */
+static int name_instance(const Source *source, QuadletKind kind, UnitFile *file) {
+        const char *section = quadlet_section(kind);
+        char key[32], value[sizeof(QuadletName)];
+        QuadletName room;
+        const char *service = quadlet_service(source->name, &room);
+        int r;
+
+        (void)snprintf(value, sizeof(value), "%.*s", (int)(strrchr(service, '.') - service),
+                       service);
+        r = unit_file_add(file, section, "ServiceName", value);
+
+        (void)snprintf(key, sizeof(key), "%sName", section);
+        if (r < 0 || kind == QUADLET_IMAGE || unit_file_get_last(file, section, key))
+                return r;
+        (void)snprintf(value, sizeof(value), "systemd-%.*s",
+                       (int)(strrchr(source->name, '.') - source->name), source->name);
+        value[strcspn(value, "@")] = '_';
+        return unit_file_add(file, section, key, value);
+}
+
+static int add_defaults(const Source *source, QuadletKind kind, UnitFile *file) {
+        char label[sizeof(task_label) + sizeof(QuadletName)];
+
+        /* Otherwise the pod would end whenever its only container is replaced. */
+        if (kind == QUADLET_POD && !unit_file_get(file, "Pod", "ExitPolicy"))
+                return unit_file_add(file, "Pod", "PodmanArgs", "--exit-policy=continue");
+        /* The default of later versions. podman 4 takes "systemd-%N", and then refuses the "@". */
+        if (kind == QUADLET_CONTAINER && unit_name_is_instance(source->name) &&
+            quadlet_says(file, "Container", "ContainerName", ""))
+                return unit_file_add(file, "Container", "ContainerName", "systemd-%p_%i");
+        if (kind != QUADLET_NETWORK)
+                return 0;
+        (void)snprintf(label, sizeof(label), "%s=%s", task_label, source->name);
+        return unit_file_add(file, "Network", "Label", label);
+}
+
+/* The service keeps the name of its file, and adapt_service() adds the other as an alias. podman names
+ * a container after its service, so that name is spelled out. */
+static int drop_service_name(const Source *source, QuadletKind kind, UnitFile *file) {
+        _cleanup_(freep) char *pattern = NULL, *name = NULL;
+        QuadletName room;
+        const char *alias = quadlet_alias(file, source->name, &room);
+        const char *section = quadlet_section(kind);
+        int r;
+
+        unit_file_remove(file, section, "ServiceName");
+        if (!alias || kind != QUADLET_CONTAINER)
+                return unit_file_has_section(file, section)
+                               ? 0
+                               : unit_file_add(file, section, "PodmanArgs", "");
+
+        r = quadlet_get(file, section, "ContainerName", &pattern);
+        if (r == 0)
+                r = specifier_expand(pattern
+                                             ?: strchr(alias, '@') ? "systemd-%p_%i"
+                                                                   : "systemd-%N",
+                                     alias, &name);
+        return r < 0 ? r : unit_file_add(file, section, "ContainerName", name);
+}
+
+/* The generator copies the name of a container, pod or network into the service of the unit that names
+ * it, where specifiers stand for that unit; or it refuses them. A volume's name stays as podman makes
+ * it: with another one, the container would lose its data. */
+static int spell_out_name(const Source *source, QuadletKind kind, UnitFile *file) {
+        _cleanup_(freep) char *pattern = NULL, *name = NULL;
+        const char *section = quadlet_section(kind);
+        QuadletName room;
+        char key[32];
+        int r;
+
+        (void)snprintf(key, sizeof(key), "%sName", section);
+        r = quadlet_get(file, section, key, &pattern);
+        if (r < 0 || !pattern || kind == QUADLET_VOLUME)
+                return r;
+        r = specifier_expand(pattern, quadlet_service(source->name, &room), &name);
+        return r < 0 ? r : unit_file_add(file, section, key, name);
+}
+
+int adapt_source(const Task *task, const Source *source, UnitFile *file) {
+        QuadletKind kind = quadlet_kind(source->name);
+        size_t last = source->file->n_options - 1;
+        int r;
+
+        for (size_t i = 0; i < file->n_options; i++)
+                last -= streq(file->options[i].section, quadlet_section(kind)) &&
+                        streq(file->options[i].name, "ServiceName");
+        r = drop_service_name(source, kind, file);
+        if (r == 0)
+                r = add_defaults(source, kind, file);
+        if (r == 0 && kind != QUADLET_CONTAINER && unit_name_is_instance(source->name))
+                r = name_instance(source, kind, file);
+        if (r == 0 && task->n_sources > 1 && source != task->sources)
+                r = spell_out_name(source, kind, file);
+        if (r == 0)
+                r = adapt_source_names(task, source, file);
+        quadlet_end_line(file, last);
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                if (is_dependency(&file->options[i]))
+                        r = rename_dependencies(task, source, &file->options[i]);
+                else if (quadlet_option_can_name(&file->options[i]))
+                        r = expand_named(task, source, &file->options[i]);
+        return r;
+}
+
+int adapt_service(const Task *task, const Source *source, UnitFile *file) {
+        char input[PATH_MAX], files[PATH_MAX];
+        QuadletName room;
+        const char *alias = quadlet_alias(source->file, source->name, &room);
+        int r = alias && !source->is_installed_here ? unit_file_add(file, "Install", "Alias", alias)
+                                                    : 0;
+
+        /* A relative path means an attached file. */
+        (void)task_join(task->quadlet_directory, task->name, "in", input);
+        (void)snprintf(files, sizeof(files), "%s/%%n", task->files_directory);
+
+        /* systemd would ask for a reload whenever the next version is prepared. */
+        unit_file_remove(file, "Unit", "SourcePath");
+        for (size_t i = 0; r == 0 && i < file->n_options; i++)
+                r = is_dependency(&file->options[i])
+                            ? rename_dependencies(task, source, &file->options[i])
+                            : task_replace(&file->options[i].value, input, files);
+        if (r == 0)
+                r = adapt_service_names(task, source, file);
+        if (r < 0 || !source->is_installed_here)
+                return r;
+
+        r = unit_file_add(file, "Unit", "IgnoreOnIsolate", "yes");
+        return r < 0 ? r : unit_file_add(file, "Unit", "CollectMode", "inactive-or-failed");
+}

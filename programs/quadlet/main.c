@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* fleet-quadlet: all that fleet does with podman. fleetd has systemd run it
+ * (lib/host/systemd/helper.c), and they exchange files (lib/host/files/generated.h).
+ *
+ *   prepare   generate the unit's service, install those of what it names, pull its images
+ *   explain   find what podman said when the unit failed to start
+ *   remove    forget the unit, and remove what only it has used
+ *   address   record the address of a container or pod; its own service runs this
+ *
+ * Units share networks, so whatever changes them or their services happens under one lock.
+ */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/host/files/generated.h"
+#include "lib/unit/utf8.h"
+#include "programs/quadlet/task.h"
+
+/* The task borrows `ret_sources`, which the caller frees even after an error. */
+static int read_sources(Task *task, char **ret_sources, Diag *diag) {
+        char path[PATH_MAX];
+        size_t n_bytes;
+        int r;
+
+        r = file_read(task_join(task->quadlet_directory, task->name, generated_sources, path),
+                      UNIT_FILE_MAX_BYTES, ret_sources, &n_bytes);
+        return r < 0 ? r : task_parse(task, *ret_sources, n_bytes, diag);
+}
+
+static int prepare(Task *task, int lock_fd, Diag *diag) {
+        _cleanup_(freep) char *sources = NULL;
+        int r = read_sources(task, &sources, diag);
+
+        if (r == 0)
+                r = task_own_secrets(task, diag);
+        if (r == 0)
+                r = task_generate(task, diag);
+        if (r == 0) {
+                (void)task_tidy(task, false);
+                (void)flock(lock_fd, LOCK_UN);
+                r = task_pull(task, diag);
+        }
+        task_done(task);
+        return r;
+}
+
+static int run(Task *task, bool prepares, Diag *diag) {
+        int lock_fd = open(task->quadlet_directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r;
+        char path[PATH_MAX];
+
+        /* The lock ends with the process. */
+        if (lock_fd < 0 || flock(lock_fd, LOCK_EX) < 0)
+                return -errno;
+        if (prepares)
+                return prepare(task, lock_fd, diag);
+
+        r = tidy_folder(task_join(task->quadlet_directory, ".", task->name, path));
+        return r < 0 ? r : task_tidy(task, true);
+}
+
+/* The reason may quote a registry, and ends up in JSON and on terminals. */
+static void make_plain(char *text) {
+        while (*text) {
+                size_t n_bytes = utf8_sequence_bytes(text, strnlen(text, 4));
+
+                /* The second range of control characters is U+0080 to U+009F. */
+                if (n_bytes == 0 || (unsigned char)*text < ' ' || *text == '\x7f' ||
+                    (*text == '\xc2' && (unsigned char)text[1] < 0xa0))
+                        *text++ = ' ';
+                else
+                        text += n_bytes;
+        }
+}
+
+static int explain(Task *task) {
+        _cleanup_(freep) char *sources = NULL;
+        char path[PATH_MAX];
+        Diag line = { 0 };
+        int r = read_sources(task, &sources, NULL);
+
+        if (r == 0)
+                r = task_explain(task, &line);
+        task_done(task);
+        make_plain(line.message);
+        return r < 0 ? r
+                     : file_write(task_join(task->quadlet_directory, task->name, generated_error,
+                                            path),
+                                  line.message, strlen(line.message), 0600);
+}
+
+static void report(const Task *task, int error, Diag *diag) {
+        const char *file = error == -EBADMSG ? generated_refusal : generated_delay;
+        char path[PATH_MAX];
+
+        if (!*diag->message)
+                (void)diag_set(diag, error, "fleet-quadlet failed in %s: %s",
+                               task->quadlet_directory, strerror(-error));
+        make_plain(diag->message);
+        (void)fprintf(stderr, "%s: %s\n", task->name, diag->message);
+        (void)file_write(task_join(task->quadlet_directory, task->name, file, path), diag->message,
+                         strlen(diag->message), 0600);
+}
+
+int main(int argc, char **argv) {
+        Diag diag = { 0 };
+        Task task;
+        int r;
+
+        if (argc == 6 && streq(argv[1], "address")) {
+                r = address_record(argv[2], argv[3], argv[4], argv[5]);
+                if (r < 0)
+                        (void)fprintf(stderr, "Cannot record the address of %s in %s: %s\n",
+                                      argv[4], argv[2], strerror(-r));
+                return r < 0;
+        }
+        if (argc != 8 ||
+            !(streq(argv[1], "prepare") || streq(argv[1], "explain") || streq(argv[1], "remove")) ||
+            unit_name_check(argv[2], NULL) < 0) {
+                (void)fputs("Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT "
+                            "--system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
+                            stderr);
+                return 2;
+        }
+
+        task = (Task){ .name = argv[2],
+                       .manager = argv[3],
+                       .quadlet_directory = argv[4],
+                       .units_directory = argv[5],
+                       .link_directory = argv[6],
+                       .files_directory = argv[7] };
+        r = streq(argv[1], "explain") ? explain(&task)
+                                      : run(&task, streq(argv[1], "prepare"), &diag);
+        if (r < 0)
+                report(&task, r, &diag);
+        return r < 0;
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Points a container or pod at fleet's resolver, and records the address that podman gave it.
+ *
+ * On a network with aardvark-dns, podman keeps that as the container's name server, and has it
+ * forward to the address of --dns. So the names of the network keep working. */
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/file.h"
+#include "lib/unit/names.h"
+#include "lib/unit/sandbox.h"
+#include "machine/podman.h"
+#include "programs/quadlet/task.h"
+
+#define ADDRESS_PATH "%t/fleet/addresses/%n"
+
+/* Why the files that the unit names keep it from the resolver; NULL if they do not. */
+static const char *find_obstacle(const Task *task) {
+        const bool is_in_pod = unit_file_get_last(task->sources->file, "Container", "Pod");
+
+        for (size_t i = 1; i < task->n_sources; i++) {
+                const UnitFile *file = task->sources[i].file;
+
+                if (is_in_pod && quadlet_kind(task->sources[i].name) == QUADLET_POD &&
+                    !names_are_given(file))
+                        return "it uses the name servers of its pod; add Names=true to the pod";
+                if (quadlet_says(file, "Network", "Driver", "macvlan") ||
+                    quadlet_says(file, "Network", "Driver", "ipvlan"))
+                        return "a macvlan or ipvlan network does not reach the machine's resolver";
+        }
+        return NULL;
+}
+
+static bool gets_names(const Task *task, const Source *source) {
+        const QuadletKind kind = quadlet_kind(source->name);
+
+        return source == task->sources && (kind == QUADLET_CONTAINER || kind == QUADLET_POD) &&
+               names_are_given(source->file) && !streq_optional(task->manager, "--user") &&
+               !find_obstacle(task);
+}
+
+int task_check_names(const Task *task, Diag *diag) {
+        if (names_wish(task->sources->file) != NAMES_REQUIRED || !find_obstacle(task))
+                return 0;
+        return diag_set(diag, -EBADMSG, "the unit cannot have Names=true, since %s",
+                        find_obstacle(task));
+}
+
+int adapt_source_names(const Task *task, const Source *source, UnitFile *file) {
+        if (!gets_names(task, source))
+                return 0;
+        return unit_file_add(file, quadlet_section(quadlet_kind(source->name)), "PodmanArgs",
+                             "--dns=" NAMES_CONTAINER_ADDRESS);
+}
+
+/* The first value of a flag in a command of the generator's, up to a colon. Empty if there is none, or
+ * if it is quoted. */
+static int find_flag(const char *command, const char *flag, const char **ret_value) {
+        for (const char *at = command; (at = strstr(at, flag));) {
+                at += strlen(flag);
+                if (*at == ' ' || *at == '=') {
+                        *ret_value = at + 1;
+                        return (int)strcspn(at + 1, " :\"'\\;");
+                }
+        }
+        *ret_value = "";
+        return 0;
+}
+
+/* The command that creates the container or pod. */
+static const char *find_creation(const UnitFile *file, bool is_pod) {
+        const char *command = "";
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (streq(file->options[i].section, "Service") &&
+                    streq(file->options[i].name, is_pod ? "ExecStartPre" : "ExecStart"))
+                        command = file->options[i].value;
+        return command;
+}
+
+/* Commands of the file run before those of drop-ins, so a health check finds the address. Where one more
+ * command would reset the service's files, a service of its own records it just after the start. */
+static int add_address_commands(const Task *task, UnitFile *file, bool is_pod) {
+        const bool is_apart = sandbox_resets_files(file);
+        _cleanup_(buf_done) Buf command = buf_make(UNIT_FILE_MAX_BYTES);
+        const char *creation = find_creation(file, is_pod), *name, *network;
+        const int n_name = find_flag(creation, " --name", &name);
+        const int n_network = find_flag(creation, " --network", &network);
+        int r;
+
+        if (n_name == 0)
+                return 0;
+        r = is_apart ? buf_printf(&command,
+                                  "-systemd-run %s --quiet --collect --no-block -p After=%%n ",
+                                  task->manager)
+                     : buf_append_string(&command, "-");
+        if (r == 0)
+                r = buf_printf(&command, "%s address %s %s %.*s \"%.*s\"", FLEET_QUADLET,
+                               ADDRESS_PATH, is_pod ? "pod" : "container", n_name, name, n_network,
+                               network);
+        if (r == 0)
+                r = unit_file_add(file, "Service", is_apart ? "ExecStartPre" : "ExecStartPost",
+                                  command.data);
+        return r < 0 ? r : unit_file_add(file, "Service", "ExecStopPost", "-rm -f " ADDRESS_PATH);
+}
+
+int adapt_service_names(const Task *task, const Source *source, UnitFile *file) {
+        const bool is_pod = quadlet_kind(source->name) == QUADLET_POD;
+        int r = 0;
+
+        if (gets_names(task, source)) {
+                r = unit_file_add(file, "Unit", "Wants", "fleet-dns.service");
+                if (r == 0)
+                        r = unit_file_add(file, "Unit", "After", "fleet-dns.service");
+        }
+        if (r == 0 && source == task->sources && names_need_address(source->file))
+                r = add_address_commands(task, file, is_pod);
+        return r;
+}
+
+const char *address_choose(char *lines, const char *network) {
+        const char *chosen = NULL;
+        char *line;
+
+        while ((line = strsep(&lines, "\n"))) {
+                const char *name = strsep(&line, " "), *address;
+
+                if (!line)
+                        continue;
+                line += strspn(line, " ");
+                address = strsep(&line, " ");
+                if (*address && (!chosen || streq(name, network)))
+                        chosen = address;
+        }
+        return chosen;
+}
+
+static int inspect(const char *kind, const char *name, const char *format, Buf *out) {
+        const char *const argv[] = { "podman", kind, "inspect", "--format", format, name, NULL };
+        int r = podman_run(argv, STDOUT_FILENO, out);
+
+        return r > 0 ? -ESRCH : r;
+}
+
+int address_record(const char *path, const char *kind, const char *name, const char *network) {
+        static const char format[] = "{{range $name, $n := .NetworkSettings.Networks}}{{$name}} "
+                                     "{{$n.IPAddress}} {{$n.GlobalIPv6Address}}{{println}}{{end}}";
+        _cleanup_(buf_done) Buf infra = buf_make(PODMAN_OUTPUT_MAX_BYTES),
+                                lines = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        char text[PATH_MAX];
+        const char *address;
+        int r = 0;
+
+        (void)unlink(path);
+        if (streq(kind, "pod"))
+                r = inspect(kind, name, "{{.InfraContainerID}}", &infra);
+        if (r == 0)
+                r = inspect("container", infra.data ? text_trim(infra.data) : name, format, &lines);
+        if (r < 0)
+                return r;
+        address = address_choose(lines.data, network);
+        if (!address)
+                return 0;
+
+        (void)snprintf(text, sizeof(text), "%s", path);
+        *(strrchr(text, '/') ?: text) = '\0';
+        (void)mkdir(text, 0755);
+        (void)chmod(text, 0755); /* whatever the unit's UMask= */
+        (void)umask(022);
+        (void)snprintf(text, sizeof(text), "%s\n", address);
+        return file_write(path, text, strlen(text), 0644);
+}

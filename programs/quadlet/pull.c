@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Pulls as the service would:  env VARIABLE=VALUE... podman GLOBAL-FLAG... pull FLAG... -- IMAGE */
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/boolean.h"
+#include "lib/base/file.h"
+#include "lib/unit/attached.h"
+#include "lib/unit/specifier.h"
+#include "machine/podman.h"
+#include "programs/quadlet/task.h"
+
+/* What affects a pull: as an option, and in PodmanArgs=. */
+static const struct {
+        const char *option;
+        const char *flag;
+} settings[] = {
+        { "Arch", "--arch" },
+        { "AuthFile", "--authfile" },
+        { "CertDir", "--cert-dir" },
+        { "Creds", "--creds" },
+        { "DecryptionKey", "--decryption-key" },
+        { "OS", "--os" },
+        { "Platform", "--platform" },
+        { "Retry", "--retry" },
+        { "RetryDelay", "--retry-delay" },
+        { "TLSVerify", "--tls-verify" },
+        { "Variant", "--variant" },
+};
+
+/* A command being built. After an error nothing more is added. */
+typedef struct Command {
+        const Task *task;
+        const Source *source;
+        const char *section; /* podman's, in the source */
+        StrList *words;
+        int error;
+} Command;
+
+/* Attached files get their names only when the unit is loaded. */
+static int find_attached(const Command *command, char **word) {
+        const Source *source = command->source;
+        const char *directory = command->task->files_directory;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < source->file->n_options; i++) {
+                char named[PATH_MAX], content[PATH_MAX];
+                AttachedFile file;
+
+                if (!attached_is_option(&source->file->options[i]) ||
+                    attached_read(&source->file->options[i], &file, NULL) < 0)
+                        continue;
+                (void)snprintf(named, sizeof(named), "%s/%s/%.*s", directory, source->service.text,
+                               (int)file.n_name_bytes, file.name);
+                (void)snprintf(content, sizeof(content), "%s/%s/.%s", directory,
+                               source->service.text, file.hash);
+                if (streq_optional(strstr(*word, named), named))
+                        r = task_replace(word, named, content);
+        }
+        return r;
+}
+
+/* Adds FLAG=VALUE, or the value alone if `flag` is NULL. */
+static void add(Command *command, const char *flag, const char *value) {
+        _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
+        _cleanup_(freep) char *word = NULL;
+        int r = command->error;
+
+        if (r == 0)
+                r = flag ? buf_printf(&text, "%s=%s", flag, value)
+                         : buf_append_string(&text, value);
+        if (r == 0)
+                r = specifier_expand(text.data, command->source->service.text, &word);
+        if (r == 0)
+                r = find_attached(command, &word);
+        command->error = r < 0 ? r : strlist_add(command->words, word);
+}
+
+/* Splits at blanks outside quotes, in place. */
+static int split(char *text, StrList *words) {
+        size_t n_bytes = 0;
+        char quote = '\0';
+        int r = 0;
+
+        for (const char *c = text; r == 0 && *c; c++)
+                if (*c == quote)
+                        quote = '\0';
+                else if (!quote && strchr("\"'", *c))
+                        quote = *c;
+                else if (quote || !strchr(" \t", *c))
+                        text[n_bytes++] = *c;
+                else if (n_bytes > 0) {
+                        r = strlist_add_bytes(words, text, n_bytes);
+                        n_bytes = 0;
+                }
+        return r == 0 && n_bytes > 0 ? strlist_add_bytes(words, text, n_bytes) : r;
+}
+
+/* The words of an option that is a list. */
+static StrList read_list(Command *command, const char *section, const char *name) {
+        const UnitFile *file = command->source->file;
+        StrList words = { 0 };
+
+        for (size_t i = 0; command->error == 0 && i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+                _cleanup_(freep) char *line = NULL;
+
+                if (!streq(option->section, section) || !streq(option->name, name))
+                        continue;
+                if (!*option->value)
+                        strlist_done(&words);
+                command->error = specifier_expand(option->value, NULL, &line);
+                if (command->error == 0)
+                        command->error = split(line, &words);
+        }
+        return words;
+}
+
+static void add_program(Command *command) {
+        _cleanup_(strlist_done) StrList variables = read_list(command, "Service", "Environment");
+        _cleanup_(strlist_done)
+                StrList modules = read_list(command, command->section, "ContainersConfModule");
+        _cleanup_(strlist_done) StrList flags = read_list(command, command->section, "GlobalArgs");
+
+        add(command, NULL, "env");
+        add(command, NULL, "--");
+        for (size_t i = 0; i < variables.n_items; i++)
+                if (strchr(variables.items[i], '=') && !begins_with(variables.items[i], "PATH="))
+                        add(command, NULL, variables.items[i]);
+        add(command, NULL, "podman");
+        for (size_t i = 0; i < modules.n_items; i++)
+                add(command, "--module", modules.items[i]);
+        for (size_t i = 0; i < flags.n_items; i++)
+                add(command, NULL, flags.items[i]);
+}
+
+static void add_settings(Command *command) {
+        _cleanup_(strlist_done) StrList args = read_list(command, command->section, "PodmanArgs");
+
+        for (size_t i = 0; command->error == 0 && i < ELEMENTSOF(settings); i++) {
+                _cleanup_(freep) char *option = NULL;
+                const char *flag = settings[i].flag, *value;
+                bool is_switch = streq(flag, "--tls-verify");
+
+                command->error = quadlet_get(command->source->file, command->section,
+                                             settings[i].option, &option);
+                value = option;
+                if (value && is_switch)
+                        value = boolean_parse(value) > 0 ? "true" : "false";
+                for (size_t k = 0; k < args.n_items; k++)
+                        if (begins_with(args.items[k], flag) && args.items[k][strlen(flag)] == '=')
+                                value = args.items[k] + strlen(flag) + 1;
+                        else if (streq(args.items[k], flag) && is_switch)
+                                value = "true";
+                        else if (streq(args.items[k], flag) && k + 1 < args.n_items)
+                                value = args.items[k + 1];
+                if (value)
+                        add(command, flag, value);
+        }
+}
+
+static bool has_policy(const Source *source, const char *policy) {
+        return quadlet_says(source->file, "Container", "Pull", policy) ||
+               quadlet_says(source->file, "Image", "Policy", policy);
+}
+
+/* Is a variable or specifier left in podman's arguments? */
+static bool needs_systemd(const StrList *words) {
+        for (size_t i = words->n_items; i > 0 && !streq(words->items[i - 1], "podman"); i--)
+                if (strpbrk(words->items[i - 1], "$%"))
+                        return true;
+        return false;
+}
+
+int pull_command(const Task *task, const Source *source, bool exists, StrList *ret_words) {
+        Command command = { task, source, quadlet_section(quadlet_kind(source->name)), ret_words,
+                            0 };
+        _cleanup_(strlist_done) StrList images = read_list(&command, command.section, "Image");
+        const char *image = images.n_items > 0 ? images.items[images.n_items - 1] : NULL;
+
+        if (!image || quadlet_kind(image) == QUADLET_IMAGE || has_policy(source, "never"))
+                return command.error;
+
+        add_program(&command);
+        add(&command, NULL, exists ? "image" : "pull");
+        add(&command, NULL, exists ? "exists" : "--quiet");
+        if (!exists)
+                add_settings(&command);
+        add(&command, NULL, "--");
+        add(&command, NULL, image);
+        if (needs_systemd(ret_words))
+                strlist_done(ret_words);
+        return command.error;
+}
+
+const char *pull_advice(const Source *source) {
+        if (!unit_file_get(source->file, "Service", "EnvironmentFile") &&
+            !unit_file_get(source->file, "Service", "ExecStartPre"))
+                return "";
+        return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; "
+               "if the pull needs them, see Images in fleet.unit(5))";
+}
+
+/* Returns as podman_run(). */
+static int run(const Task *task, const Source *source, bool exists, Diag *diag) {
+        _cleanup_(buf_done) Buf said = buf_make(PODMAN_OUTPUT_MAX_BYTES);
+        _cleanup_(strlist_done) StrList words = { 0 };
+        _cleanup_(freep) const char **argv = NULL;
+        char *error;
+        int r = pull_command(task, source, exists, &words);
+
+        if (r < 0 || words.n_items == 0)
+                return r;
+        argv = calloc(words.n_items + 1, sizeof(*argv));
+        if (!argv)
+                return -ENOMEM;
+        memcpy(argv, words.items, words.n_items * sizeof(*argv));
+
+        r = podman_run(argv, STDERR_FILENO, &said);
+        if (r <= 0)
+                return r;
+        /* Warnings about each attempt come first. */
+        error = strstr(said.data, "\nError: ");
+        return diag_set(diag, r, "cannot pull %s%s: %s", argv[words.n_items - 1],
+                        pull_advice(source), text_trim(error ? error : said.data));
+}
+
+int task_pull(const Task *task, Diag *diag) {
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < task->n_sources; i++) {
+                const Source *source = &task->sources[i];
+
+                if (i > 0 && !source->is_installed_here)
+                        continue;
+                if (has_policy(source, "always") || run(task, source, true, NULL) != 0)
+                        r = run(task, source, false, diag);
+        }
+        return r > 0 ? -EAGAIN : r;
+}

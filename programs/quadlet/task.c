@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "programs/quadlet/task.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+
+/* The service of a network, volume or image that a unit names has the hash of its file in its name.
+ * So it never changes and needs no reload; and no container stops because the same file is a unit of
+ * its own that leaves the machine. */
+static void name_service(Source *source) {
+        QuadletName room;
+        const char *service = quadlet_service(source->name, &room);
+        char hash[UNIT_HASH_BYTES];
+
+        unit_text_hash(source->text, strlen(source->text), hash);
+        if (source->is_installed_here)
+                (void)snprintf(source->service.text, sizeof(source->service.text), "%s%.*s-%s",
+                               task_service_prefix, UNIT_HASH_SHORT, hash, service);
+        else
+                source->service = room;
+}
+
+static const char *take_string(const char **bytes, const char *end) {
+        const char *string = *bytes, *nul = memchr(string, '\0', (size_t)(end - string));
+
+        *bytes = nul ? nul + 1 : end;
+        return nul ? string : NULL;
+}
+
+int task_parse(Task *task, const char *bytes, size_t n_bytes, Diag *diag) {
+        const char *end = bytes + n_bytes;
+
+        do {
+                Source source = { .name = take_string(&bytes, end) };
+                int r;
+
+                source.text = take_string(&bytes, end);
+                if (!source.name || !source.text || task->n_sources == ELEMENTSOF(task->sources) ||
+                    unit_name_check(source.name, NULL) < 0 ||
+                    quadlet_kind(source.name) == QUADLET_NONE)
+                        return diag_set(diag, -EBADMSG, "its sources are malformed");
+                r = unit_file_parse(source.text, strlen(source.text), &source.file, diag);
+                if (r < 0)
+                        return r;
+
+                source.is_installed_here = task->n_sources > 0 &&
+                                           quadlet_is_resource(quadlet_kind(source.name));
+                name_service(&source);
+                task->sources[task->n_sources++] = source;
+        } while (bytes < end);
+        return 0;
+}
+
+void task_done(Task *task) {
+        while (task->n_sources > 0)
+                unit_file_free(task->sources[--task->n_sources].file);
+}
+
+const char *task_join(const char *a, const char *b, const char *c, char room[PATH_MAX]) {
+        if (snprintf(room, PATH_MAX, "%s/%s/%s", a, b, c) >= PATH_MAX)
+                *room = '\0';
+        return room;
+}
+
+int task_replace(char **text, const char *from, const char *to) {
+        _cleanup_(buf_done) Buf out = buf_make(UNIT_FILE_MAX_BYTES);
+        const char *rest = *text, *found;
+        int r = 0;
+
+        assert(from[0] != '\0');
+
+        for (; r == 0 && (found = strstr(rest, from)); rest = found + strlen(from))
+                r = buf_printf(&out, "%.*s%s", (int)(found - rest), rest, to);
+        if (r == 0)
+                r = buf_append_string(&out, rest);
+        if (r < 0)
+                return r;
+
+        free(*text);
+        *text = buf_take_string(&out);
+        return 0;
+}

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* The daemon's children read the keyring for each secret, so a change needs no reload. */
+
+#include "programs/secrets-key/secrets-key.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/base/buf.h"
+#include "lib/base/keyring.h"
+
+static const char help[] =
+        "Usage: fleetd secrets-key SUBCOMMAND\n"
+        "\n"
+        "  create   create this machine's first key, unless it has one\n"
+        "  add      add a new key, which encrypts from now on\n"
+        "  list     print the IDs of its keys; the first one encrypts\n"
+        "  export   print its keys, if it has any, for import on another machine\n"
+        "  import   read keys from standard input; other keys of this machine stay\n"
+        "  prune    remove all keys but the first: what they encrypted can no longer be read\n"
+        "\n"
+        "fleetctl secrets-key does this on all machines, over SSH.\n";
+
+static int run_create(const char *path, Keyring *keyring, Diag *diag) {
+        (void)keyring;
+        return keyring_create(path, diag);
+}
+
+static int run_add(const char *path, Keyring *keyring, Diag *diag) {
+        int r = keyring_read(path, keyring, diag);
+
+        if (r == 0)
+                r = keyring_generate(keyring, env_system(), diag);
+        r = r ?: keyring_write(path, keyring, diag);
+        if (r == 0)
+                (void)fprintf(stderr, "Added a key to %s; " KEYRING_COPY_ADVICE ".\n", path);
+        return r;
+}
+
+static int run_list(const char *path, Keyring *keyring, Diag *diag) {
+        int r = keyring_read(path, keyring, diag);
+
+        for (size_t i = 0; i < keyring->n_keys; i++)
+                (void)puts(keyring->keys[i].id);
+        return r;
+}
+
+static int run_export(const char *path, Keyring *keyring, Diag *diag) {
+        char text[KEYRING_TEXT_BYTES];
+        int r = keyring_read(path, keyring, diag);
+
+        if (r < 0 && r != -ENOENT)
+                return r;
+        if (isatty(STDOUT_FILENO))
+                return diag_set(diag, -EINVAL, "keys are not printed on a terminal; use a pipe");
+        (void)fwrite(text, 1, keyring_print(keyring, text), stdout);
+        return 0;
+}
+
+static int run_import(const char *path, Keyring *keyring, Diag *diag) {
+        _cleanup_(buf_done) Buf text = buf_make((size_t)2 * KEYRING_TEXT_BYTES);
+        int r = buf_append_fd(&text, STDIN_FILENO);
+
+        if (r < 0)
+                return diag_set(diag, r, "cannot read standard input: %s",
+                                r == -ENOBUFS ? "it is too long" : strerror(-r));
+        r = keyring_parse(text.data, text.n_bytes, keyring, diag);
+        return r < 0 ? diag_wrap(diag, r, "standard input")
+                     : keyring_install(path, text.data, text.n_bytes, diag);
+}
+
+static int run_prune(const char *path, Keyring *keyring, Diag *diag) {
+        int r = keyring_read(path, keyring, diag);
+
+        keyring->n_keys = 1;
+        return r < 0 ? r : keyring_write(path, keyring, diag);
+}
+
+int secrets_key_main(int argc, char **argv) {
+        const struct {
+                const char *name;
+                int (*run)(const char *path, Keyring *keyring, Diag *diag);
+        } subcommands[] = {
+                { "create", run_create }, { "add", run_add },       { "list", run_list },
+                { "export", run_export }, { "import", run_import }, { "prune", run_prune },
+        };
+        _cleanup_(keyring_done) Keyring keyring = { 0 };
+        const char *last = argv[argc - 1];
+        char path[PATH_MAX];
+        Diag diag = { 0 };
+
+        if (streq(last, "--help") || streq(last, "-h") || streq(last, "help")) {
+                (void)fputs(help, stdout);
+                return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+        }
+        for (size_t i = 0; argc == 2 && i < ELEMENTSOF(subcommands); i++) {
+                if (!streq(last, subcommands[i].name))
+                        continue;
+                if (subcommands[i].run(keyring_path(NULL, path), &keyring, &diag) >= 0)
+                        return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+                (void)fprintf(stderr, "fleetd secrets-key %s: %s\n", last, diag.message);
+                return EXIT_FAILURE;
+        }
+        (void)fputs(help, stderr);
+        return EXIT_FAILURE;
+}

@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Mutations of machine/; `run` says what the columns are."""
+
+MUTATIONS = [
+    ("duration-fraction-overflows", "machine/duration.c",
+     "(unsigned __int128)fraction * unit->ns",
+     "fraction * unit->ns",
+     "tests/unit/fleetd/test-duration", "0.33333333h is 20 minutes"),
+    ("hostname-change-untold", "machine/identity.c",
+     "identity->hostname = copy;\n        return 1;",
+     "identity->hostname = copy; return 0;",
+     "tests/unit/fleetd/test-identity", "a new host name reaches the cluster"),
+    ("empty-servers-kept", "machine/config-value.c",
+     "if (!*text) {\n                strlist_done(target);",
+     "if (!*text) {",
+     "tests/unit/fleetd/test-config", "an empty FLEET_ETCD_SERVERS overrides the file"),
+    ("tls-checks-first-server", "machine/config.c",
+     "strncmp(config->etcd_servers.items[i], \"http:\"",
+     "strncmp(config->etcd_servers.items[0], \"http:\"",
+     "tests/unit/fleetd/test-config", "with TLS files no server is reached without TLS"),
+]
