@@ -8,8 +8,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
 #include "lib/base/buf.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/config-text.h"
 
 struct AccessRule {

@@ -6,7 +6,7 @@
 #include "api/api-private.h"
 #include "api/list.h"
 #include "lib/model/entity/endpoint.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 typedef struct EndpointsCall {
         ApiCall call;

@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
 #include "lib/registry/write.h"
 

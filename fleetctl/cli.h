@@ -9,8 +9,8 @@
 #include "fleetctl/options/options.h"
 #include "fleetctl/options/settings.h"
 #include "fleetctl/ssh/ssh.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* Where the value of a global flag comes from. Later ones take precedence. */
 typedef enum Origin {

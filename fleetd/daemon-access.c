@@ -11,8 +11,8 @@
 
 #include "fleetd/daemon-private.h"
 #include "fleetd/listen.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 
 /* The rules */
 

@@ -7,7 +7,7 @@
 #include "fleetd/answers/saved.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 static void on_unneeded(void *userdata) {
         Daemon *daemon = userdata;

@@ -19,9 +19,9 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/revoked.h"
+#include "lib/base/system/file.h"
 #include "lib/registry/follow.h"
 #include "lib/registry/write.h"
 

@@ -19,8 +19,8 @@
 #include <unistd.h>
 
 #include "fleetd/daemon-private.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/registry/registry.h"
 
 enum { FILE_AHEAD_MAX_BYTES = 1024 * 1024 };

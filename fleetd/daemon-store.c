@@ -14,7 +14,7 @@
 #include "fleetd/cpu-slice.h"
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/builtin/builtin.h"
 #include "lib/etcd/client.h"
 #include "machine/store-choice.h"

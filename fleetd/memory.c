@@ -4,7 +4,7 @@
  *
  * Heap: glibc keeps up to 128 kB free at the top, and more after something large was freed
  * (mallopt(3)). Both limits are lowered to a few pages, and free memory between allocations is
- * returned to the kernel after work. Units are kept apart from the heap (lib/base/pool.h).
+ * returned to the kernel after work. Units are kept apart from the heap (lib/base/collections/pool.h).
  *
  * Stack: the start, and some work, go deeper than an idle daemon does. The pages below the current
  * frame are dropped.
@@ -29,7 +29,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/base/pool.h"
+#include "lib/base/collections/pool.h"
 
 /* The sanitizer knows only the heap. */
 #if defined(__has_feature)

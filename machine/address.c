@@ -25,8 +25,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/serve/serve.h"
 
 enum {

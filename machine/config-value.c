@@ -20,9 +20,9 @@
 
 #include "engine/failure/eviction-rule.h"
 #include "lib/base/boolean.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/etcd/endpoints.h"
 #include "lib/model/metadata.h"
 #include "lib/serve/serve.h"

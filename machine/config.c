@@ -20,9 +20,9 @@
 #include <string.h>
 
 #include "lib/base/config-text.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "machine/config-keys.h"
 #include "machine/config-value.h"
 

@@ -11,8 +11,8 @@
 #include <stdio.h>
 
 #include "engine/failure/eviction-rule.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/model/metadata.h"
 
 /* The file to read if none is named; it may be missing. */

@@ -7,7 +7,7 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 
 bool answer_key_is_valid(const char *key) {

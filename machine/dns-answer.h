@@ -17,7 +17,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 /* A file that the resolver makes once it has asked for the names of its previous run. Until then, a
  * missing file does not mean that a name has expired. */

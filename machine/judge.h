@@ -4,7 +4,7 @@
 /* Judges the state on disk: is it whole, and is it this cluster's, this epoch's and this machine's, at this
  * address? The daemon, the commands and doctor all take cause and remedy from here. Pure. */
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "machine/witness.h"
 
 /* The answer. Of several causes, the first counts. */

@@ -23,7 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/datagram.h"
+#include "lib/base/system/datagram.h"
 #include "lib/base/text.h"
 
 /* Sends the waiting messages. Returns 0, -EAGAIN if the queue is full, or another negative

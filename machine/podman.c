@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/spawn.h"
+#include "lib/base/system/spawn.h"
 
 const char *podman_generator(void) {
         /* Where podman installs it, or else by the link that systemd uses. */

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 
 enum { ANSWER_MS = 100 };
 

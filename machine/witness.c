@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 
 #define NUMBERS " %" PRIx64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRId64 " %d "

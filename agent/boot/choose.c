@@ -5,12 +5,12 @@
 #include <errno.h>
 
 #include "agent/core/plan.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 /* What the file of a unit says of its relations. */
 typedef struct Facts {

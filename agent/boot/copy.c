@@ -6,9 +6,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
-#include "lib/unit/attached.h"
-#include "lib/unit/secret.h"
+#include "lib/base/collections/array.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 
 static const char first_line[] = "fleet schedule 1\n";
 

@@ -18,7 +18,7 @@
  *   secret/NAME/VERSION    0                         the key's ID, NUL, the ciphertext */
 
 #include "agent/agent.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* Limits. */
 enum {

@@ -8,7 +8,7 @@
 #include "agent/boot/merge.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum {
         /* Changes are gathered, so that the units that they start have the machine to themselves. After

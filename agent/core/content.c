@@ -25,10 +25,10 @@
 #include "agent/core/step.h"
 #include "lib/base/log.h"
 #include "lib/store/load.h"
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/secret.h"
 
 /* A content being fetched, shared by all units that wait for it. */
 typedef struct AgentFile {

@@ -18,7 +18,7 @@
  * gets that many zeroed bytes in each unit and in the agent. */
 
 #include "agent/core/unit.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 /* How a step has ended. */
 typedef enum AgentOutcome {

@@ -35,8 +35,8 @@
 #include "lib/base/text.h"
 #include "lib/host/facts.h"
 #include "lib/store/load.h"
-#include "lib/unit/health-check.h"
-#include "lib/unit/names.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/names.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 

@@ -23,7 +23,7 @@
 #include "lib/host/health.h"
 #include "lib/unit/active-state.h"
 #include "lib/unit/change.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-name.h"
 
 enum { STEP_REFUSED_US = 3 * US_PER_S /* for the leader to move a refused unit */ };

@@ -7,8 +7,8 @@
 
 #include "agent/core/feature.h"
 #include "lib/base/backoff.h"
+#include "lib/base/collections/pool.h"
 #include "lib/base/log.h"
-#include "lib/base/pool.h"
 #include "lib/base/text.h"
 #include "lib/unit/needs.h"
 

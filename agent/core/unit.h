@@ -7,7 +7,7 @@
 #include "agent/agent.h"
 #include "agent/core/pace.h"
 #include "agent/core/plan.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/loop/cipher.h"
 #include "lib/model/machine-name.h"
 #include "lib/registry/follow.h"

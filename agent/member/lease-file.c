@@ -17,8 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { TEXT_BYTES = 1024 /* a lease ID, a machine ID, and a prefix of at most 256 bytes */ };
 

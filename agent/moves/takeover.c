@@ -16,8 +16,8 @@
 #include <stdio.h>
 
 #include "agent/core/plan.h"
-#include "lib/base/foreach.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/registry/follow.h"
 
 enum { MACHINE_BYTES = 64 };

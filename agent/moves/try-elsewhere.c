@@ -16,9 +16,9 @@
 #include <errno.h>
 
 #include "agent/feature-table.h"
-#include "lib/unit/data.h"
-#include "lib/unit/health-check.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/requirements.h"
 
 enum {
         TRIES_FAILED_US = US_PER_S, /* a unit is also "failed" for a moment before each restart */

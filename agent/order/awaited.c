@@ -17,12 +17,12 @@
 #include <errno.h>
 
 #include "agent/order/sweep.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 enum {
         INSTANCES_MAX = 8, /* that are watched at a time */

@@ -19,7 +19,7 @@
  * (agent/boot/choose.h).
  */
 
-#include "lib/unit/wait-for.h"
+#include "lib/unit/options/wait-for.h"
 
 #include <errno.h>
 #include <syslog.h>

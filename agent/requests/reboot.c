@@ -16,8 +16,8 @@
 #include <syslog.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/registry/write.h"
 
 struct Reboot {

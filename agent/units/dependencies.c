@@ -29,8 +29,8 @@
 #include "agent/units/templates.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 
 enum { NEEDS_RETRY_US = 500 * US_PER_MS /* when out of memory */ };
 

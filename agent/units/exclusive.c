@@ -43,7 +43,7 @@
 #include "agent/units/exclusive.h"
 #include "agent/units/socket.h"
 #include "lib/base/log.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 enum {
         /* The agent's deadline is TTL / MARGIN_PART before the lease can expire, but at most

@@ -21,7 +21,7 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 
 enum { FILE_BYTES_MAX = 512 * 1024 }; /* 1,000 runs, with the longest names */
 

@@ -2,7 +2,7 @@
 
 /* The agent: a start waits while a unit that is to stop or change still has one of its ports. */
 
-#include "lib/unit/ports.h"
+#include "lib/unit/options/ports.h"
 
 #include "agent/feature-table.h"
 #include "lib/unit/activation.h"

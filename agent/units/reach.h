@@ -4,7 +4,7 @@
 /* Can other machines reach the ports that a unit has on its machine? For announce.c. */
 
 #include "lib/host/host.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 /* The answer. A port that nothing listens on yet counts as reachable. */
 typedef enum Reach {

@@ -37,8 +37,8 @@
 #include "lib/base/log.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 
 enum {
         TIMER_SETTLE_US = 100 * US_PER_MS, /* the stamp is on the disk before its run is reported */

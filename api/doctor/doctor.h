@@ -7,13 +7,13 @@
  */
 
 #include "api/api.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/quorum.h"
 #include "lib/registry/registry.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/podman-version.h"
-#include "lib/unit/requirements.h"
 
 typedef struct DoctorMachine DoctorMachine;
 

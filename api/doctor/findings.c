@@ -10,8 +10,8 @@
 #include <string.h>
 
 #include "api/doctor/checks.h"
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 
 void findings_begin(Findings *findings, const char *check) {

@@ -14,7 +14,7 @@
 
 #include "api/api-private.h"
 #include "api/doctor/doctor.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 enum { REPORTS_PER_PAGE = 4 }; /* each may have most of a megabyte */
 

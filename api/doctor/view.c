@@ -10,12 +10,12 @@
 
 #include "api/doctor/doctor.h"
 #include "api/maintenance/operation-call.h"
-#include "lib/base/array.h"
-#include "lib/base/sorted.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/base/text.h"
-#include "lib/unit/attached.h"
 #include "lib/unit/once.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 
 void doctor_view_init(DoctorView *view, const char *machine, uint64_t seed) {
         *view = (DoctorView){ .machine = machine,

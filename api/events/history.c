@@ -12,7 +12,7 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "lib/model/level.h"
 

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
-#include "lib/base/sorted.h"
 #include "lib/unit/unit-file.h"
 
 static const char revoked_word[] = "revoked";

@@ -10,7 +10,7 @@
 #include "api/gate.h"
 #include "api/maintenance/operation-call.h"
 #include "lib/backup/entry.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/keyring.h"
 
 enum {
         PAGE_BYTES = 256 * 1024, /* a page ends with the read that reaches this */

@@ -5,7 +5,7 @@
 
 #include "api/api-private.h"
 #include "lib/loop/cipher.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 /* A change of one secret. Embed it first. */
 typedef struct SecretCall {

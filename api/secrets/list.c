@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "api/secrets/call.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/entity/secret.h"
 
 enum { VERSIONS_PAGE_KEYS = 16 /* each may have CIPHER_DATA_MAX_BYTES */ };

@@ -17,7 +17,7 @@
 #include <errno.h>
 
 #include "api/list.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/entity/entity.h"
 #include "lib/unit/unit-name.h"
 

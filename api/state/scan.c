@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #include "api/list.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 
 static void scan_done(ApiCall *call) {
         list_call_done(container_of(call, ListCall, call));

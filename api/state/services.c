@@ -14,9 +14,9 @@
 #include <stdio.h>
 
 #include "api/list.h"
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/base/text.h"
 #include "lib/unit/once.h"
 

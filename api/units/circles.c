@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 

@@ -7,7 +7,7 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 
 typedef struct FileCall {
         ApiCall call;

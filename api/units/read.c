@@ -16,7 +16,7 @@
 
 #include <errno.h>
 
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 static void units_call_done(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);

@@ -5,7 +5,7 @@
  * reads what belongs to them, and answers. */
 
 #include "api/list.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 
 /* A file that units of the page use. */
 typedef struct UnitsFile {

@@ -12,8 +12,8 @@
 #include "api/gate.h"
 #include "api/level-check.h"
 #include "api/list.h"
-#include "lib/unit/attached.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 
 typedef struct ReleasesCall {
         ApiCall call;

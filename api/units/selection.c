@@ -11,7 +11,7 @@
 #include <errno.h>
 
 #include "api/units/read.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -21,10 +21,10 @@
 #include <errno.h>
 
 #include "api/units/rollout.h"
-#include "lib/unit/health-check.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/secret.h"
 #include "lib/unit/unit-name.h"
 
 /* Twice the largest file: text that is printed before the limit is checked may be a little

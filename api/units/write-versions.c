@@ -13,8 +13,8 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 
 void versions_read_done(VersionsRead *read) {
         for (size_t i = 0; i < read->n_formers; i++)

@@ -6,8 +6,8 @@
 
 #include "api/units/write.h"
 #include "lib/registry/write.h"
-#include "lib/unit/attached.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 
 enum {
         /* Units in a request whose versions are recorded: more do not fit into one transaction. Larger

@@ -6,8 +6,8 @@
 
 #include "api/api-private.h"
 #include "lib/base/buf.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/base/diag.h"
-#include "lib/base/hash-map.h"
 #include "lib/model/entity/entity.h"
 #include "lib/registry/write.h"
 

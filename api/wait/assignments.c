@@ -14,7 +14,7 @@
 #include <errno.h>
 
 #include "api/wait/wait.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 size_t wait_assignment_keys(const WaitUnit *unit, RegistryFollowKey *ret_keys) {
         const WaitTarget target = unit->wait->target;

@@ -6,7 +6,7 @@
 #include <errno.h>
 
 #include "api/wait/wait.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 enum { MACHINE_POLL_US = US_PER_S };
 

@@ -17,8 +17,8 @@
 #include <errno.h>
 
 #include "api/gate.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/update.h"
 
 enum {
         WAIT_RETRY_US = 500 * US_PER_MS,

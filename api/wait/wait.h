@@ -14,7 +14,7 @@
  */
 
 #include "api/api-private.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/health.h"
 #include "lib/registry/follow.h"

@@ -14,7 +14,7 @@
 #include <errno.h>
 
 #include "api/wait/wait.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 enum { NARROW_MACHINES_MAX = 10 /* machines on which one unit's state is followed */ };
 

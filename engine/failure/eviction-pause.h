@@ -19,7 +19,7 @@
 #include "engine/failure/lease-probe.h"
 #include "engine/failure/missing-machines.h"
 #include "engine/view/cluster.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/registry/write.h"
 
 enum {

@@ -6,7 +6,7 @@
 
 #include "engine/view/cluster-wanted.h"
 #include "lib/base/log.h"
-#include "lib/unit/exclusive.h"
+#include "lib/unit/options/exclusive.h"
 
 static void unwant_globals(Cluster *cluster, ClusterMachine *machine) {
         LogSubject subject = { .machine = machine->id };

@@ -23,7 +23,7 @@
 
 #include "lib/base/log.h"
 #include "lib/model/machine-name.h"
-#include "lib/unit/exclusive.h"
+#include "lib/unit/options/exclusive.h"
 
 enum { LOCKS_RETRY_US = US_PER_S };
 

@@ -5,7 +5,7 @@
  * files. The leader scans for them once an hour, since nothing waits for the space. */
 
 #include "engine/view/long-list.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/registry/write.h"
 #include "lib/store/scope.h"
 

@@ -15,7 +15,7 @@
 #include <syslog.h>
 
 #include "lib/base/log.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum {
         SECRETS_REMOVALS_MAX = 100, /* in one scan */

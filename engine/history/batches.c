@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 enum {
         SMALL_BYTES = 4096,

@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/model/record/event.h"
 

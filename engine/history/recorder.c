@@ -27,8 +27,8 @@
 #include <syslog.h>
 
 #include "engine/history/entries.h"
-#include "lib/base/array.h"
 #include "lib/base/backoff.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 #include "lib/base/text.h"
 #include "lib/registry/changes.h"

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 enum {

@@ -9,7 +9,7 @@
  * ordinary batch at once, and those after it are written only at the end. */
 
 #include "engine/history/batches.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 
 /* Limits. */
 enum {

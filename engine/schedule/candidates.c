@@ -17,7 +17,7 @@
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
-#include "lib/base/sorted.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/unit/quadlet.h"
 
 enum {

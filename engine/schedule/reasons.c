@@ -19,7 +19,7 @@
 #include "engine/schedule/fit.h"
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
-#include "lib/unit/memory.h"
+#include "lib/unit/options/memory.h"
 
 enum {
         LIST_BYTES_MAX = 700, /* for what is in the way on the named machines */

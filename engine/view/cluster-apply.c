@@ -10,15 +10,15 @@
 #include "engine/view/data-affinity.h"
 #include "engine/view/memory.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/data.h"
-#include "lib/unit/exclusive.h"
-#include "lib/unit/memory.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/exclusive.h"
+#include "lib/unit/options/memory.h"
+#include "lib/unit/options/secret.h"
+#include "lib/unit/options/update.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/secret.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/update.h"
-#include "lib/unit/wait-for.h"
 
 static int fleet_options(const UnitFile *file, UnitFile **ret_fleet) {
         _cleanup_(unit_file_freep) UnitFile *fleet = NULL;

@@ -13,7 +13,7 @@
 #include <errno.h>
 
 #include "engine/view/cluster-private.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
 static const ClusterUnitExtra no_extra;

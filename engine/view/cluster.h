@@ -15,14 +15,14 @@
 #include <stdint.h>
 
 #include "engine/view/records.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
-#include "lib/base/foreach.h"
 #include "lib/base/macro.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/record/record.h"
 #include "lib/registry/registry.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/podman-version.h"
-#include "lib/unit/requirements.h"
 
 /* How long failover waits for the outcome of an update. */
 enum { CLUSTER_UPDATE_WAIT_US = 10 * US_PER_S };
@@ -42,15 +42,16 @@ struct ClusterFile {
         char *shared_by; /* owned: the template whose instances have `shared`; NULL = all units */
         uint32_t stop_s; /* for Exclusive units: how long systemd may take to stop it; valid
                             while `fleet` is set */
-        uint32_t healthy_ms;  /* of a successor (lib/unit/update.h); valid while `fleet` is set */
-        bool has_local_data;  /* lib/unit/data.h; valid while `fleet` is set */
-        bool runs_once;       /* lib/unit/once.h; valid while `fleet` is set */
-        bool has_wait_for;    /* lib/unit/wait-for.h; valid while `fleet` is set */
-        bool has_secrets;     /* lib/unit/secret.h; valid while `fleet` is set */
-        Feature feature;      /* that its content needs; valid while `fleet` is set */
-        PodmanNeed podman;    /* valid while `fleet` is set */
-        int64_t mod_revision; /* 0 while the record is missing */
-        List units;           /* ClusterUnit.file_node: units that refer to it */
+        uint32_t
+                healthy_ms; /* of a successor (lib/unit/options/update.h); valid while `fleet` is set */
+        bool has_local_data;      /* lib/unit/options/data.h; valid while `fleet` is set */
+        bool runs_once;           /* lib/unit/once.h; valid while `fleet` is set */
+        bool has_wait_for;        /* lib/unit/options/wait-for.h; valid while `fleet` is set */
+        bool has_secrets;         /* lib/unit/options/secret.h; valid while `fleet` is set */
+        Feature feature;          /* that its content needs; valid while `fleet` is set */
+        PodmanNeed podman;        /* valid while `fleet` is set */
+        int64_t mod_revision;     /* 0 while the record is missing */
+        List units;               /* ClusterUnit.file_node: units that refer to it */
         uint64_t unused_since_us; /* when it was first found unused; 0 = in use */
         ListNode unused_node;     /* Cluster.unused */
         bool is_missing;  /* it is not just on its way: a list had no readable record of it */

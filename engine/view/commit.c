@@ -18,7 +18,7 @@
 #include "engine/view/cluster-private.h"
 #include "engine/view/cluster-refresh.h"
 #include "engine/view/cluster-wanted.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 
 enum {

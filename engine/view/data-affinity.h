@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* A unit with local data (lib/unit/data.h) has a home: the machine that it was placed on. It fits on
+/* A unit with local data (lib/unit/options/data.h) has a home: the machine that it was placed on. It fits on
  * no other, until it is destroyed, names a machine in MachineID, or has no local data any more. The
  * home is part of its placement, so it is written together with the first schedule assignment, and
  * every later leader knows it. */

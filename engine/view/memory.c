@@ -4,7 +4,7 @@
 
 #include "engine/view/memory.h"
 
-#include "lib/unit/memory.h"
+#include "lib/unit/options/memory.h"
 
 enum { PRESSURE_PARTS = 4 };
 

@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 
 #define SEPARATOR "/" /* no machine ID has it */
 

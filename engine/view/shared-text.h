@@ -4,8 +4,8 @@
 /* Strings that many units have in common, held once and counted: machine IDs, hashes, reasons. Two of one
  * map are equal only if their pointers are. NULL and "" stand for themselves, and are not counted. */
 
-#include "lib/base/hash-map.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/strlist.h"
 
 /* Get a reference to the map's copy of `text`. Returns 0 or -ENOMEM. */
 int shared_text_get(HashMap *texts, const char *text, const char **ret_shared);

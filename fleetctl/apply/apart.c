@@ -9,12 +9,12 @@
 #include <stdio.h>
 
 #include "fleetctl/folder/faults.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/data.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "lib/unit/specifier.h"
 
 typedef struct Node Node;

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* How suitable an instance is as a canary, best first. */

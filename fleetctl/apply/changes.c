@@ -13,17 +13,17 @@
 
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/activation.h"
-#include "lib/unit/health-check.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/wait-for.h"
 
 /* The comparison in progress. */
 typedef struct Comparison {

@@ -8,7 +8,7 @@
 
 #include "fleetctl/folder/folder.h"
 #include "fleetctl/rollout/change.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 enum {
         _CHANGES_E_OK,

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "fleetctl/print/text.h"
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
 
 void difference_done(Difference *difference) {

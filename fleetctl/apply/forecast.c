@@ -21,11 +21,11 @@
 #include "fleetctl/client/selection.h"
 #include "fleetctl/predict/predict.h"
 #include "fleetctl/rollout/snapshot.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/activation.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/podman-version.h"
-#include "lib/unit/requirements.h"
 
 enum {
         FIRST_MACHINES = 2,  /* for each unit, in the first sample */

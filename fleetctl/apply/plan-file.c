@@ -19,9 +19,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/model/job-state.h"
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 
 enum { PLAN_FILE_MAX_BYTES = 256 * 1024 * 1024 };
 

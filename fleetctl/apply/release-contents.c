@@ -7,7 +7,7 @@
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 static int add(Folder *contents, const char *name, const UnitFile *file) {
         const int r = folder_add(contents, name, name, file, JOB_STATE_INACTIVE);

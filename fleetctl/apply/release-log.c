@@ -12,10 +12,10 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/ssh/argv.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
-#include "lib/base/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum {
         ATTEMPTS_MAX = 8,

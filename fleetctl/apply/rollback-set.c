@@ -15,7 +15,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum { LINE_MAX_BYTES = 64 * 1024 };
 

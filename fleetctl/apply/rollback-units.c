@@ -13,8 +13,8 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
 #include "lib/model/entity/service.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/secret.h"
 
 enum { LINE_MAX_BYTES = 64 * 1024 };
 

@@ -16,8 +16,8 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/interrupt.h"
 #include "fleetctl/rollout/run.h"
-#include "lib/base/foreach.h"
-#include "lib/unit/secret.h"
+#include "lib/base/collections/foreach.h"
+#include "lib/unit/options/secret.h"
 
 /* Others may add an instance from a template that has not had its turn yet. */
 enum { ROUNDS_MAX = 3 };

@@ -12,7 +12,7 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"

@@ -7,9 +7,9 @@
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/model/readiness.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/start-order.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 static const Change *find_change(const Changes *changes, const char *name) {
         return changes->n_items > 0 ? changes_get(changes, name) : NULL;

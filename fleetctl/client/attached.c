@@ -8,10 +8,10 @@
 #include <stdlib.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/base/file.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 
 static int send_one(Client *client, const char *source, const char *hash, Diag *diag) {
         _cleanup_(freep) char *text = NULL;

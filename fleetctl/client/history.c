@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/machine-name.h"
 
 enum {

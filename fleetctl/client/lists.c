@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/unit-name.h"
 

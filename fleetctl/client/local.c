@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 /* A store that hangs leaves a request unanswered until fleetd has noticed. Only the text tells that
  * from a machine that is not there. */

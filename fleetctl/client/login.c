@@ -11,7 +11,7 @@
 #include "fleetctl/print/date.h"
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/pki/files.h"
 

@@ -12,9 +12,9 @@
 #include <sys/types.h>
 
 #include "fleetctl/options/options.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/pki/key.h"
 
 /* The files of a login. */

@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "fleetctl/print/label.h"
-#include "lib/base/array.h"
-#include "lib/base/file.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/system/file.h"
 
 enum { ID_BYTES = 32 }; /* machine-id(5) */
 

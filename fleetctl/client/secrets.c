@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 /* A server that does not know the route answers 404 without a message. */
 static int call_run(Client *client, ClientCall *call, Diag *diag) {

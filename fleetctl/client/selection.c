@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "fleetctl/client/api.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
 enum {

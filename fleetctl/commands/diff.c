@@ -10,8 +10,8 @@
 #include "fleetctl/cli.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/folder/beside.h"
-#include "lib/base/file.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 
 enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 

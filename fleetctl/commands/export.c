@@ -17,10 +17,10 @@
 #include "fleetctl/export/set.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/set.h"
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/text.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
 
 enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };

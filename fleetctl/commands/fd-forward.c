@@ -15,8 +15,8 @@
 
 #include "fleetctl/cli.h"
 #include "fleetctl/ssh/unix-socket.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { CHUNK_BYTES = 64 * 1024 };
 

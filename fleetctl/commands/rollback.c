@@ -13,7 +13,7 @@
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/set.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 static const Flag rows[] = {
         { .name = "to",

@@ -18,7 +18,7 @@
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/table.h"
 #include "fleetctl/rollout/policy.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum {
         TEXT_MAX_BYTES = 64 * 1024 * 1024,

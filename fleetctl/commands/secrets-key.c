@@ -16,7 +16,7 @@
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
 
 enum { PARALLEL = 32, LABEL_MAX_BYTES = 1024 };

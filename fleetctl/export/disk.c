@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
+#include "lib/base/system/file.h"
 
 enum { REMOVE_MAX_DESCRIPTORS = 16 };
 

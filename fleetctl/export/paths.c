@@ -9,8 +9,8 @@
 #include <stdio.h>
 
 #include "fleetctl/folder/names.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/base/text.h"
 
 enum { NAME_BYTES = ATTACHED_NAME_MAX_BYTES + 1 };

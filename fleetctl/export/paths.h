@@ -4,7 +4,7 @@
 /* File= from the cluster's names and hashes back to paths: the reverse of fleetctl/folder/attached.h.
  * Pure. */
 
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 
 /* Where an attached file goes, relative to its unit's file. The caller frees it; NULL = no memory. */
 char *paths_place(const AttachedFile *file);

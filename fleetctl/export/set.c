@@ -12,7 +12,7 @@
 #include "fleetctl/export/disk.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/states.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* A folder that is being written. */

@@ -18,8 +18,8 @@
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"
 #include "lib/base/text.h"
-#include "lib/unit/attached.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
 
 enum { PRINT_MAX_BYTES = 4 * UNIT_FILE_MAX_BYTES }; /* at worst, one header per option */

@@ -13,10 +13,10 @@
 
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/source.h"
-#include "lib/base/file.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/macro.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 
 /* The unit file with its options rewritten, under construction. */
 typedef struct Naming {

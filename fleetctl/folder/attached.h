@@ -2,7 +2,7 @@
 #pragma once
 
 /* File= in a local unit file: from the path of a file to its name and the hash of its content, as the
- * cluster has it (lib/unit/attached.h). */
+ * cluster has it (lib/unit/options/attached.h). */
 
 #include "lib/base/diag.h"
 #include "lib/unit/unit-file.h"

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/spawn.h"
 #include "lib/base/text.h"
 #include "lib/unit/unit-file.h"
 

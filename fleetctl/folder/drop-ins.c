@@ -11,11 +11,11 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
-#include "lib/base/sorted.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 
 void drop_ins_done(DropIns *drop_ins) {
         for (size_t i = 0; i < drop_ins->n_items; i++) {

@@ -3,7 +3,7 @@
 
 /* What is wrong with a folder: everything at once, so that it can be fixed in one go. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* Append "PATH: what is wrong". Control characters become '?': file names are untrusted.
  * Returns 0 or -ENOMEM. */

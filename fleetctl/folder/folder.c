@@ -20,7 +20,7 @@
 #include "fleetctl/folder/states.h"
 #include "fleetctl/folder/tree-check.h"
 #include "fleetctl/folder/tree.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-file.h"
 

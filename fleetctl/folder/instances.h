@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/unit/unit-file.h"
 
 enum { INSTANCES_MAX = 4096 }; /* of one template; as many as one request can hold (docs/api.md) */

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* What an entry is. */
 typedef enum EntryKind {

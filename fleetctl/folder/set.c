@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/model/record/versions.h"
 
 int set_name_check(const char *name, Diag *diag) {

@@ -15,8 +15,8 @@
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 
 static void closep(int *fd) {
         if (*fd >= 0)

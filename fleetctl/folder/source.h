@@ -4,8 +4,8 @@
 /* Reads single files and folders. Together with tree.h, this is all that touches the disk here. */
 
 #include "fleetctl/folder/drop-ins.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/unit/unit-file.h"
 
 enum {

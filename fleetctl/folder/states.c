@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "fleetctl/folder/faults.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"
 
 /* Returns what is wrong with the line, or NULL. */

@@ -4,7 +4,7 @@
 /* What is wrong with the files of a tree taken together. Pure. */
 
 #include "fleetctl/folder/tree.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* Sort the files and keep one of each name. Faults are files of the same name, and links that give
  * a unit a second name. Returns 0 or -ENOMEM. */

@@ -16,9 +16,9 @@
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/states.h"
-#include "lib/base/array.h"
-#include "lib/base/file.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 
 #include "fleetctl/folder/drop-ins.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 
 enum {

@@ -3,7 +3,7 @@
 
 /* The cluster as its events have described it: the latest event about each object. No I/O. */
 
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/event.h"
 #include "lib/unit/unit-file.h"
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 
 #include "fleetctl/options/options.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* What value a flag takes, and the type of its field in Options. */
 typedef enum FlagKind {

@@ -13,9 +13,9 @@
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/config-text.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 
 enum { FILE_MAX_BYTES = 64 * 1024 };

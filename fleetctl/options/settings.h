@@ -5,8 +5,8 @@
  * for the columns of lists, as COMMAND.fields=LIST. */
 
 #include "fleetctl/options/options.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* The file's assignments, all valid; zeroed is none. */
 typedef struct Settings {

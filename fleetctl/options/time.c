@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "lib/base/macro.h"
-#include "lib/unit/exclusive.h"
+#include "lib/unit/options/exclusive.h"
 
 enum { TEXT_BYTES = 128 };
 

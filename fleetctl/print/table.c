@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "fleetctl/print/text.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 
 enum {

@@ -8,8 +8,8 @@
 #include <stdio.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* A column that a table can have. */
 typedef struct Column {

@@ -15,7 +15,7 @@
 #include "fleetctl/print/text.h"
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/spawn.h"
 
 enum { READ_BYTES = 16 * 1024 };
 enum { OUT, ERR, OUTPUTS };

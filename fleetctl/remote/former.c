@@ -7,7 +7,7 @@
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/remote/fan.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/env.h"
 #include "lib/model/stays.h"
 

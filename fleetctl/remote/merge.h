@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 
 /* A line in a queue. */
 typedef struct MergeLine {

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/units/found.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/once.h"
 #include "lib/unit/quadlet.h"

@@ -9,7 +9,7 @@
 
 #include "fleetctl/rollout/snapshot.h"
 #include "lib/unit/change.h"
-#include "lib/unit/update.h"
+#include "lib/unit/options/update.h"
 
 /* What happens to a unit. */
 typedef enum ChangeKind {

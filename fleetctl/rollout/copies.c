@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 void copies_done(Copies *copies) {
         for (size_t i = 0; i < copies->n_items; i++) {

@@ -7,14 +7,14 @@
 
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/rollout.h"
-#include "lib/base/array.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 enum { MS_PER_S = 1000 };
 

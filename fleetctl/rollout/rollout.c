@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "fleetctl/rollout/copies.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/unit-name.h"
 
 /* --- counting --- */

@@ -12,10 +12,10 @@
 #include "fleetctl/rollout/summary.h"
 #include "fleetctl/rollout/trace.h"
 #include "fleetctl/units/wait.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/env.h"
-#include "lib/base/foreach.h"
 #include "lib/model/entity/service.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
 

@@ -13,8 +13,8 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/plan.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/secret.h"
 
 enum {
         /* The most units per request for which the cluster keeps versions (docs/api.md). */

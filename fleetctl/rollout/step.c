@@ -11,7 +11,7 @@
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {

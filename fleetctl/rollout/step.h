@@ -7,7 +7,7 @@
 #include "fleetctl/rollout/change.h"
 #include "fleetctl/rollout/policy.h"
 #include "fleetctl/units/wait.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/model/entity/versions.h"
 
 typedef struct Service Service;

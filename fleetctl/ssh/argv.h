@@ -8,8 +8,8 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 enum { SSH_TEXT_MAX_BYTES = 128 * 1024 }; /* per argument: the kernel's limit, execve(2) */
 enum { SSH_FAILED = 255 };                /* ssh's exit code for its own failures, ssh(1) */

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/spawn.h"
 
 enum {
         END_TICK_MS = 2,

@@ -15,8 +15,8 @@
 
 #include "fleetctl/ssh/child.h"
 #include "fleetctl/ssh/scratch.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { CONFIG_MAX_BYTES = 1024 * 1024 };
 

@@ -5,7 +5,7 @@
 
 #include "fleetctl/live/live.h"
 #include "fleetctl/top/view.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* Append the lines, which fit the view; its position is kept within the table, and its cursors find their
  * rows. Returns 0 or an error

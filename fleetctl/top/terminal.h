@@ -6,7 +6,7 @@
 #include <termios.h>
 
 #include "fleetctl/top/view.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* The terminal; zero it first. */
 typedef struct Terminal {

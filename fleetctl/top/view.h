@@ -7,8 +7,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/unit/unit-name.h"
 
 /* The tables; Tab goes through them. */

@@ -4,8 +4,8 @@
 /* Checks unit files with systemd-analyze(1). */
 
 #include "lib/base/buf.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 enum {
         _ANALYZE_E_OK,

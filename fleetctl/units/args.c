@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "fleetctl/units/expand.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 

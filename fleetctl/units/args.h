@@ -4,8 +4,8 @@
 /* Turns words of the command line into unit names and file paths (section 2.6 of
  * tests/compatibility.md). */
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* Append the names of the units that `words` mean to `ret_names`, each once, in the order of first
  * mention, with braces expanded (expand.h). Unless `ret_paths` is NULL, append the path where each

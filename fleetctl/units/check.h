@@ -3,7 +3,7 @@
 
 /* Finds what in a unit file will not do what its author meant, as far as fleet can tell. Pure. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 
 enum { UNIT_CHECK_MAX_FINDINGS = 100 }; /* per file; nobody reads more */

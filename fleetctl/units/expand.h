@@ -6,8 +6,8 @@
 
 #include <stdbool.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 enum {
         EXPAND_MAX_WORDS = 10000,     /* words produced by the braces of one command */

@@ -9,8 +9,8 @@
 
 #include "fleetctl/options/options.h"
 #include "fleetctl/units/expand.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/model/entity/entity.h"
 
 /* What a row must match. A zeroed filter matches every row. */

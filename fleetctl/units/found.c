@@ -10,7 +10,7 @@
 
 #include "fleetctl/units/resolve.h"
 #include "fleetctl/units/service-name.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 void found_done(Found *found) {
         for (size_t i = 0; i < found->n_units; i++)

@@ -40,10 +40,10 @@
 #include "fleetctl/units/check.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/update.h"
 
 void plan_done(Plan *plan) {
         for (size_t i = 0; i < plan->n_entries; i++) {

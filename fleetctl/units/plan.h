@@ -11,10 +11,10 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/units/resolve.h"
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/hash-map.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/model/entity/entity.h"
 #include "lib/unit/unit-file.h"
 

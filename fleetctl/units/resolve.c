@@ -12,7 +12,7 @@
 
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/expand.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/unit/unit-name.h"
 
 enum { LIST_FROM_NAMES = 1000 }; /* a page of the list holds hundreds of units */

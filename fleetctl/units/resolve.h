@@ -7,8 +7,8 @@
 #include <stdbool.h>
 
 #include "fleetctl/client/client.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* The selected units. A zeroed one is empty. */
 typedef struct Resolved {

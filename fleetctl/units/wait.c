@@ -21,8 +21,8 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/progress.h"
 #include "fleetctl/print/text.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/base/env.h"
-#include "lib/base/hash-map.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/readiness.h"
 

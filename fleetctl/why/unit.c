@@ -9,8 +9,8 @@
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 #define REQUEST_KINDS (HISTORY_KIND(EVENT_REQUESTED) | HISTORY_KIND(EVENT_DESTROYED))
 

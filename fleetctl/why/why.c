@@ -14,7 +14,7 @@
 #include "fleetctl/client/sets.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/why/evidence.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/env.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"

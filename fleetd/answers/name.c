@@ -10,8 +10,8 @@
 
 #include "fleetd/answers/private.h"
 #include "fleetd/answers/saved.h"
-#include "lib/base/array.h"
-#include "lib/base/file.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/system/file.h"
 
 enum {
         DATA_MAX_BYTES = 2048,

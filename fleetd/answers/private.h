@@ -8,7 +8,7 @@
 
 #include "fleetd/answers/answers.h"
 #include "fleetd/answers/retention.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/host/files/directory-watch.h"
 #include "lib/registry/follow.h"
 #include "machine/dns-answer.h"

@@ -11,9 +11,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "lib/base/durable.h"
-#include "lib/base/file.h"
-#include "lib/base/state.h"
+#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/state.h"
 #include "lib/loop/child.h"
 
 /* What precedes the answer of a task. */

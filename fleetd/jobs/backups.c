@@ -9,7 +9,7 @@
 
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/spawn.h"
 #include "lib/loop/periodic.h"
 #include "programs/admin/backup/command.h"
 

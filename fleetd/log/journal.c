@@ -23,7 +23,7 @@
 #include <unistd.h>
 
 #include "fleetd/log/nonblock.h"
-#include "lib/base/datagram.h"
+#include "lib/base/system/datagram.h"
 
 enum {
         FIELDS_MAX = 7 + LOG_UNITS_MAX,

@@ -8,8 +8,8 @@
 #include <openssl/sha.h>
 #include <unistd.h>
 
-#include "lib/base/durable.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/durable.h"
+#include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
 
 #define MAGIC      "fleet-backup "

@@ -13,8 +13,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 /* Removes the quotes around a value, in place. Returns 0, or -EINVAL if they do not match. */
 static int unquote(char *value, char **ret_value) {

@@ -2,13 +2,13 @@
 
 #include "lib/builtin/lease.h"
 
-#include "lib/base/sorted.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/store/backend.h"
 
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 enum { SCAN_INTERVAL_US = 500 * US_PER_MS /* as in etcd */ };
 

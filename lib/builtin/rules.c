@@ -2,7 +2,7 @@
 
 #include "lib/builtin/rules.h"
 
-#include "lib/base/sorted.h"
+#include "lib/base/collections/sorted.h"
 
 /* ---- keys and ranges */
 

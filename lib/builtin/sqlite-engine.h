@@ -20,7 +20,7 @@
  */
 
 #include "lib/base/diag.h"
-#include "lib/base/module.h"
+#include "lib/base/system/module.h"
 #include "lib/builtin/command.h"
 #include "lib/builtin/sqlite-rows.h"
 #include "lib/store/store.h"

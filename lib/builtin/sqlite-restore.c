@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/durable.h"
+#include "lib/base/system/durable.h"
 #include "lib/builtin/sqlite-private.h"
 
 enum {

@@ -7,7 +7,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/builtin/rules.h"
 
 int sqlite_rows_add(SqliteRows *rows, const StoreKv *kv) {

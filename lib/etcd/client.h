@@ -6,8 +6,8 @@
  * elsewhere.
  */
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/store/store.h"
 
 /* How to reach etcd. Everything is copied. */

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 #include "lib/base/address.h"
-#include "lib/base/arena.h"
+#include "lib/base/collections/arena.h"
 #include "lib/grpc/channel.h"
 #include "lib/store/store.h"
 #include "lib/store/watch.h"

@@ -9,9 +9,9 @@
 #include <stdint.h>
 
 #include "lib/base/address.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/base/env.h"
-#include "lib/base/strlist.h"
 
 /* One member. */
 typedef struct EtcdEndpoint {

@@ -4,7 +4,7 @@
 /* etcd's messages (etcd.proto), for the client of etcd and for the server of the built-in store
  * (lib/serve). */
 
-#include "lib/base/arena.h"
+#include "lib/base/collections/arena.h"
 #include "lib/etcd/etcd.pb-c.h"
 #include "lib/grpc/frame.h"
 #include "lib/store/store.h"

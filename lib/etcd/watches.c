@@ -30,8 +30,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/array.h"
-#include "lib/base/sorted.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/etcd/outcome.h"
 #include "lib/etcd/private.h"
 

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #include "lib/base/address.h"
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 #include "lib/grpc/frame.h"
 #include "lib/grpc/status.h"
 #include "lib/loop/loop.h"

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 
 /* Sizes of the framing. */
 enum {

@@ -21,7 +21,7 @@
 #include <errno.h>
 #include <stdarg.h>
 
-#include "lib/base/pool.h"
+#include "lib/base/collections/pool.h"
 #include "lib/base/text.h"
 #include "lib/host/backend.h"
 #include "lib/host/facts.h"

@@ -17,8 +17,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/hash-map.h"
-#include "lib/base/list.h"
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/list.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
 #include "lib/unit/unit-file.h"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum {
         MS_PER_S = 1000,

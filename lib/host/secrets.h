@@ -5,7 +5,7 @@
  * removes the versions that the file does not pin, and an unload removes all. */
 
 #include "lib/host/host.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 /* Does the host have the value for this use by the unit? */
 bool host_has_secret(const Host *host, const char *name, const SecretUse *use);

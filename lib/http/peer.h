@@ -8,7 +8,7 @@
 #include <sys/types.h>
 
 #include "lib/base/address.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/loop/tls-engine.h"
 
 typedef enum HttpPeerKind {

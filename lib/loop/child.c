@@ -11,8 +11,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/list.h"
-#include "lib/base/spawn.h"
+#include "lib/base/collections/list.h"
+#include "lib/base/system/spawn.h"
 
 struct Child {
         ChildWork work;

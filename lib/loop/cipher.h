@@ -7,10 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/collections/list.h"
 #include "lib/base/diag.h"
-#include "lib/base/keyring.h"
-#include "lib/base/list.h"
-#include "lib/base/module.h"
+#include "lib/base/system/keyring.h"
+#include "lib/base/system/module.h"
 #include "lib/loop/loop.h"
 
 /* The sizes of a ciphertext and its parts. */

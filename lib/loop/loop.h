@@ -21,8 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/base/collections/list.h"
 #include "lib/base/env.h"
-#include "lib/base/list.h"
 #include "lib/base/macro.h"
 
 struct event_base;

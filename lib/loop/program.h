@@ -6,8 +6,8 @@
 
 #include <stddef.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/loop/loop.h"
 
 typedef struct Program Program;

@@ -11,9 +11,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/module.h"
-#include "lib/base/strlist.h"
+#include "lib/base/system/module.h"
 
 /* The symbol under which a module exports its TlsEngine. */
 #define TLS_ENGINE_SYMBOL "fleet_tls_engine"

@@ -5,9 +5,9 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/secret.h"
 
 static const struct {
         FeatureLevel level;

@@ -15,8 +15,8 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
-#include "lib/base/sorted.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 
 static void metadata_entry_done(MetadataEntry *entry) {
         free_text(entry->key);

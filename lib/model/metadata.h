@@ -9,7 +9,7 @@
 #include <stddef.h>
 
 #include "lib/base/diag.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 /* One key with its value. The Metadata owns the strings. */
 typedef struct MetadataEntry {

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 
 static void refusal_done(Refusal *refusal) {

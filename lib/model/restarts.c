@@ -10,9 +10,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
-#include "lib/base/sorted.h"
 
 void restarts_done(Restarts *restarts) {
         for (size_t i = 0; i < restarts->n_entries; i++)

@@ -5,11 +5,11 @@
  * old copy runs until the new one does. */
 
 #include "lib/model/stays.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 typedef enum NoteKind {
         NOTE_NONE,

@@ -2,7 +2,7 @@
 
 #include "lib/model/usage.h"
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
 static const Field usage_fields[] = {

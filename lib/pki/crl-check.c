@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <openssl/pem.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/pki/private.h"
 
 #define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"

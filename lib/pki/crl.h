@@ -7,7 +7,7 @@
  * the start of its key's fingerprint: one entry covers every certificate that the key ever got. */
 
 #include "lib/base/buf.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 /* Append a CRL in DER for the machines' keys with these fingerprints. Returns 0, -EBADMSG for a bad
  * authority or fingerprint, -ENOBUFS or -ENOMEM. */

@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "lib/base/durable.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/pki/key.h"
 

@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 enum {
         PKI_DIGEST_BYTES = 65, /* a SHA-256 in hex, and NUL */

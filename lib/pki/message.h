@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 enum { PKI_MESSAGE_MAX_BYTES = 64 * 1024 }; /* in all */
 

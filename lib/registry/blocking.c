@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/registry/key.h"
 
 enum {

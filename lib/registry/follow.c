@@ -30,7 +30,7 @@
 #include <stdio.h>
 
 #include "lib/base/backoff.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/registry/key.h"
 #include "lib/store/load.h"
 

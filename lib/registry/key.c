@@ -14,7 +14,7 @@
 #include <stdio.h>
 
 #include "lib/base/text.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 bool record_key_is_complete(const RecordKey *key) {
         const RecordFormat *format = record_format(key->kind);

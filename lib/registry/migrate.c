@@ -20,7 +20,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/registry/key.h"
 
 /* How a copy treats a record. */

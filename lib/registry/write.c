@@ -12,7 +12,7 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/registry/key.h"
 
 /* A range of bytes in the transaction's buffer. */

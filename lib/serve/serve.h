@@ -9,8 +9,8 @@
  */
 
 #include "lib/base/address.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/builtin/builtin.h"
 #include "lib/grpc/server.h"
 #include "lib/loop/stream-tls.h"

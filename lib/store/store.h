@@ -19,7 +19,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 #include "lib/base/macro.h"
 #include "lib/loop/loop.h"
 #include "lib/store/status.h"

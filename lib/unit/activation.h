@@ -3,7 +3,7 @@
 
 /* Timers, paths and sockets: units that make systemd start another one. */
 
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/unit-file.h"
 
 /* `ret_other` = the name of the unit that the unit `name` with this file starts, or NULL if it

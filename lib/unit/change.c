@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
-#include "lib/unit/attached.h"
-#include "lib/unit/health-check.h"
-#include "lib/unit/names.h"
-#include "lib/unit/reload.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/health-check.h"
+#include "lib/unit/options/names.h"
+#include "lib/unit/options/reload.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/secret.h"
 
 /* Sections of which a running unit knows nothing: fleet's own, and what enables the unit. */
 static const char *const unseen_sections[] = { "X-Fleet", "Install" };

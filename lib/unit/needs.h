@@ -3,8 +3,8 @@
 
 /* The units that a unit needs (systemd.unit(5)), by its file. */
 
-#include "lib/base/hash-map.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 
 /* Zeroed is empty. */

@@ -5,7 +5,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 
-#include "lib/unit/comparison.h"
+#include "lib/unit/options/comparison.h"
 #include "lib/unit/quadlet.h"
 
 /* What came after podman 4.9, the newest first. Keys are from the lists of supported keys in podman's

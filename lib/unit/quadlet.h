@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/unit/unit-file.h"
 #include "lib/unit/unit-name.h"
 

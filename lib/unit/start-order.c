@@ -8,13 +8,13 @@
 
 #include <errno.h>
 
-#include "lib/base/array.h"
 #include "lib/base/buf.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/array.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/wait-for.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/wait-for.h"
 
 enum { STEPS_SHOWN_MAX = 8 };
 

@@ -5,9 +5,9 @@
  * its WaitFor=, those of After=, and those that it needs (needs.h). A circle counts only if WaitFor= is
  * part of it: systemd deals with the others. Pure. */
 
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/hash-map.h"
-#include "lib/base/strlist.h"
 #include "lib/unit/unit-file.h"
 
 /* A zeroed one is empty. */

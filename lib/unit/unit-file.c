@@ -20,7 +20,7 @@
 #include <errno.h>
 #include <stdint.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/unit/sha1.h"
 
 /* One option's place in the canonical form. */

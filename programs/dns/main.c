@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/base/datagram.h"
 #include "lib/base/log.h"
+#include "lib/base/system/datagram.h"
 #include "programs/dns/port.h"
 #include "programs/dns/resolver.h"
 

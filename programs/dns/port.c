@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
-#include "lib/unit/names.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/names.h"
 
 enum { LINK_BYTES = 40 /* "socket:[INODE]" */ };
 

@@ -4,7 +4,7 @@
 
 #include "programs/dns/resolver.h"
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "programs/dns/forward.h"
 
 /* A query that is not answered at once. */

@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 
 enum { REWATCH_US = US_PER_S, WARNING_INTERVAL_US = 60 * US_PER_S };
 

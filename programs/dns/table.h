@@ -7,7 +7,7 @@
  * own, expire soon, and make room for each other. A name with endpoints does not expire: a program
  * that holds its connections for weeks must still find it while the store is away, or after a boot. */
 
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/host/files/directory-watch.h"
 #include "programs/dns/zone.h"
 

@@ -8,10 +8,10 @@
 #include <arpa/nameser.h>
 #include <net/if.h>
 
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
-#include "lib/unit/endpoint.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/endpoint.h"
 
 enum { FILE_MAX_BYTES = 64 * 1024, TIMEOUT_S = 5, TIMEOUT_MAX_S = 30 /* resolv.conf(5) */ };
 

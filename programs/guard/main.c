@@ -23,8 +23,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/datagram.h"
 #include "lib/base/env.h"
+#include "lib/base/system/datagram.h"
 #include "lib/host/files/guard.h"
 
 enum { END_US = 100 * US_PER_MS };

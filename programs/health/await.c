@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { POLL_MIN_MS = 10, POLL_MAX_MS = 100, FILE_MAX_BYTES = 64 };
 

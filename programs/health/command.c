@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/unit-name.h"
 #include "programs/health/companion.h"
 #include "programs/health/private.h"

@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "lib/base/file.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "machine/notify.h"
 #include "programs/health/private.h"

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "programs/health/private.h"
 #include "programs/health/process.h"
 #include "programs/health/reply.h"

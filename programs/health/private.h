@@ -13,7 +13,7 @@
 #include <systemd/sd-bus.h>
 
 #include "lib/base/address.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/base/rate-limit.h"
 #include "lib/host/bus/bus-glue.h"
 #include "lib/host/bus/bus-read.h"

@@ -6,9 +6,9 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
-#include "lib/base/file.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { PROC_FILE_MAX_BYTES = 8192, DEPTH_MAX = 64 };
 

@@ -14,8 +14,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/unit/active-state.h"
 #include "programs/health/private.h"
 

@@ -23,11 +23,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/files/names.h"
-#include "lib/unit/names.h"
+#include "lib/unit/options/names.h"
 
 enum {
         TEXT_MAX_BYTES = 64 * 1024,

@@ -7,8 +7,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/file.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
 #include "programs/quadlet/task.h"
 

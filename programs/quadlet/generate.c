@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/specifier.h"
 #include "machine/podman.h"

@@ -17,7 +17,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
 #include "lib/unit/utf8.h"
 #include "programs/quadlet/task.h"

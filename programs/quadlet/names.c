@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/unit/names.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/names.h"
 #include "lib/unit/sandbox.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"

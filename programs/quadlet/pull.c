@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "lib/base/boolean.h"
-#include "lib/base/file.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"

@@ -10,9 +10,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 #include "machine/podman.h"
 #include "programs/quadlet/task.h"
 

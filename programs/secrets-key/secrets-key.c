@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/keyring.h"
 
 static const char help[] =
         "Usage: fleetd secrets-key SUBCOMMAND\n"

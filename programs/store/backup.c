@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/maintenance.h"
 #include "machine/witness.h"

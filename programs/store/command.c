@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/base/macro.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 
 static const StoreSubcommand *const subcommands[] = {
         &store_subcommand_check, &store_subcommand_backup, &store_subcommand_restore,

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/registry/migrate.h"
 #include "programs/store/command.h"
 #include "programs/store/place.h"

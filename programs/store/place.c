@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/etcd/client.h"
 #include "machine/config-value.h"
 

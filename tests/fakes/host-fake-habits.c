@@ -5,8 +5,8 @@
 #include <errno.h>
 
 #include "lib/unit/once.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/secret.h"
 #include "tests/fakes/host-fake-private.h"
 
 enum {

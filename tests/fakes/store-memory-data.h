@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 #include "lib/builtin/lease.h"
 #include "lib/builtin/rules.h"
 #include "lib/store/store.h"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Damages each file of the state directory in each way, on machines that run. The files are those of the table in lib/base/state.c.
+"""Damages each file of the state directory in each way, on machines that run. The files are those of the table in lib/base/system/state.c.
 
 In each row fleetd is ended, the file is damaged, and fleetd starts again. Then fleet must repair it, or `doctor` must exit with 1 and name a
 command, which is run. In the end the machine must be whole: doctor is content, its certificate can be renewed, and it starts a unit with a
@@ -29,7 +29,7 @@ DAMAGES = {
 
 
 def state_files():
-    names = re.findall(r'^ +\[STATE_\w+\] = \{ "([^"]+)"', (TOP / "lib/base/state.c").read_text(), re.M)
+    names = re.findall(r'^ +\[STATE_\w+\] = \{ "([^"]+)"', (TOP / "lib/base/system/state.c").read_text(), re.M)
     assert "store.db" in names, names
     return names
 

@@ -8,9 +8,9 @@
 #include <errno.h>
 
 #include "lib/base/buf.h"
+#include "lib/unit/options/requirements.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
-#include "lib/unit/update.h"
 #include "tests/fuzz/fuzz.h"
 
 static void require_promises(const Requirements *requirements) {

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 
-#include "lib/base/keyring.h"
-#include "lib/unit/secret.h"
+#include "lib/base/system/keyring.h"
+#include "lib/unit/options/secret.h"
 #include "tests/fuzz/fuzz.h"
 
 static void require_keyring(const char *bytes, size_t n_bytes) {

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/fiber.h"
 

@@ -5,7 +5,7 @@
  * Programs that link this in place of lib/http (lib/http/server.h) need no network. */
 
 #include "api/api.h"
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 
 /* Receives the outcome of a request: status and body, or status 0 if the connection broke before an
  * answer. Runs once, and may send the next request. */

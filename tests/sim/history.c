@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 enum { NUMBER_MAX = 3000 /* no test writes more batches */ };
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 #include "tests/sim/story.h"
 
 enum {

@@ -5,7 +5,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "tests/sim/history.h"
 #include "tests/sim/story.h"
 

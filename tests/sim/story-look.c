@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/model/health.h"
-#include "lib/unit/update.h"
+#include "lib/unit/options/update.h"
 #include "tests/sim/story.h"
 
 enum {

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 #include "lib/base/text.h"

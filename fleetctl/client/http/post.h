@@ -7,8 +7,8 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* A request. All is borrowed. */
 typedef struct Post {

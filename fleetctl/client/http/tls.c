@@ -15,9 +15,9 @@
 
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
-#include "lib/base/file.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 enum { FILE_MAX_BYTES = 16 * 1024 * 1024 };
 

@@ -14,7 +14,7 @@
 #include "fleetctl/client/login.h"
 #include "fleetctl/commands/access/access.h"
 #include "lib/base/env.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/pki/client.h"
 #include "lib/pki/files.h"

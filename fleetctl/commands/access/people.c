@@ -9,7 +9,7 @@
 #include "fleetctl/commands/access/access.h"
 #include "fleetctl/maintenance/maintenance.h"
 #include "fleetctl/print/date.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/model/machine-name.h"
 
 enum {

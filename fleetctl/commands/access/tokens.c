@@ -10,7 +10,7 @@
 #include "fleetctl/print/date.h"
 #include "lib/base/env.h"
 #include "lib/pki/client.h"
-#include "lib/unit/exclusive.h"
+#include "lib/unit/options/exclusive.h"
 
 static int parse_expires(const char *text, uint64_t *ret_s, Diag *diag) {
         uint64_t span_us = 0;

@@ -8,7 +8,7 @@
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/label.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
 
 enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };

@@ -7,7 +7,7 @@
 
 #include "fleetctl/client/sets.h"
 #include "fleetctl/commands/list/listing.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 
 enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };
 

@@ -4,7 +4,7 @@
 
 #include "lib/host/bus/intern.h"
 
-#include "lib/base/pool.h"
+#include "lib/base/collections/pool.h"
 
 typedef struct InternWord {
         HashNode node;

@@ -3,7 +3,7 @@
 
 /* Interns words that occur often, such as the states of units. */
 
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 
 enum { INTERN_MAX = 512 }; /* systemd has about 150 names of states and results */
 

@@ -18,9 +18,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
-#include "lib/unit/attached.h"
+#include "lib/base/system/file.h"
+#include "lib/unit/options/attached.h"
 
 static const char temporary_name[] = ".new~"; /* not a valid name */
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The files attached to units (File=, lib/unit/attached.h), on this machine: a folder for each unit,
+/* The files attached to units (File=, lib/unit/options/attached.h), on this machine: a folder for each unit,
  * within one that only root can enter. File operations are synchronous, as those of unit-directory.h.
  *
  * A content is put there first, under its hash. The names appear when the unit's own file is

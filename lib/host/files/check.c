@@ -13,14 +13,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/generated.h"
-#include "lib/unit/data.h"
-#include "lib/unit/exclusive.h"
 #include "lib/unit/once.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/exclusive.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "lib/unit/sandbox.h"
 #include "lib/unit/utf8.h"
 

@@ -20,7 +20,7 @@
 #include <limits.h>
 
 #include "lib/base/env.h"
-#include "lib/unit/health-check.h"
+#include "lib/unit/options/health-check.h"
 
 /* The parts of those paths. */
 static const char check_drop_in_name[] = "90-fleet-health.conf";

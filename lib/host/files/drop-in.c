@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 
 static int path_of(const char *link_directory, const char *name, const char *file,
                    char ret_path[PATH_MAX]) {

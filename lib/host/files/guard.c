@@ -3,7 +3,7 @@
 /* The files of the guard. fleet adds to a unit with a drop-in, so the unit's own file stays byte
  * for byte as its author wrote it. The drop-in also sets a stop timeout if the author set none:
  * every machine must be able to tell how long a stop may take, so it cannot depend on the defaults
- * of this machine's systemd (lib/unit/exclusive.h). */
+ * of this machine's systemd (lib/unit/options/exclusive.h). */
 
 #include "lib/host/files/guard.h"
 
@@ -15,11 +15,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/unit/exclusive.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/exclusive.h"
+#include "lib/unit/options/requirements.h"
 
 static const char drop_in_name[] = "50-fleet-exclusive.conf";
 

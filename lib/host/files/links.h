@@ -8,7 +8,7 @@
  * checks them; and fleet removes them itself. What fails here, or takes more than the unit's name and
  * file to decide (Also=, templates, specifiers such as %H), is left to systemd. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/host/files/unit-directory.h"
 
 /* Whose links, and where. All is borrowed. */

@@ -7,9 +7,9 @@
 #include <limits.h>
 #include <stdio.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
-#include "lib/unit/names.h"
+#include "lib/unit/options/names.h"
 
 /* Wants=, since a restart of the resolver must not stop the unit. */
 #define DROP_IN                                                                  \

@@ -13,7 +13,7 @@
 
 #include <limits.h>
 
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 /* The path of a use's file, in `room`; empty if there is no such folder, or the path is too long. */
 const char *secret_files_path(const char *files_directory, const char *service,

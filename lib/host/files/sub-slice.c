@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "lib/base/boolean.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
 
 enum {

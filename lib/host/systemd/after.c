@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/systemd/checks.h"
 #include "lib/unit/needs.h"

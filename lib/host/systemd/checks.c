@@ -7,9 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/facts.h"
 #include "lib/host/files/check.h"

@@ -14,7 +14,7 @@
 
 #include <signal.h>
 
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/host/systemd/checks.h"
 
 static uint32_t to_seconds(uint64_t wall_us) {

@@ -6,7 +6,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/systemd/private.h"
 #include "lib/unit/quadlet.h"
 

@@ -9,15 +9,15 @@
 #include <unistd.h>
 
 #include "lib/base/backoff.h"
-#include "lib/base/file.h"
-#include "lib/base/foreach.h"
+#include "lib/base/collections/foreach.h"
 #include "lib/base/log.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/host/files/drop-in.h"
 #include "lib/host/files/generated.h"
 #include "lib/host/files/names.h"
 #include "lib/host/files/origin.h"
-#include "lib/unit/names.h"
+#include "lib/unit/options/names.h"
 
 enum { RETRY_MIN_US = US_PER_S, RETRY_MAX_US = 8 * US_PER_S, OWNER_MAX_BYTES = 128 };
 

@@ -28,7 +28,7 @@
 
 #include "lib/base/address.h"
 #include "lib/base/buf.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/host/backend.h"
 #include "lib/host/bus/bus-glue.h"
 #include "lib/host/bus/bus-read.h"

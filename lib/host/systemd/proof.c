@@ -25,7 +25,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/host/process.h"
 #include "lib/unit/unit-file.h"
 

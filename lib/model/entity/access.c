@@ -2,7 +2,7 @@
 
 #include "lib/model/entity/access.h"
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
 

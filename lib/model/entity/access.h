@@ -4,7 +4,7 @@
 /* Bodies of the routes for tokens and keys (docs/api.md). Strings are owned, and NULL if absent. Times
  * are seconds since the epoch. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/record/access.h"
 
 /* The lifetime of a token. */

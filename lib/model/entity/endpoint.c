@@ -4,9 +4,9 @@
 
 #include <stdio.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
-#include "lib/unit/endpoint.h"
+#include "lib/unit/options/endpoint.h"
 
 static const Field entry_fields[] = {
         { "address", MEMBER(EndpointEntry, record.address), FIELD_REQUIRED },

@@ -9,7 +9,7 @@
 #include "lib/model/entity/entity.h"
 
 #include "lib/model/json/fields.h"
-#include "lib/unit/update.h"
+#include "lib/unit/options/update.h"
 
 /* Unit */
 

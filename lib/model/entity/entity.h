@@ -10,9 +10,9 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/model/facts.h"
 #include "lib/model/job-state.h"
 #include "lib/model/json/schema.h"

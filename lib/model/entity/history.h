@@ -3,7 +3,7 @@
 
 /* The query of GET history, and its reply (docs/api.md). */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/entity/event.h"
 
 /* Limits of one request. */

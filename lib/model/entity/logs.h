@@ -7,7 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
 enum { LOGS_UNITS_MAX = 64 }; /* of one logs request */

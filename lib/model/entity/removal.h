@@ -3,7 +3,7 @@
 
 /* The answer to GET removals/MACHINE (docs/api.md): what the cluster would lose with a machine. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
 enum { REMOVAL_UNITS_MAX = 16 /* that are named */ };

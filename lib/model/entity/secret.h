@@ -3,7 +3,7 @@
 
 /* What the API says about secrets (docs/api.md). Nothing here depends on a value. */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 #include "lib/model/record/secret.h"
 

@@ -21,8 +21,8 @@
 #include <stdbool.h>
 #include <strings.h>
 
-#include "lib/base/arena.h"
-#include "lib/base/array.h"
+#include "lib/base/collections/arena.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/json/plain.h"
 
 static Arena trees;

@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 #include "lib/model/job-state.h"
 #include "lib/model/metadata.h"
 #include "lib/unit/unit-file.h"

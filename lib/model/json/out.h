@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/metadata.h"
 
 /* One JSON value under construction. */

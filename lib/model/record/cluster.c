@@ -4,7 +4,7 @@
 
 #include <strings.h>
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/model/json/fields.h"
 #include "lib/model/record/record.h"
 

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/model/json/schema.h"
 
 enum {

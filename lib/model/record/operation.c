@@ -6,7 +6,7 @@
 
 #include <assert.h>
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/model/json/fields.h"
 
 static const char verbs[_OPERATION_VERB_MAX][sizeof("rebalance")] = {

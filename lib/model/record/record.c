@@ -11,10 +11,10 @@
 #include "lib/base/text.h"
 #include "lib/model/health.h"
 #include "lib/model/json/fields.h"
-#include "lib/unit/endpoint.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/secret.h"
+#include "lib/unit/options/update.h"
 #include "lib/unit/unit-name.h"
-#include "lib/unit/update.h"
 
 bool record_machine_id_is_valid(const char *text) {
         return *text != '\0' && !strchr(text, '/') && strlen(text) <= UNIT_NAME_MAX_BYTES;

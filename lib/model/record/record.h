@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/model/entity/entity.h"
 #include "lib/model/job-state.h"
 #include "lib/model/metadata.h"

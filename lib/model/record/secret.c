@@ -3,7 +3,7 @@
 #include "lib/model/record/secret.h"
 
 #include "lib/model/json/fields.h"
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 static const Field secret_fields[] = {
         { "at", MEMBER(SecretRecord, at_s) },

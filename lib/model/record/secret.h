@@ -9,7 +9,7 @@
 #include "lib/model/json/schema.h"
 
 /* secret/<name>/<version>: one value of a secret, encrypted (lib/loop/cipher.h). Written by the API.
- * In its RecordKey, `machine` is the name and `unit` the version (lib/unit/secret.h). A name never has
+ * In its RecordKey, `machine` is the name and `unit` the version (lib/unit/options/secret.h). A name never has
  * the same version with two values. */
 typedef struct SecretRecord {
         const char *key;  /* ID of the key that has encrypted it; never NULL */

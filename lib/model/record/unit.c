@@ -6,7 +6,7 @@
 #include "lib/model/record/unit.h"
 
 #include "lib/model/json/fields.h"
-#include "lib/unit/update.h"
+#include "lib/unit/options/update.h"
 
 UnitRollout *unit_rollout_new(const char *former, const char *upto, uint64_t generation) {
         size_t n_bytes = upto ? strlen(upto) : 0;

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "lib/base/keyring.h"
+#include "lib/base/system/keyring.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/pki/cluster.h"
 #include "programs/admin/pki/machine.h"

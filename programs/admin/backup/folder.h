@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "lib/backup/file.h"
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 enum { BACKUP_FILE_NAME_BYTES = 24 }; /* with its NUL */
 

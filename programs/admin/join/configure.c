@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/base/state.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/state.h"
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"
 #include "machine/store-choice.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "programs/admin/pki/cluster.h"
 #include "programs/admin/pki/machine.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "lib/base/file.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
 #include "lib/pki/files.h"
 #include "lib/serve/serve.h"

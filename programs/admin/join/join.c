@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/keyring.h"
-#include "lib/base/state.h"
+#include "lib/base/system/keyring.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/builtin/builtin.h"
 #include "lib/model/record/history.h"

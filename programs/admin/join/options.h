@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 #include "lib/base/address.h"
+#include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
-#include "lib/base/strlist.h"
 
 /* What they say. Pointers are borrowed from the arguments, and NULL if not given. */
 typedef struct SetupOptions {

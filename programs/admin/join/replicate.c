@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "lib/base/retry.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/registry/migrate.h"
 #include "lib/serve/serve.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/spawn.h"
 #include "lib/base/text.h"
 #include "lib/model/record/record.h"
 #include "programs/admin/join/setup.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "programs/admin/state/facts.h"
 

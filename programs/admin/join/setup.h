@@ -10,7 +10,7 @@
  * own. */
 
 #include "lib/base/retry.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"
 #include "lib/pki/token.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "lib/base/env.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/model/record/operation.h"
 #include "programs/admin/join/etcd.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "api/keys/table.h"
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "lib/pki/crl.h"
 #include "programs/admin/join/setup.h"

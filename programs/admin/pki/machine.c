@@ -8,8 +8,8 @@
 
 #include "lib/base/address.h"
 #include "lib/base/env.h"
-#include "lib/base/keyring.h"
-#include "lib/base/state.h"
+#include "lib/base/system/keyring.h"
+#include "lib/base/system/state.h"
 #include "lib/base/text.h"
 #include "lib/model/record/cluster.h"
 #include "programs/admin/pki/peers.h"

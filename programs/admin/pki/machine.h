@@ -4,7 +4,7 @@
 /* This machine's key and certificates, in the state directory. Functions return 0 or a negative errno with a
  * message. */
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/pki/client.h"
 
 enum { MACHINE_ADDRESSES_MAX = 16 }; /* in a certificate */

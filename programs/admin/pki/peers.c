@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "lib/base/env.h"
-#include "lib/base/spawn.h"
+#include "lib/base/system/spawn.h"
 #include "lib/model/record/cluster.h"
 #include "programs/admin/pki/machine.h"
 

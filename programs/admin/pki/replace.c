@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-#include "lib/base/keyring.h"
+#include "lib/base/system/keyring.h"
 #include "lib/base/text.h"
 #include "lib/model/entity/access.h"
 #include "lib/model/entity/entity.h"

@@ -15,9 +15,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "lib/base/durable.h"
-#include "lib/base/file.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/keyring.h"
 #include "lib/model/machine-name.h"
 #include "lib/pki/sign.h"
 #include "machine/config-value.h"

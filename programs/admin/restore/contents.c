@@ -2,7 +2,7 @@
 
 #include "programs/admin/restore/contents.h"
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 #include "lib/base/text.h"
 #include "programs/admin/backup/authority.h"
 #include "programs/admin/pki/authority.h"

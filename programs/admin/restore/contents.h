@@ -7,8 +7,8 @@
 #include "api/keys/table.h"
 #include "engine/failure/eviction-rule.h"
 #include "lib/backup/file.h"
-#include "lib/base/keyring.h"
-#include "lib/base/state.h"
+#include "lib/base/system/keyring.h"
+#include "lib/base/system/state.h"
 #include "lib/model/record/record.h"
 
 /* A machine that the backup names. Strings are owned, and but for the ID may be NULL. */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "programs/admin/backup/folder.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/cluster.h"

@@ -6,8 +6,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/keyring.h"
 #include "lib/model/entity/secret.h"
 #include "machine/address.h"
 #include "programs/admin/join/setup.h"

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 
 #include "agent/boot/copy.h"
-#include "lib/base/file.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/keyring.h"
 #include "machine/address.h"
 #include "programs/admin/join/etcd.h"
 #include "programs/admin/pki/authority.h"

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 #include "lib/loop/loop.h"
 
 typedef struct Wire Wire;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 #include "tests/unit/api/fixture.h"
 #include "tests/unit/fault.h"
 

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "lib/backup/pages.h"
-#include "lib/base/file.h"
-#include "lib/base/keyring.h"
+#include "lib/base/system/file.h"
+#include "lib/base/system/keyring.h"
 #include "lib/pki/files.h"
 #include "programs/admin/backup/authority.h"
 #include "programs/admin/backup/folder.h"

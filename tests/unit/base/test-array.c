@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/array.h"
+#include "lib/base/collections/array.h"
 
 #include <stdint.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/list.h"
+#include "lib/base/collections/list.h"
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"

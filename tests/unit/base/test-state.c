@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/durable.h"
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/durable.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "tests/unit/fault.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"

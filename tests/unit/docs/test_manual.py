@@ -81,7 +81,7 @@ class Manual(unittest.TestCase):
 
     def test_every_option_of_x_fleet_is_in_fleet_unit_5(self):
         page = manual("fleet.unit.5")
-        keys = re.findall(r'(?m)^ +\{ "([\w-]+)", ', (TOP / "lib/unit/requirements.c").read_text(encoding="utf-8"))
+        keys = re.findall(r'(?m)^ +\{ "([\w-]+)", ', (TOP / "lib/unit/options/requirements.c").read_text(encoding="utf-8"))
         self.assertGreater(len(keys), 8)
         for key in keys:
             self.assertRegex(page, rf"\b{key}\b")

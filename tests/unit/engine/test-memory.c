@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/unit/memory.h"
+#include "lib/unit/options/memory.h"
 #include "tests/unit/engine/table.h"
 #include "tests/unit/fault.h"
 

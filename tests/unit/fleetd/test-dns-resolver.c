@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "programs/dns/resolver.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/fault.h"

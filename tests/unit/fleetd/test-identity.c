@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
 #include "lib/base/macro.h"
+#include "lib/base/system/file.h"
 #include "tests/unit/fault.h"
 
 static char root[] = "/tmp/fleet-identity-XXXXXX";

@@ -6,7 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "lib/base/text.h"
 #include "tests/sim/virtual-env.h"
 #include "tests/unit/fault.h"

@@ -12,7 +12,7 @@
 #include <systemd/sd-bus.h>
 
 #include "lib/base/buf.h"
-#include "lib/base/hash-map.h"
+#include "lib/base/collections/hash-map.h"
 #include "lib/host/bus/bus-glue.h"
 #include "tests/unit/host/fake-systemd.h"
 

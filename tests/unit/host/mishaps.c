@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "tests/unit/expected.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/harness.h"

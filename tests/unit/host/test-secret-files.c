@@ -8,7 +8,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "lib/base/file.h"
+#include "lib/base/system/file.h"
 #include "tests/unit/fault.h"
 
 static const SecretUse variable = { "a", "A", SECRET_VARIABLE, .version = 1 };

@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/strlist.h"
+#include "lib/base/collections/strlist.h"
 #include "tests/unit/fault.h"
 
 /* A units folder inside a temporary folder. */

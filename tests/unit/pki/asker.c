@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "lib/base/env.h"
-#include "lib/base/state.h"
+#include "lib/base/system/state.h"
 #include "lib/pki/files.h"
 #include "programs/admin/pki/authority.h"
 #include "programs/admin/pki/machine.h"

@@ -2,7 +2,7 @@
 
 /* File= as the cluster has it. */
 
-#include "lib/unit/attached.h"
+#include "lib/unit/options/attached.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 #include "tests/unit/fault.h"
 
 START_TEST(test_texts_that_are_no_comparison) {

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
-#include "lib/unit/data.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/data.h"
+#include "lib/unit/options/requirements.h"
 #include "tests/unit/fault.h"
 
 static UnitFile *parse(const char *text) {

@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/unit/endpoint.h"
-#include "lib/unit/ports.h"
+#include "lib/unit/options/endpoint.h"
+#include "lib/unit/options/ports.h"
 #include "tests/unit/fault.h"
 
 #define PORT    "[X-Fleet]\nPort="

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/exclusive.h"
+#include "lib/unit/options/exclusive.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/health-check.h"
+#include "lib/unit/options/health-check.h"
 
 #include "lib/unit/change.h"
 #include "tests/unit/fault.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "lib/unit/change.h"
-#include "lib/unit/names.h"
+#include "lib/unit/options/names.h"
 #include "tests/unit/fault.h"
 
 #define SERVICE   "[Service]\nExecStart=shop db.fleet.internal\n"

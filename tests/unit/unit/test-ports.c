@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/ports.h"
+#include "lib/unit/options/ports.h"
 #include "tests/unit/fault.h"
 
 #define PUBLISH "[Container]\nPublishPort="

@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "lib/unit/exclusive.h"
 #include "lib/unit/needs.h"
+#include "lib/unit/options/exclusive.h"
+#include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
-#include "lib/unit/requirements.h"
 #include "tests/unit/fault.h"
 
 static UnitFile *parse(const char *text) {

@@ -4,9 +4,9 @@
 
 #include <errno.h>
 
-#include "lib/unit/attached.h"
 #include "lib/unit/change.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/attached.h"
+#include "lib/unit/options/requirements.h"
 #include "tests/unit/fault.h"
 
 #define ONE       " 1111111111111111111111111111111111111111\n"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 
 #include <errno.h>
 

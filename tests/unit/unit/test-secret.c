@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/secret.h"
+#include "lib/unit/options/secret.h"
 
 #include <errno.h>
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-#include "lib/unit/update.h"
+#include "lib/unit/options/update.h"
 
 #include <errno.h>
 
+#include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/strlist.h"
 #include "lib/unit/change.h"
-#include "lib/unit/requirements.h"
+#include "lib/unit/options/requirements.h"
 #include "tests/unit/fault.h"
 
 #define FLEET "[X-Fleet]\n"

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/base/collections/array.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <malloc.h>
+#include <stdint.h>
+#include <string.h>
+
+int array_reserve(void *slot, size_t n_items, size_t item_bytes) {
+        size_t n_room = 1;
+        void *items;
+
+        if (n_items > SIZE_MAX / 2 / item_bytes)
+                return -ENOMEM;
+        while (n_room < n_items)
+                n_room *= 2;
+
+        memcpy(&items, slot, sizeof(items));
+        if (malloc_usable_size(items) >= n_room * item_bytes)
+                return 0;
+        items = realloc(items, n_room * item_bytes);
+        if (!items)
+                return -ENOMEM;
+        memcpy(slot, &items, sizeof(items));
+        return 0;
+}
+
+void *array_insert(void *slot, size_t *n_items, size_t i, size_t item_bytes) {
+        char *item;
+
+        assert(i <= *n_items);
+
+        if (array_reserve(slot, *n_items + 1, item_bytes) < 0)
+                return NULL;
+        memcpy(&item, slot, sizeof(item));
+        item += i * item_bytes;
+        memmove(item + item_bytes, item, ((*n_items)++ - i) * item_bytes);
+        return memset(item, 0, item_bytes);
+}

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Loops over the objects in an array, an intrusive list or a hash map. Each declares `item` as a pointer
+ * to `Type`, whose node is `member`. The container is evaluated at every step. */
+
+#include "lib/base/collections/hash-map.h"
+#include "lib/base/collections/list.h"
+
+/* An empty array may be NULL, to which C allows no addition, not even of 0. */
+#define FOREACH_IN_ARRAY(Type, item, all, n) \
+        for (Type *item = (all); item && item < (all) + (n); item++)
+
+/* The object that has the node at this offset; NULL for no node. */
+static inline void *foreach_item(void *node, size_t offset) {
+        return node ? (char *)node - offset : NULL;
+}
+
+/* The common part of the loops below; `kind` is list or hash_map. */
+#define FOREACH_FIRST(kind, Type, all, member) \
+        foreach_item(kind##_first(all), offsetof(Type, member))
+#define FOREACH_NEXT(kind, Type, item, all, member) \
+        foreach_item(kind##_next(all, &(item)->member), offsetof(Type, member))
+
+/* The body must not unlink `item`. */
+#define FOREACH_IN_LIST(Type, item, all, member)                        \
+        for (Type *item = FOREACH_FIRST(list, Type, all, member); item; \
+             item = FOREACH_NEXT(list, Type, item, all, member))
+#define FOREACH_IN_MAP(Type, item, all, member)                             \
+        for (Type *item = FOREACH_FIRST(hash_map, Type, all, member); item; \
+             item = FOREACH_NEXT(hash_map, Type, item, all, member))
+
+/* The body may unlink or free `item`, but no other. */
+#define FOREACH_IN_LIST_SAFE(Type, item, all, member)                                   \
+        for (Type *item = FOREACH_FIRST(list, Type, all, member), *item##_next;         \
+             item && (item##_next = FOREACH_NEXT(list, Type, item, all, member), true); \
+             item = item##_next)
+#define FOREACH_IN_MAP_SAFE(Type, item, all, member)                                        \
+        for (Type *item = FOREACH_FIRST(hash_map, Type, all, member), *item##_next;         \
+             item && (item##_next = FOREACH_NEXT(hash_map, Type, item, all, member), true); \
+             item = item##_next)

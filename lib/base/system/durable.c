@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/base/system/durable.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/base/macro.h"
+#include "lib/base/system/file.h"
+#include "lib/base/text.h"
+
+static int sync_path(const char *path) {
+        const int fd = open(path, O_RDONLY | O_CLOEXEC);
+        int r;
+
+        if (fd < 0)
+                return -errno;
+        /* Some file systems cannot sync a directory. */
+        r = fsync(fd) < 0 && errno != EINVAL ? -errno : 0;
+        (void)close(fd);
+        return r;
+}
+
+int durable_sync_parent(const char *path) {
+        _cleanup_(freep) char *copy = strdup(path);
+        const int r = copy ? sync_path(dirname(copy)) : -ENOMEM;
+
+        /* A user may be allowed to write to a directory, and not to read it. */
+        return r == -EACCES ? 0 : r;
+}
+
+int durable_rename(const char *from, const char *to, bool replaces) {
+        const int r = sync_path(from);
+
+        if (r < 0)
+                return r;
+        if (!replaces && renameat2(AT_FDCWD, from, AT_FDCWD, to, RENAME_NOREPLACE) == 0)
+                return durable_sync_parent(to);
+        /* NFS, for one, does not know that flag. */
+        if (!replaces && access(to, F_OK) == 0)
+                return -EEXIST;
+        return rename(from, to) < 0 ? -errno : durable_sync_parent(to);
+}
+
+int durable_remove(const char *path) {
+        if (unlink(path) < 0)
+                return errno == ENOENT ? 0 : -errno;
+        return durable_sync_parent(path);
+}
+
+static int make_parents(char *path) {
+        int r = 0;
+
+        for (char *slash = path; r == 0 && (slash = strchr(slash + 1, '/'));) {
+                *slash = '\0';
+                if (access(path, F_OK) < 0)
+                        r = mkdir(path, 0700) < 0 && errno != EEXIST ? -errno
+                                                                     : durable_sync_parent(path);
+                *slash = '/';
+        }
+        return r;
+}
+
+/* `temporary` is the path of this process's own. */
+static void remove_abandoned(const char *temporary) {
+        _cleanup_(freep) char *copy = strdup(temporary);
+        const char *slash = strrchr(temporary, '/'), *name = slash ? slash + 1 : temporary;
+        const size_t n = (size_t)(strrchr(name, '-') - name) + 1;
+        DIR *folder = copy ? opendir(dirname(copy)) : NULL;
+
+        for (const struct dirent *entry; folder && (entry = readdir(folder));) {
+                const pid_t pid = strncmp(entry->d_name, name, n) == 0
+                                          ? (pid_t)strtol(entry->d_name + n, NULL, 10)
+                                          : 0;
+
+                if (pid > 0 && (pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH)))
+                        (void)unlinkat(dirfd(folder), entry->d_name, 0);
+        }
+        if (folder)
+                (void)closedir(folder);
+}
+
+int durable_write(const char *path, const void *bytes, size_t n_bytes, mode_t mode) {
+        _cleanup_(freep) char *temporary = text_format("%s.partial-%d", path, (int)getpid());
+        int fd, r = temporary ? make_parents(temporary) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        remove_abandoned(temporary);
+        fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (fd < 0)
+                return -errno;
+        r = fchmod(fd, mode) < 0 ? -errno : file_write_all(fd, bytes, n_bytes);
+        if (close(fd) < 0 && r == 0)
+                r = -errno;
+        r = r ?: durable_rename(temporary, path, true);
+        if (r < 0)
+                (void)unlink(temporary);
+        return r;
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Reads small files whole: the configuration, the machine's identity, files in /proc. Plain read(2) is
+ * enough: it runs before the loop does, or after a child process has read the file (child.h), or on
+ * files in memory, which never block: those of the kernel, and of the runtime directory. Files in /proc
+ * report no size, so it reads up to the end.
+ *
+ * The files that the daemon writes here while it runs are in the runtime directory, too.
+ */
+
+#include "lib/base/system/file.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/base/buf.h"
+
+int file_read(const char *path, size_t max_bytes, char **ret_text, size_t *ret_n_bytes) {
+        _cleanup_(buf_done) Buf buf = buf_make(max_bytes);
+        size_t n_bytes;
+        char *text;
+        int fd, r;
+
+        fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
+        if (fd < 0)
+                return -errno;
+
+        r = buf_append_fd(&buf, fd);
+        (void)close(fd);
+        if (r < 0)
+                return r == -ENOBUFS ? -EFBIG : r;
+
+        n_bytes = buf.n_bytes;
+        text = buf_take_string(&buf);
+        if (!text)
+                return -ENOMEM;
+
+        *ret_text = text;
+        if (ret_n_bytes)
+                *ret_n_bytes = n_bytes;
+        return 0;
+}
+
+bool file_has_text(const char *path, const char *text) {
+        char *former = NULL;
+        size_t n_bytes = 0;
+        bool has;
+
+        if (file_read(path, strlen(text), &former, &n_bytes) < 0 || !former)
+                return false;
+        has = n_bytes == strlen(text) && streq(former, text);
+        explicit_bzero(former, n_bytes); /* it may be a key */
+        free(former);
+        return has;
+}
+
+int file_write_all(int fd, const void *bytes, size_t n_bytes) {
+        for (size_t i = 0; i < n_bytes;) {
+                const ssize_t n = TEMP_FAILURE_RETRY(
+                        write(fd, (const char *)bytes + i, n_bytes - i));
+
+                if (n <= 0)
+                        return n < 0 ? -errno : -ENOSPC;
+                i += (size_t)n;
+        }
+        return 0;
+}
+
+int file_write(const char *path, const char *text, size_t n_bytes, mode_t mode) {
+        char fresh[PATH_MAX];
+        int n = snprintf(fresh, sizeof(fresh), "%s.new", path), fd, r;
+
+        if (n < 0 || (size_t)n >= sizeof(fresh))
+                return -ENAMETOOLONG;
+        fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, mode);
+        if (fd < 0)
+                return -errno;
+
+        r = file_write_all(fd, text, n_bytes);
+        (void)close(fd);
+        if (r == 0 && rename(fresh, path) < 0)
+                r = -errno;
+        if (r < 0)
+                (void)unlink(fresh);
+        return r;
+}
+
+char *text_trim(char *text) {
+        size_t n;
+
+        while (isspace((unsigned char)*text))
+                text++;
+        for (n = strlen(text); n > 0 && isspace((unsigned char)text[n - 1]); n--)
+                text[n - 1] = '\0';
+        return text;
+}

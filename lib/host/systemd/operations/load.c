@@ -1,0 +1,456 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* Loading and unloading.
+ *
+ *   load:    probe (probe.c) ─> (disable what the old file had enabled) ─> write ─> link
+ *            ─> (enable) ─> (reload) ─> read the states ─> (check what is loaded: renew.c) ─> done
+ *   unload:  (reset the failed state) ─> disable ─> remove link and file ─> done
+ *
+ * When a unit that systemd does not have loaded is first named, systemd reads its file. So a reload
+ * is needed only if systemd has the name loaded with other content. The probe checks that, and only
+ * for a file that is new or different, or that still needs a reload. A name loaded as "not-found",
+ * because another unit mentions it, does not count: systemd looks again when its folders have
+ * changed. An unload does not reload for a unit that systemd keeps because another one refers to it;
+ * the next load of the name finds out.
+ *
+ * From the time such a file is written until the reload, the folder carries a mark
+ * (lib/host/files/unit-directory.h) and the unit remembers the change. So neither a crash nor a
+ * cancelled or failed request can make the file look like what systemd runs: the next load or start
+ * makes sure.
+ *
+ * If systemd refuses to link a unit, or to reload for it, the previous file is restored, and the old
+ * unit can still be started. If systemd can read a file but cannot use it, the file stays, because
+ * the unit's LoadState shows the problem to everyone, and the load ends with HOST_E_LOAD. If systemd
+ * only refuses to enable the unit, the load continues: the unit can be started.
+ */
+
+#include <errno.h>
+
+#include "lib/base/collections/foreach.h"
+#include "lib/base/log.h"
+#include "lib/host/files/attached-files.h"
+#include "lib/host/files/guard.h"
+#include "lib/host/files/isolation.h"
+#include "lib/host/files/secret-files.h"
+#include "lib/host/systemd/after.h"
+#include "lib/host/systemd/checks.h"
+#include "lib/host/systemd/names.h"
+#include "lib/host/systemd/private.h"
+#include "lib/host/systemd/slices.h"
+#include "lib/unit/unit-name.h"
+
+static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *error);
+
+static void load_fail(SystemdOp *op, const char *what, int error) {
+        host_op_end(&op->base, systemd_errno_is_lack(error) ? HOST_E_LACK : HOST_E_LOAD, "%s: %s",
+                    what, strerror(-error));
+}
+
+/* Enabling or disabling a template would concern its instances, which are units of their own. */
+static bool text_has_install(SystemdOp *op, const char *text, size_t n_bytes) {
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+
+        return !unit_name_is_template(host_op_name(&op->base)) &&
+               unit_file_parse(text, n_bytes, &file, NULL) >= 0 &&
+               unit_file_has_section(file, "Install");
+}
+
+/* Checking the result */
+
+static void on_load_error(SystemdOp *op, sd_bus_message *reply) {
+        HostSystemd *host = systemd_of_op(op);
+        const char *name = "", *message = "", *load;
+        SystemdUnit *unit;
+        bool is_unfound, lacks;
+
+        unit = systemd_op_unit(op);
+        load = unit ? unit->base.unit.load : "gone";
+        if (!sd_bus_message_is_method_error(reply, NULL))
+                (void)sd_bus_message_read(reply, "v", "(ss)", &name, &message);
+        /* The file is linked, so systemd failed to look, for lack of descriptors. It looks again
+         * only after the link's folder has changed. Removing the link makes the next load change
+         * it. */
+        is_unfound = streq(load, "not-found");
+        if (is_unfound && host->link_directory)
+                unit_directory_remove_link(&host->directory, host->link_directory,
+                                           host_op_name(&op->base));
+        lacks = is_unfound || systemd_error_is_lack(&SD_BUS_ERROR_MAKE_CONST(name, message));
+        host_op_end(&op->base, lacks ? HOST_E_LACK : HOST_E_LOAD,
+                    "systemd cannot use the unit file (%s)%s%s; see: fleetctl journal %s", load,
+                    *message ? ": " : "", message, host_op_user_name(&op->base));
+}
+
+/* If the file of a running unit had vanished, only a reload makes systemd read it again (systemd
+ * 252 tries without, and ends with LoadState=error). Older versions also need one for a unit that
+ * another unit mentions. */
+static bool reload_may_help(const SystemdOp *op, const HostUnit *unit) {
+        if (op->has_reloaded || !(streq(unit->load, "not-found") || streq(unit->load, "error")))
+                return false;
+        return op->was_known || !systemd_unit_is_down(unit);
+}
+
+static void load_done(SystemdOp *op) {
+        systemd_reload_unit_close(op);
+        attached_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base));
+        secret_files_tidy(systemd_of_op(op)->files_directory, host_op_name(&op->base),
+                          op->base.text);
+        host_op_end(&op->base, 0, NULL);
+}
+
+static void on_refreshed(SystemdOp *op, const sd_bus_error *error) {
+        SystemdUnit *unit = systemd_op_unit(op);
+        const char *load = unit ? unit->base.unit.load : "";
+
+        op->on_refreshed = NULL;
+        if (error)
+                systemd_op_end_by_error(op, HOST_E_LOAD, "systemd cannot load the unit", error);
+        else if ((streq(load, "loaded") || streq(load, "merged")) && unit->changed_at > 0)
+                systemd_renew(op, load_done, load_on_stage);
+        else if (streq(load, "loaded") || streq(load, "merged"))
+                load_done(op);
+        else if (streq(load, ""))
+                host_op_end(&op->base, HOST_E_LOAD, "systemd knows no unit of this name");
+        else if (reload_may_help(op, &unit->base.unit))
+                systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, load_on_stage);
+        else
+                systemd_op_get(op, systemd_unit_interface, "LoadError", on_load_error);
+}
+
+static void load_verify(SystemdOp *op) {
+        SystemdUnit *unit = systemd_op_unit(op);
+
+        if (!unit || !systemd_name_can_be_loaded(host_op_name(&op->base))) {
+                if (unit)
+                        host_entry_changed(op->base.request->host, &unit->base);
+                load_done(op);
+                return;
+        }
+        op->on_refreshed = on_refreshed;
+        systemd_refresh_unit(systemd_of_op(op), unit);
+}
+
+/* The file */
+
+/* Puts in place what the unit's content requires beside its file: its attached files, secrets
+ * and drop-ins. A unit can run without those, so their failure is ignored, except for those that
+ * it asks for. NULL = the unit is being removed. */
+static int load_bind(SystemdOp *op, const char *text, size_t n_bytes) {
+        const char *directory = systemd_of_op(op)->link_directory, *name = host_op_name(&op->base);
+        _cleanup_(unit_file_freep) UnitFile *file = NULL;
+        int r = text ? unit_file_parse(text, n_bytes, &file, NULL) : 0;
+
+        systemd_timer_release(systemd_of_op(op), name);
+        if (r != -ENOMEM)
+                r = guard_bind(directory, name, file);
+        if (r >= 0)
+                r = systemd_checks_bind(systemd_of_op(op), name, text);
+        if (r >= 0)
+                r = systemd_after_bind(systemd_of_op(op), name, file);
+        if (r >= 0)
+                r = systemd_names_bind(systemd_of_op(op), name, text, file);
+        if (r >= 0)
+                r = attached_files_set(systemd_of_op(op)->files_directory, name, file);
+        if (r >= 0)
+                r = secret_files_bind(systemd_of_op(op)->files_directory, directory, name, file);
+        if (r < 0)
+                return r;
+        (void)isolation_set(directory, name, file);
+        systemd_slices_bind(op, file);
+        systemd_outcome_bind(systemd_of_op(op), name, file);
+        return 0;
+}
+
+static int load_mark_change(HostSystemd *host, SystemdUnit *unit) {
+        int r = unit_directory_set_stale(&host->directory, true);
+
+        if (r < 0)
+                return r;
+        unit->changed_at = ++host->n_changes;
+        return 0;
+}
+
+/* Removes what the new file's [Install] has linked, and links what that of the present file says. */
+static void load_undo_install(SystemdOp *op) {
+        const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
+        _cleanup_(strlist_done) StrList names = { 0 };
+
+        if (op->has_install && links.link_directory && strlist_add(&names, links.name) == 0)
+                (void)links_disable(links.link_directory, &names);
+        if (op->had_install)
+                unit_links_enable(&links);
+}
+
+/* Restores the file from before this load. */
+static void load_undo(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        const char *name = host_op_name(&op->base);
+        SystemdUnit *unit = systemd_op_unit(op);
+
+        if (!op->is_written || !unit)
+                return;
+
+        /* A reload since the write, for another unit or by someone else, has read the new file.
+         * Without one, systemd can have it only if it did not have the unit loaded before. */
+        unit->changed_at = op->needs_reload ? op->old_changed_at : ++host->n_changes;
+        if (host->n_reloads != op->n_reloads || host->stages[SYSTEMD_STAGE_RELOAD].slot)
+                (void)load_mark_change(host, unit);
+        if (op->old_text && load_bind(op, op->old_text, op->n_old_bytes) >= 0 &&
+            unit_directory_write(&host->directory, name, op->old_text, op->n_old_bytes) >= 0) {
+                load_undo_install(op);
+                unit_text_hash(op->old_text, op->n_old_bytes, unit->base.unit.hash);
+                host_entry_changed(&host->base, &unit->base);
+                /* It may have been linked again on the way. */
+                systemd_refresh_unit(host, unit);
+                return;
+        }
+        if (host->link_directory)
+                unit_directory_remove_link(&host->directory, host->link_directory, name);
+        (void)unit_directory_remove(&host->directory, name);
+        (void)load_bind(op, NULL, 0);
+        load_undo_install(op);
+        host_entry_remove(&host->base, &unit->base);
+}
+
+/* Returns the unit's entry, which a new unit gets here. */
+static int load_find_or_add(SystemdOp *op, SystemdUnit **ret_unit) {
+        SystemdUnit *unit = systemd_op_unit(op);
+
+        if (!unit) {
+                HostEntry *entry;
+                int r = host_entry_add(&systemd_of_op(op)->base, host_op_name(&op->base), &entry);
+
+                if (r < 0)
+                        return r;
+                unit = container_of(entry, SystemdUnit, base);
+        }
+        *ret_unit = unit;
+        return 0;
+}
+
+static int load_write(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        const char *name = host_op_name(&op->base);
+        bool is_new = !systemd_op_unit(op);
+        SystemdUnit *unit;
+        int r;
+
+        r = load_find_or_add(op, &unit);
+        if (r < 0)
+                return r;
+
+        op->old_changed_at = unit->changed_at;
+        if (op->needs_reload)
+                r = load_mark_change(host, unit);
+        else if (op->old_text)
+                unit->changed_at = ++host->n_changes;
+        if (r >= 0)
+                r = load_bind(op, op->base.text, op->base.n_bytes);
+        if (r >= 0)
+                r = unit_directory_write(&host->directory, name, op->base.text, op->base.n_bytes);
+        if (r < 0) {
+                /* The binding must match the file that is in place, not the one that could not be
+                 * written. */
+                (void)load_bind(op, op->old_text, op->n_old_bytes);
+                if (is_new)
+                        host_entry_remove(&host->base, &unit->base);
+                return r;
+        }
+
+        op->is_written = true;
+        op->n_reloads = host->n_reloads;
+        unit_text_hash(op->base.text, op->base.n_bytes, unit->base.unit.hash);
+        /* A new unit is reported once its states are known. */
+        if (!is_new)
+                host_entry_changed(&host->base, &unit->base);
+        return 0;
+}
+
+/* The file is in place, whatever others did to it before. */
+static void load_link(SystemdOp *op) {
+        SystemdUnit *unit = systemd_op_unit(op);
+
+        if (unit)
+                free(TAKE(unit->own_hash));
+        systemd_stage_add(op, SYSTEMD_STAGE_LINK, load_on_stage);
+}
+
+static void load_put(SystemdOp *op) {
+        int r = op->is_changing ? load_write(op) : 0;
+
+        if (r == -ENOMEM)
+                host_op_end(&op->base, r, "out of memory");
+        else if (r < 0)
+                load_fail(op, "cannot write the unit file", r);
+        else
+                load_link(op);
+}
+
+/* After the disable: removes link and file, and ends the operation. */
+static void unload_finish(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        const char *name = host_op_name(&op->base);
+        SystemdUnit *unit = systemd_op_unit(op);
+        int r;
+
+        if (host->link_directory)
+                unit_directory_remove_link(&host->directory, host->link_directory, name);
+        systemd_reload_unit_close(op);
+        r = unit_directory_remove(&host->directory, name);
+        if (r >= 0)
+                r = load_bind(op, NULL, 0);
+        if (r < 0) {
+                load_fail(op, "cannot remove the unit file", r);
+                return;
+        }
+
+        if (unit)
+                host_entry_remove(&host->base, &unit->base);
+        systemd_unload_end(op);
+}
+
+/* After this error, does systemd still use the content from before the load? A reload that timed
+ * out may still happen; after a refused one, the old file stays loaded. A running unit keeps its
+ * new file, which was only written underneath it. */
+static bool load_is_void(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
+        const SystemdUnit *unit = systemd_op_unit(op);
+
+        if (op->base.verb != HOST_VERB_LOAD || id != SYSTEMD_STAGE_RELOAD)
+                return op->base.verb == HOST_VERB_LOAD;
+        return !systemd_error_is_timeout(error) && op->old_text && unit &&
+               systemd_unit_is_down(&unit->base.unit);
+}
+
+/* Is the error a refusal? If not, a retry may succeed: systemd did not answer, or lacked a resource. */
+static bool is_refusal(const sd_bus_error *error) {
+        return error && !systemd_error_is_timeout(error) && !systemd_error_is_lack(error);
+}
+
+/* The units that are ordered after this one may have been loaded before it. Its aliases must exist.
+ * Returns whether systemd has to read one of them again. */
+static bool load_bind_later_units(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        bool is_changed = false;
+
+        if (!systemd_checks_is_active_early(host, host_op_name(&op->base)))
+                return false;
+        FOREACH_IN_MAP (SystemdUnit, unit, &host->base.units, base.unit.node)
+                if (systemd_after_renew(host, unit->base.unit.name) > 0) {
+                        (void)load_mark_change(host, unit);
+                        is_changed = true;
+                }
+        return is_changed;
+}
+
+/* Continues a load after a stage that has succeeded. */
+static void load_continue(SystemdOp *op, SystemdStageId id) {
+        const UnitLinks links = systemd_links(systemd_of_op(op), host_op_name(&op->base));
+
+        op->has_reloaded |= id == SYSTEMD_STAGE_RELOAD;
+        if (id == SYSTEMD_STAGE_ENABLE)
+                unit_links_fix_aliases(&links);
+        if (id == SYSTEMD_STAGE_LINK && op->has_install)
+                systemd_stage_add(op, SYSTEMD_STAGE_ENABLE, load_on_stage);
+        else if (!op->has_reloaded && (load_bind_later_units(op) || op->needs_reload))
+                systemd_stage_add(op, SYSTEMD_STAGE_RELOAD, load_on_stage);
+        else
+                load_verify(op);
+}
+
+static void load_on_stage(SystemdOp *op, SystemdStageId id, const sd_bus_error *error) {
+        /* A unit that systemd cannot disable may have lost its links already. */
+        if (id == SYSTEMD_STAGE_DISABLE && (!error || is_refusal(error))) {
+                if (op->base.verb == HOST_VERB_LOAD)
+                        load_put(op);
+                else
+                        unload_finish(op);
+                return;
+        }
+
+        /* The unit can still be started, as with systemctl. */
+        if (id == SYSTEMD_STAGE_ENABLE && is_refusal(error)) {
+                log_unit(LOG_WARNING, host_op_name(&op->base),
+                         "Its [Install] section has no effect, because systemd refuses it: %s",
+                         error->message);
+                error = NULL;
+        }
+
+        if (error) {
+                if (load_is_void(op, id, error))
+                        load_undo(op);
+                systemd_stage_fail(op, id, error);
+                return;
+        }
+        load_continue(op, id);
+}
+
+/* The beginning */
+
+static void load_probed(SystemdOp *op) {
+        if (op->had_install)
+                systemd_stage_add(op, SYSTEMD_STAGE_DISABLE, load_on_stage);
+        else
+                load_put(op);
+}
+
+/* Reads the current file, to know what it enabled and to be able to restore it. */
+static int load_keep_old(SystemdOp *op) {
+        HostSystemd *host = systemd_of_op(op);
+        int r;
+
+        r = unit_directory_read(&host->directory, host_op_name(&op->base), &op->old_text,
+                                &op->n_old_bytes);
+        if (r >= 0)
+                op->had_install = text_has_install(op, op->old_text, op->n_old_bytes);
+        return r == -ENOMEM ? r : 0;
+}
+
+void systemd_load_begin(SystemdOp *op) {
+        const char *name = host_op_name(&op->base);
+        SystemdUnit *unit = systemd_op_unit(op);
+        char hash[UNIT_HASH_BYTES];
+
+        /* systemd never looks at files whose names start with a dot. */
+        if (unit_name_check(name, NULL) < 0 || name[0] == '.') {
+                host_op_end(&op->base, HOST_E_LOAD, "systemd cannot have a unit of this name");
+                return;
+        }
+        op->has_install = text_has_install(op, op->base.text, op->base.n_bytes);
+        if (systemd_probe_refuses(op) || systemd_checks_refuse(op) || systemd_names_refuse(op))
+                return;
+
+        unit_text_hash(op->base.text, op->base.n_bytes, hash);
+        op->is_changing = !unit || !streq(unit->base.unit.hash, hash) ||
+                          unit->base.unit.is_reload_open;
+        op->needs_reload = unit && unit->changed_at > 0;
+        if (!op->is_changing && !op->needs_reload) {
+                load_link(op);
+                return;
+        }
+
+        if (op->is_changing && unit && load_keep_old(op) < 0) {
+                host_op_end(&op->base, -ENOMEM, "out of memory");
+                return;
+        }
+        systemd_probe_begin(op, load_probed);
+}
+
+/* Unloading */
+
+static void on_failure_reset(SystemdOp *op, sd_bus_message *reply) {
+        (void)reply;
+        /* Ignore an error: systemd has already unloaded the unit by itself. */
+        systemd_stage_add(op, SYSTEMD_STAGE_DISABLE, load_on_stage);
+}
+
+void systemd_unload_begin(SystemdOp *op) {
+        SystemdUnit *unit = systemd_op_unit(op);
+
+        if (!unit)
+                systemd_unload_end(op);
+        else if (unit_name_is_template(host_op_name(&op->base)))
+                unload_finish(op);
+        else if (streq(unit->base.unit.active, "failed"))
+                systemd_op_ask(op, "ResetFailedUnit", on_failure_reset);
+        else
+                systemd_stage_add(op, SYSTEMD_STAGE_DISABLE, load_on_stage);
+}

@@ -1,0 +1,414 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* A value is a list of words, as for podman's generator; an empty one resets the list. Each word is a
+ * name with settings, separated by commas. */
+
+#include "lib/unit/options/secret.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "lib/base/collections/array.h"
+#include "lib/unit/quadlet.h"
+
+#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+enum { WORD_BYTES = 1024, CONTAINER_MODE = 0444 };
+
+static const char fleet_section[] = "X-Fleet", container_section[] = "Container";
+
+/* A walk over the words of one section's Secret=. */
+typedef struct Words {
+        const UnitFile *file;
+        const char *section;
+        size_t i_next;         /* the next option to look at */
+        const char *begin;     /* of the present word, as it is written */
+        const char *rest;      /* its end */
+        char word[WORD_BYTES]; /* without quotes; cut off if it is longer than any valid one */
+        char name[SECRET_NAME_MAX_BYTES + 1]; /* in it; empty if that is not valid */
+} Words;
+
+static bool consists_of(const char *text, const char *characters) {
+        return *text && text[strspn(text, characters)] == '\0';
+}
+
+bool secret_name_is_valid(const char *name) {
+        return consists_of(name, ALPHANUMERIC "-_.") && isalnum((unsigned char)*name) &&
+               strlen(name) <= SECRET_NAME_MAX_BYTES;
+}
+
+uint64_t secret_version_parse(const char *text) {
+        uint64_t version;
+
+        if (!consists_of(text, "0123456789") || *text == '0')
+                return 0;
+        version = strtoull(text, NULL, 10);
+        return version <= INT64_MAX ? version : 0;
+}
+
+const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYTES]) {
+        (void)snprintf(room, SECRET_VERSION_BYTES, "%" PRIu64, version & INT64_MAX);
+        return room;
+}
+
+static bool is_secret_of(const UnitOption *option, const char *section) {
+        return streq(option->name, "Secret") && streq(option->section, section);
+}
+
+bool secret_is_pin(const UnitOption *option) {
+        return streq(option->name, "SecretVersion") && streq(option->section, fleet_section);
+}
+
+bool secret_is_option(const UnitOption *option) {
+        return is_secret_of(option, fleet_section) || secret_is_pin(option);
+}
+
+bool secret_is_used(const UnitFile *file) {
+        return unit_file_get_last(file, fleet_section, "Secret") ||
+               unit_file_get(file, fleet_section, "SecretVersion");
+}
+
+/* Words */
+
+static Words words_of(const UnitFile *file, const char *section) {
+        Words words = { .file = file, .section = section, .rest = "" };
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (is_secret_of(&file->options[i], section) && !*file->options[i].value)
+                        words.i_next = i + 1;
+        return words;
+}
+
+static bool is_separator(const char *c) {
+        return isspace((unsigned char)*c) || (*c == '\\' && c[1] == '\n');
+}
+
+static void find_name(Words *words) {
+        const char *source = strstr(words->word, ",source="), *name = words->word;
+        size_t n_bytes;
+
+        if (source || begins_with(name, "source="))
+                name = strchr(source ?: name, '=') + 1;
+        n_bytes = strcspn(name, ",");
+        if (n_bytes > SECRET_NAME_MAX_BYTES)
+                n_bytes = 0;
+        memcpy(words->name, name, n_bytes);
+        words->name[n_bytes] = '\0';
+        if (!secret_name_is_valid(words->name))
+                *words->name = '\0';
+}
+
+/* Moves to the next word of the present value. */
+static bool next_in_value(Words *words) {
+        size_t n = 0;
+        char quote = '\0';
+
+        while (is_separator(words->rest))
+                words->rest++;
+        for (words->begin = words->rest; *words->rest && (quote || !is_separator(words->rest));
+             words->rest++)
+                if (*words->rest == quote)
+                        quote = '\0';
+                else if (!quote && strchr("\"'", *words->rest))
+                        quote = *words->rest;
+                else if (n < WORD_BYTES - 1)
+                        words->word[n++] = *words->rest;
+        words->word[n] = '\0';
+        find_name(words);
+        return words->rest > words->begin;
+}
+
+static bool next_word(Words *words) {
+        while (!next_in_value(words)) {
+                const UnitOption *option;
+
+                if (words->i_next == words->file->n_options)
+                        return false;
+                option = &words->file->options[words->i_next++];
+                if (is_secret_of(option, words->section))
+                        words->rest = option->value;
+        }
+        return true;
+}
+
+/* Stops after one name too many, which secret_check() refuses, so that the work is limited. */
+static int add_names(const UnitFile *file, const char *section, StrList *names) {
+        const size_t n_max = names->n_items + SECRET_USES_MAX + 1;
+        int r = 0;
+
+        for (Words words = words_of(file, section);
+             r == 0 && names->n_items < n_max && next_word(&words);)
+                if (*words.name && !strlist_has(names, words.name))
+                        r = strlist_add(names, words.name);
+        return r;
+}
+
+int secret_names(const UnitFile *file, StrList *ret_names) {
+        int r = add_names(file, fleet_section, ret_names);
+
+        return r < 0 ? r : add_names(file, container_section, ret_names);
+}
+
+/* Pins */
+
+bool secret_pin_read(const UnitOption *option, SecretPin *ret_pin) {
+        const size_t n_bytes = secret_is_pin(option) ? strcspn(option->value, " ") : 0;
+
+        if (n_bytes == 0 || n_bytes > SECRET_NAME_MAX_BYTES || !option->value[n_bytes])
+                return false;
+        *ret_pin = (SecretPin){ .version = secret_version_parse(option->value + n_bytes + 1) };
+        memcpy(ret_pin->name, option->value, n_bytes);
+        return ret_pin->version > 0 && secret_name_is_valid(ret_pin->name);
+}
+
+uint64_t secret_pinned(const UnitFile *file, const char *name) {
+        SecretPin pin;
+
+        for (size_t i = 0; i < file->n_options; i++)
+                if (secret_pin_read(&file->options[i], &pin) && streq(pin.name, name))
+                        return pin.version;
+        return 0;
+}
+
+void secret_unpin(UnitFile *file) {
+        unit_file_remove(file, fleet_section, "SecretVersion");
+}
+
+bool secret_equals_unpinned(const UnitFile *a, const UnitFile *b) {
+        _cleanup_(unit_file_freep) UnitFile *left = NULL, *right = NULL;
+
+        if (!secret_is_used(a) && !secret_is_used(b))
+                return unit_file_equals(a, b);
+        if (unit_file_copy(a, &left) < 0 || unit_file_copy(b, &right) < 0)
+                return false;
+        secret_unpin(left);
+        secret_unpin(right);
+        return unit_file_equals(left, right);
+}
+
+bool secret_pins_differ(const UnitFile *a, const UnitFile *b) {
+        SecretPin pin;
+
+        for (size_t i = 0; i < a->n_options; i++)
+                if (secret_pin_read(&a->options[i], &pin) &&
+                    (secret_pinned(b, pin.name) ?: pin.version) != pin.version)
+                        return true;
+        return false;
+}
+
+int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret_missing) {
+        _cleanup_(strlist_done) StrList names = { 0 };
+        size_t n_needed, n_options;
+        int r;
+
+        secret_unpin(file);
+        n_options = file->n_options;
+        r = add_names(file, fleet_section, &names);
+        n_needed = names.n_items;
+        if (r == 0)
+                r = add_names(file, container_section, &names);
+        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+                const char *name = names.items[i];
+                const uint64_t version = lookup(name, userdata);
+                char value[SECRET_NAME_MAX_BYTES + 32];
+
+                (void)snprintf(value, sizeof(value), "%s %" PRIu64, name, version);
+                if (version > 0)
+                        r = unit_file_add(file, fleet_section, "SecretVersion", value);
+                else if (i < n_needed && ret_missing && !strlist_has(ret_missing, name))
+                        r = strlist_add(ret_missing, name);
+        }
+        if (file->n_options > n_options && unit_file_has_section(file, container_section))
+                quadlet_end_line(file, n_options - 1);
+        return r;
+}
+
+/* Uses */
+
+static bool read_number(const char *text, int base, uint32_t max, uint32_t *ret_number) {
+        unsigned long long number;
+
+        if (!consists_of(text, base == 8 ? "01234567" : "0123456789"))
+                return false;
+        number = strtoull(text, NULL, base);
+        *ret_number = (uint32_t)number;
+        return number <= max;
+}
+
+/* Returns what is wrong with it, or NULL. */
+static const char *read_setting(SecretUse *use, bool is_container, const char *key,
+                                const char *value) {
+        if (streq(key, "source"))
+                return streq(value, use->name) ? NULL : "it has two names";
+        if (streq(key, "type") && (streq(value, "env") || streq(value, "mount"))) {
+                use->form = (is_container ? SECRET_CONTAINER_FILE : SECRET_CREDENTIAL) +
+                            streq(value, "env");
+                return NULL;
+        }
+        if (streq(key, "target")) {
+                if (strlen(value) > SECRET_TARGET_MAX_BYTES)
+                        return "the target is too long";
+                memcpy(use->target, value, strlen(value) + 1);
+                return NULL;
+        }
+        if (is_container && (streq(key, "uid") || streq(key, "gid")))
+                return read_number(value, 10, UINT32_MAX - 1, *key == 'u' ? &use->uid : &use->gid)
+                               ? NULL
+                               : "uid and gid must be numbers";
+        if (is_container && streq(key, "mode"))
+                return read_number(value, 8, 0777, &use->mode) ? NULL
+                                                               : "the mode must be from 0 to 0777";
+        return is_container ? "the settings are type=mount, type=env, target, uid, gid and mode"
+                            : "write NAME, NAME,target=CREDENTIAL or NAME,type=env,target=VARIABLE";
+}
+
+static const char *check_target(const SecretUse *use) {
+        if (use->form == SECRET_CREDENTIAL)
+                return secret_name_is_valid(use->target)
+                               ? NULL
+                               : "a credential's name must have letters, digits and \"-_.\"";
+        if (use->form == SECRET_CONTAINER_FILE)
+                return consists_of(use->target, ALPHANUMERIC "-_.+@/")
+                               ? NULL
+                               : "the target must have letters, digits and \"-_.+@/\"";
+        return consists_of(use->target, ALPHANUMERIC "_") && !isdigit((unsigned char)*use->target)
+                       ? NULL
+                       : "name the variable with target=, in letters, digits and \"_\"";
+}
+
+/* Returns what is wrong with the word, or NULL. */
+static const char *read_use(const Words *words, SecretUse *use) {
+        const bool is_container = words->section == container_section;
+        char copy[WORD_BYTES], *rest = copy, *setting;
+        const char *fault = NULL;
+
+        if (strchr(words->word, '%'))
+                return "it takes no specifiers";
+        if (!*words->name)
+                return "a secret's name must have at most 128 letters, digits and \"-_.\", and "
+                       "begin with a letter or digit";
+
+        *use = (SecretUse){ .form = is_container ? SECRET_CONTAINER_FILE : SECRET_CREDENTIAL,
+                            .mode = CONTAINER_MODE };
+        memcpy(use->name, words->name, sizeof(use->name));
+        memcpy(use->target, words->name, sizeof(use->name));
+        memcpy(copy, words->word, sizeof(copy));
+        while (!fault && (setting = strsep(&rest, ","))) {
+                const char *key = strsep(&setting, "=");
+
+                if (!setting && key == copy)
+                        fault = read_setting(use, is_container, "source", key);
+                else
+                        fault = read_setting(use, is_container, key, setting ?: "");
+        }
+        return fault ?: check_target(use);
+}
+
+/* Returns 1 if it is there already. */
+static int find_use(const SecretUses *uses, const SecretUse *use, Diag *diag) {
+        for (const SecretUse *other = uses->items; other && other < uses->items + uses->n_items;
+             other++)
+                if (other->form == use->form && streq(other->target, use->target))
+                        return streq(other->name, use->name)
+                                       ? 1
+                                       : diag_set(diag, -EINVAL,
+                                                  "Secret=: %s and %s have the same target, %s",
+                                                  other->name, use->name, use->target);
+        return 0;
+}
+
+static int add_uses(const UnitFile *file, const char *section, SecretUses *uses, Diag *diag) {
+        size_t n_words = 0;
+
+        for (Words words = words_of(file, section); next_word(&words);) {
+                const uint64_t version = secret_pinned(file, words.name);
+                const char *fault;
+                SecretUse use;
+                int r;
+
+                if (++n_words > SECRET_USES_MAX)
+                        return diag_set(diag, -EINVAL, "Secret= names more than %d secrets",
+                                        SECRET_USES_MAX);
+                if (section == container_section && version == 0)
+                        continue;
+                fault = read_use(&words, &use);
+                /* The word is not quoted: someone may have written the value there. */
+                if (fault)
+                        return diag_set(diag, -EINVAL, "Secret=%s: %s", words.name, fault);
+                use.version = version;
+                r = find_use(uses, &use, diag);
+                if (r == 0)
+                        r = ARRAY_RESERVE(uses->items, uses->n_items + 1);
+                if (r < 0)
+                        return r;
+                if (r == 0)
+                        uses->items[uses->n_items++] = use;
+        }
+        return 0;
+}
+
+int secret_uses_read(const UnitFile *file, SecretUses *ret_uses, Diag *diag) {
+        int r;
+
+        *ret_uses = (SecretUses){ 0 };
+        r = add_uses(file, fleet_section, ret_uses, diag);
+        if (r < 0 || !unit_file_get(file, fleet_section, "SecretVersion"))
+                return r;
+        return add_uses(file, container_section, ret_uses, diag);
+}
+
+void secret_uses_done(SecretUses *uses) {
+        free(uses->items);
+        *uses = (SecretUses){ 0 };
+}
+
+static int check(const UnitFile *file, bool needs_pins, Diag *diag) {
+        _cleanup_(secret_uses_done) SecretUses uses = { 0 };
+        size_t n_pins = 0;
+        int r;
+
+        for (size_t i = 0; i < file->n_options; i++) {
+                SecretPin pin;
+
+                if (secret_is_pin(&file->options[i]) &&
+                    (++n_pins > (size_t)2 * SECRET_USES_MAX ||
+                     !secret_pin_read(&file->options[i], &pin) ||
+                     secret_pinned(file, pin.name) != pin.version))
+                        return diag_set(diag, -EINVAL,
+                                        "SecretVersion= is not valid; remove it, fleet writes it");
+        }
+        r = secret_uses_read(file, &uses, diag);
+        for (size_t i = 0; r == 0 && needs_pins && i < uses.n_items; i++)
+                if (uses.items[i].version == 0)
+                        r = diag_set(diag, -EINVAL,
+                                     "Secret=%s has no version; let fleetctl 2.1.0 or later submit "
+                                     "the unit",
+                                     uses.items[i].name);
+        return r;
+}
+
+int secret_check(const UnitFile *file, Diag *diag) {
+        return check(file, false, diag);
+}
+
+int secret_check_pinned(const UnitFile *file, Diag *diag) {
+        return check(file, true, diag);
+}
+
+int secret_leave_podmans(UnitFile *file) {
+        _cleanup_(buf_done) Buf left = buf_make(UNIT_FILE_MAX_BYTES);
+        int r = 0;
+
+        if (!unit_file_get(file, fleet_section, "SecretVersion"))
+                return 0;
+        for (Words words = words_of(file, container_section); r == 0 && next_word(&words);)
+                if (secret_pinned(file, words.name) == 0)
+                        r = buf_printf(&left, "%s%.*s", left.n_bytes > 0 ? " " : "",
+                                       (int)(words.rest - words.begin), words.begin);
+        if (r < 0)
+                return -ENOMEM;
+        unit_file_remove(file, container_section, "Secret");
+        return left.n_bytes > 0 ? unit_file_add(file, container_section, "Secret", left.data) : 0;
+}

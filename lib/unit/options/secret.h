@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#pragma once
+
+/* Secret= in a unit file, in [X-Fleet] or [Container]. Both have podman's syntax:
+ *
+ *   Secret=db-password                                a credential; a file in the container
+ *   Secret=db-password,type=env,target=DB_PASSWORD    an environment variable
+ *
+ * In the cluster, the content also pins a version of each: `SecretVersion=db-password 7` in [X-Fleet].
+ * So another value makes another unit file. A container's secret without a version is podman's. */
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/base/collections/strlist.h"
+#include "lib/base/diag.h"
+#include "lib/unit/unit-file.h"
+
+/* The limits of the option. */
+enum {
+        SECRET_NAME_MAX_BYTES = 128,
+        SECRET_TARGET_MAX_BYTES = 255,
+        SECRET_USES_MAX = 64,      /* in one unit */
+        SECRET_VERSION_BYTES = 20, /* a version as text, with its NUL */
+};
+
+/* How a unit gets a secret. */
+typedef enum SecretForm {
+        SECRET_CREDENTIAL,
+        SECRET_VARIABLE,
+        SECRET_CONTAINER_FILE,
+        SECRET_CONTAINER_VARIABLE,
+} SecretForm;
+
+/* One use of a secret of the cluster. */
+typedef struct SecretUse {
+        char name[SECRET_NAME_MAX_BYTES + 1];
+        /* The name of the credential or variable, or the file's path, which may be relative. */
+        char target[SECRET_TARGET_MAX_BYTES + 1];
+        SecretForm form;
+        uint32_t uid, gid, mode; /* SECRET_CONTAINER_FILE */
+        uint64_t version;        /* 0 = not pinned */
+} SecretUse;
+
+/* All of a unit. Zeroed means empty. */
+typedef struct SecretUses {
+        SecretUse *items; /* owned array */
+        size_t n_items;
+} SecretUses;
+
+/* A version that a content pins. */
+typedef struct SecretPin {
+        char name[SECRET_NAME_MAX_BYTES + 1];
+        uint64_t version;
+} SecretPin;
+
+/* Letters, digits and "-_.", the first a letter or digit, at most SECRET_NAME_MAX_BYTES. */
+bool secret_name_is_valid(const char *name);
+
+/* A version is a number from 1 to INT64_MAX, without leading zeros. Returns 0 for any other text. */
+uint64_t secret_version_parse(const char *text);
+
+/* Returns the version as text, in `room`. */
+const char *secret_version_format(uint64_t version, char room[SECRET_VERSION_BYTES]);
+
+/* Is this option a Secret= or SecretVersion= of [X-Fleet]? */
+bool secret_is_option(const UnitOption *option);
+
+/* Is it a SecretVersion=? */
+bool secret_is_pin(const UnitOption *option);
+
+/* Read a SecretVersion=. False for other options, and for a malformed one. */
+bool secret_pin_read(const UnitOption *option, SecretPin *ret_pin);
+
+/* The version that the file pins for this name, or 0. */
+uint64_t secret_pinned(const UnitFile *file, const char *name);
+
+/* Does the file have a Secret= or SecretVersion= in [X-Fleet]? */
+bool secret_is_used(const UnitFile *file);
+
+/* Returns the version to pin for a name, or 0 if the cluster has no such secret. */
+typedef uint64_t (*SecretLookup)(const char *name, void *userdata);
+
+/* Replace the file's pins by those that `lookup` gives for the names in its Secret=. Names of [X-Fleet]
+ * without a version are appended to `ret_missing`, unless that is NULL or has them. A file that gets no
+ * pin keeps its hash. Returns 0 or -ENOMEM. */
+int secret_pin(UnitFile *file, SecretLookup lookup, void *userdata, StrList *ret_missing);
+
+/* Remove the pins. */
+void secret_unpin(UnitFile *file);
+
+/* Are the files equal but for their pins? Without memory, they count as different. */
+bool secret_equals_unpinned(const UnitFile *a, const UnitFile *b);
+
+/* Is there a secret of which the files pin different versions? */
+bool secret_pins_differ(const UnitFile *a, const UnitFile *b);
+
+/* Append the valid names in the file's Secret=, pinned or not, unless the list has them. Returns 0 or
+ * -ENOMEM. */
+int secret_names(const UnitFile *file, StrList *ret_names);
+
+/* Read the uses of [X-Fleet], and those of [Container] that are pinned. Returns 0, -ENOMEM, or -EINVAL
+ * with the reason. Call secret_uses_done() in any case. */
+int secret_uses_read(const UnitFile *file, SecretUses *ret_uses, Diag *diag);
+
+/* Free and zero. */
+void secret_uses_done(SecretUses *uses);
+
+/* Check the options, whether they are pinned or not. Returns as secret_uses_read(). */
+int secret_check(const UnitFile *file, Diag *diag);
+
+/* The same for content that is to be stored or run: each Secret= of [X-Fleet] must be pinned. */
+int secret_check_pinned(const UnitFile *file, Diag *diag);
+
+/* Take the pinned secrets out of the Secret= of [Container], so that podman's own remain. Returns 0 or
+ * -ENOMEM. */
+int secret_leave_podmans(UnitFile *file);

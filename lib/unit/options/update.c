@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+/* As in systemd, the last assignment counts, and an empty one restores the default. */
+
+#include "lib/unit/options/update.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lib/base/env.h"
+#include "lib/base/macro.h"
+#include "lib/unit/options/exclusive.h"
+
+enum {
+        PARALLEL_MAX = 1000000,
+        SYSTEMD_TIMEOUT_MS = 90 * 1000, /* DefaultTimeoutStartSec= and DefaultTimeoutStopSec= */
+        PULL_MS = 30 * 60 * 1000,
+        MARGIN_MS = 60 * 1000, /* so that systemd's timeout comes first, and gives the reason */
+};
+
+static const char *option_value(const UnitFile *file, const char *name) {
+        const char *value = unit_file_get_last(file, "X-Fleet", name);
+
+        return value && *value ? value : NULL;
+}
+
+/* One of systemd's timeouts. Without a limit, it says nothing about how long the unit needs. */
+static uint64_t own_timeout_ms(const UnitFile *file, const char *name) {
+        uint64_t ms = SYSTEMD_TIMEOUT_MS, us;
+
+        for (size_t i = 0; i < file->n_options; i++) {
+                const UnitOption *option = &file->options[i];
+
+                if ((streq(option->name, name) || streq(option->name, "TimeoutSec")) &&
+                    timespan_parse(option->value, &us) == 0 && us != UINT64_MAX)
+                        ms = us / US_PER_MS;
+        }
+        return ms;
+}
+
+static uint64_t default_timeout_ms(const UnitFile *file) {
+        uint64_t ms = own_timeout_ms(file, "TimeoutStopSec") +
+                      own_timeout_ms(file, "TimeoutStartSec") + MARGIN_MS;
+
+        if (unit_file_has_section(file, "Container") || unit_file_has_section(file, "Image"))
+                ms += PULL_MS;
+        return ms > UPDATE_TIMEOUT_DEFAULT_MS ? ms : UPDATE_TIMEOUT_DEFAULT_MS;
+}
+
+static int read_healthy(const UnitFile *file, UpdateOptions *options, Diag *diag) {
+        const char *value = option_value(file, "HealthyFor");
+        uint64_t us;
+
+        if (!value)
+                return 0;
+        if (timespan_parse(value, &us) < 0 || us / US_PER_MS > UPDATE_HEALTHY_MAX_MS)
+                return diag_set(diag, -EINVAL,
+                                "HealthyFor= must be a time span of at most a day, such as "
+                                "30s");
+        options->healthy_ms = (uint32_t)(us / US_PER_MS);
+        options->has_healthy = true;
+        return 0;
+}
+
+static int read_timeout(const UnitFile *file, UpdateOptions *options, Diag *diag) {
+        const char *value = option_value(file, "UpdateTimeout");
+        uint64_t us;
+
+        if (!value)
+                return 0;
+        if (timespan_parse(value, &us) < 0)
+                return diag_set(diag, -EINVAL,
+                                "UpdateTimeout= must be a time span such as 20min, or "
+                                "infinity");
+        options->timeout_ms = us == UINT64_MAX ? 0 : (us + US_PER_MS - 1) / US_PER_MS;
+        return 0;
+}
+
+static int read_parallel(const UnitFile *file, UpdateOptions *options, Diag *diag) {
+        const char *value = option_value(file, "UpdateParallel");
+        unsigned long n;
+
+        if (!value)
+                return 0;
+        n = value[strspn(value, "0123456789")] == '\0' ? strtoul(value, NULL, 10) : 0;
+        if (n == 0 || n > PARALLEL_MAX)
+                return diag_set(diag, -EINVAL, "UpdateParallel= must be a number from 1 to %d",
+                                PARALLEL_MAX);
+        options->n_parallel = (uint32_t)n;
+        return 0;
+}
+
+int update_options_read(const UnitFile *file, UpdateOptions *ret_options, Diag *diag) {
+        int healthy, timeout, parallel;
+
+        *ret_options = (UpdateOptions){ .healthy_ms = UPDATE_HEALTHY_DEFAULT_MS,
+                                        .n_parallel = 1,
+                                        .timeout_ms = default_timeout_ms(file) };
+        healthy = read_healthy(file, ret_options, diag);
+        timeout = read_timeout(file, ret_options, healthy < 0 ? NULL : diag);
+        parallel = read_parallel(file, ret_options, healthy < 0 || timeout < 0 ? NULL : diag);
+        return healthy < 0 || timeout < 0 || parallel < 0 ? -EINVAL : 0;
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "lib/unit/options/wait-for.h"
+
+#include <errno.h>
+
+#include "lib/unit/quadlet.h"
+#include "lib/unit/specifier.h"
+#include "lib/unit/unit-name.h"
+
+static bool is_option(const UnitOption *option) {
+        return streq(option->section, "X-Fleet") && streq(option->name, "WaitFor");
+}
+
+/* The number of the first option that no empty value resets. */
+static size_t find_first(const UnitFile *file) {
+        size_t i = file->n_options;
+
+        while (i > 0 && !(is_option(&file->options[i - 1]) && !*file->options[i - 1].value))
+                i--;
+        return i;
+}
+
+static int read_names(const UnitFile *file, const char *name, size_t n_max, StrList *ret_names) {
+        int r = 0;
+
+        for (size_t i = find_first(file); r == 0 && i < file->n_options; i++) {
+                _cleanup_(freep) char *value = NULL;
+                char *word;
+
+                if (!is_option(&file->options[i]))
+                        continue;
+                r = specifier_expand(file->options[i].value, name, &value);
+                for (char *rest = value; r == 0 && (word = strsep(&rest, " \t\""));)
+                        if (*word && ret_names->n_items < n_max)
+                                r = strlist_add_once(ret_names, word);
+        }
+        return r;
+}
+
+int wait_for_read(const UnitFile *file, const char *name, StrList *ret_names) {
+        return read_names(file, name, ret_names->n_items + WAIT_FOR_MAX, ret_names);
+}
+
+bool wait_for_is_used(const UnitFile *file) {
+        return unit_file_get_last(file, "X-Fleet", "WaitFor");
+}
+
+static int check_name(const char *word, Diag *diag) {
+        _cleanup_(freep) char *name = NULL;
+
+        if (specifier_expand(word, "a@1.service", &name) < 0)
+                return -ENOMEM;
+        if (unit_name_check(name, NULL) == 0)
+                return 0;
+        return diag_set(diag, -EINVAL,
+                        "WaitFor= takes whole unit names, separated by blanks, such as db.service, "
+                        "or web@.service for any instance");
+}
+
+int wait_for_check(const UnitFile *file, Diag *diag) {
+        _cleanup_(strlist_done) StrList words = { 0 };
+        int r = read_names(file, NULL, WAIT_FOR_MAX + 1, &words);
+
+        if (r == 0 && words.n_items > WAIT_FOR_MAX)
+                return diag_set(diag, -EINVAL, "WaitFor= names more than the maximum of %d units",
+                                WAIT_FOR_MAX);
+        for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                r = check_name(words.items[i], diag);
+        return r;
+}
+
+bool wait_for_means(const char *awaited, const char *unit) {
+        QuadletName awaited_room, unit_room;
+        UnitNameParts a, b;
+
+        awaited = quadlet_service(awaited, &awaited_room);
+        unit = quadlet_service(unit, &unit_room);
+        if (!unit_name_is_template(awaited))
+                return streq(awaited, unit);
+        return unit_name_split(awaited, &a) == 0 && unit_name_split(unit, &b) == 0 &&
+               b.instance_bytes > 0 && a.prefix_bytes == b.prefix_bytes &&
+               memcmp(a.prefix, b.prefix, a.prefix_bytes) == 0 && streq(a.suffix, b.suffix);
+}
