@@ -24,7 +24,7 @@ void daemon_start_renewal(Daemon *daemon) {
                 daemon->renewal = renewal_free(daemon->renewal);
         else if (daemon->renewal)
                 renewal_retry(daemon->renewal);
-        else if (renewal_new(&daemon->renewal, daemon->loop, FLEET_PKI) < 0)
+        else if (renewal_new(&daemon->renewal, daemon->loop, FLEET_ADMIN) < 0)
                 log_line(LOG_ERR, "Out of memory: the certificate of this machine is not renewed "
                                   "until fleet is reloaded");
 }

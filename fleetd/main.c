@@ -161,8 +161,8 @@ static int run(const Arguments *arguments) {
 
 /* They need OpenSSL, which fleetd does not link. */
 static int run_setup(char **argv) {
-        (void)execv(FLEET_PKI, argv);
-        (void)fprintf(stderr, "fleetd %s: cannot run " FLEET_PKI ": %s\n", argv[1],
+        (void)execv(FLEET_ADMIN, argv);
+        (void)fprintf(stderr, "fleetd %s: cannot run " FLEET_ADMIN ": %s\n", argv[1],
                       strerror(errno));
         return EXIT_FAILURE;
 }

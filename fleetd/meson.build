@@ -14,7 +14,7 @@ fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main
   'daemon-status.c', 'daemon-store.c', 'daemon-store-members.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'listen.c', 'memory.c',
   'metrics.c', 'metrics-units.c',
   include_directories: root,
-  c_args: '-DFLEET_PKI="@0@"'.format(guard_dir / 'fleet-pki'),
+  c_args: '-DFLEET_ADMIN="@0@"'.format(guard_dir / 'fleet-admin'),
   # The kernel maps code in runs of 64 kB, so what an idle daemon executes is kept together. The linker still drops unused functions.
   link_whole: [fleetd_parts, machine, base, loop, store, registry, grpc, etcd, agent, host, engine],
   link_with: fleetd_libraries,

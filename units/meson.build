@@ -32,13 +32,13 @@ install_data(meson.current_build_dir() / 'fleet-health.service', install_dir: us
 configure_file(
   input: 'fleet-authority.service.in',
   output: 'fleet-authority.service',
-  configuration: { 'pki': guard_dir / 'fleet-pki' },
+  configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true,
   install_dir: unitdir)
 configure_file(
   input: 'fleet-secure.service.in',
   output: 'fleet-secure.service',
-  configuration: { 'pki': guard_dir / 'fleet-pki' },
+  configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true,
   install_dir: unitdir)
 install_data('isolation.conf', install_dir: guard_dir)
@@ -46,5 +46,5 @@ install_data('fleet.socket', 'fleet-authority.socket', 'fleet-boot.service', 'fl
 configure_file(input: 'fleet-names.service.in', output: 'fleet-names.service', configuration: { 'names': guard_dir / 'fleet-names' },
   install: true, install_dir: unitdir)
 install_data('fleet-host-names.service', 'fleet-etcd.service', install_dir: unitdir)
-configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'pki': guard_dir / 'fleet-pki' },
+configure_file(input: 'fleet-members.service.in', output: 'fleet-members.service', configuration: { 'admin': guard_dir / 'fleet-admin' },
   install: true, install_dir: unitdir)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The daemon's part of the automatic backups. `fleet-pki backups` decides and does the work (command.c);
+/* The daemon's part of the automatic backups. `fleet-admin backups` decides and does the work (command.c);
  * this runs it when it has asked to be run, when the record `cluster`, the keys or the clock change, and again after a
  * failure. In between it is one timer, and only on a machine with a part in the backups. */
 
@@ -49,7 +49,7 @@ static void fail_run(Backups *backups, const char *why) {
 
 static void on_end(Periodic *periodic, const PeriodicResult *result) {
         Backups *backups = container_of(periodic, Backups, periodic);
-        const char *why = *result->errors ? result->errors : "fleet-pki failed";
+        const char *why = *result->errors ? result->errors : "fleet-admin failed";
         char *rest;
         const uint64_t delay_s = strtoull(result->output, &rest, 10);
 
@@ -72,7 +72,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
 
 static int add_words(Periodic *periodic, StrList *words) {
         const Daemon *daemon = container_of(periodic, Backups, periodic)->daemon;
-        int r = strlist_add(words, FLEET_PKI) ?: strlist_add(words, "backups");
+        int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "backups");
 
         if (daemon->is_removed && daemon->renewal)
                 return r ?: strlist_add(words, "delete");
@@ -142,7 +142,7 @@ void daemon_stop_backups(Daemon *daemon) {
 }
 
 void daemon_delete_backups(const Daemon *daemon) {
-        char *words[] = { (char *)FLEET_PKI, (char *)"backups", (char *)"delete", NULL };
+        char *words[] = { (char *)FLEET_ADMIN, (char *)"backups", (char *)"delete", NULL };
         pid_t pid;
 
         if (daemon->sqlite || !daemon_has_joined(daemon->config) || daemon_has_authority(daemon) ||

@@ -3,7 +3,7 @@
 /* The daemon's part in judging the state on disk (judge.h).
  *
  * It judges the store itself, by the witness, which a child writes after changes. The keys need OpenSSL, so
- * `fleet-pki check` judges those: at the start, and when a file has changed. */
+ * `fleet-admin check` judges those: at the start, and when a file has changed. */
 
 #include <errno.h>
 #include <glob.h>
@@ -159,7 +159,7 @@ static uint64_t stamp_files(void) {
 
 static int check_words(Periodic *periodic, StrList *words) {
         DiskState *state = container_of(periodic, DiskState, check);
-        const int r = strlist_add(words, FLEET_PKI) ?: strlist_add(words, "check");
+        const int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "check");
 
         state->stamp = stamp_files();
         return r

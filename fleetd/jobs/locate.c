@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* While another machine's store is away, `fleet-pki locate` asks the authority why.
+/* While another machine's store is away, `fleet-admin locate` asks the authority why.
  *
  * A built-in store may have been moved to a replicated one (`fleetd init --replicated`), also while this
  * machine was off. The revisions of the new store have nothing to do with those that this daemon knows,
@@ -43,7 +43,7 @@ static uint64_t pause_us(const Daemon *daemon, unsigned n_tries) {
 
 static int add_words(Periodic *periodic, StrList *words) {
         const Daemon *daemon = container_of(periodic, StoreSearch, periodic)->daemon;
-        int r = strlist_add(words, FLEET_PKI) ?: strlist_add(words, "locate");
+        int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "locate");
 
         return r < 0 || daemon->cluster.n_members == 0 ? r : strlist_add(words, "--replicated");
 }

@@ -38,7 +38,7 @@ static void note_failure(Renewal *renewal, const char *why) {
         Diag failure;
 
         (void)diag_set(&failure, 0, "%.*s", (int)strcspn(why, "\n"),
-                       *why ? why : "fleet-pki failed");
+                       *why ? why : "fleet-admin failed");
         if (renewal->n_failures++ == 0 || !streq(failure.message, renewal->failure.message))
                 log_line(LOG_WARNING,
                          "Cannot renew the certificate of this machine, and will try again: %s",

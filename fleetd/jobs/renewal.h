@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Keeps the certificate of a machine that has joined by token up to date. `fleet-pki renew` decides and does the
+/* Keeps the certificate of a machine that has joined by token up to date. `fleet-admin renew` decides and does the
  * work; this runs it at the start, when it has said that a renewal is due, when the address or the clock changes,
  * and again after a failure. In between it is one timer. */
 
@@ -9,7 +9,7 @@
 
 typedef struct Renewal Renewal;
 
-/* Make it; the first run follows. `program` is the path of fleet-pki, and stays borrowed. Returns 0 or -ENOMEM. */
+/* Make it; the first run follows. `program` is the path of fleet-admin, and stays borrowed. Returns 0 or -ENOMEM. */
 int renewal_new(Renewal **ret_renewal, Loop *loop, const char *program);
 
 /* Free it, and end a run. Takes NULL; returns NULL. */

@@ -3,7 +3,7 @@
 /* The daemon's part in a restore: it checks the epoch, and takes over a restored file.
  *
  * A machine that runs the store must also find out whether that was restored elsewhere, since no machine
- * that knows it will connect to tell it. So it runs `fleet-pki succession` when it has become a member,
+ * that knows it will connect to tell it. So it runs `fleet-admin succession` when it has become a member,
  * and when the number of members changes. Until the first answer, no Exclusive unit comes here. */
 
 #include <errno.h>
@@ -80,7 +80,7 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
 
 static int add_words(Periodic *periodic, StrList *words) {
         (void)periodic;
-        return strlist_add(words, FLEET_PKI) ?: strlist_add(words, "succession");
+        return strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "succession");
 }
 
 void daemon_check_succession(Daemon *daemon) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* Makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-pki. It blocks. */
+/* Makes a backup from the pages of GET backup (docs/api.md), for fleetctl and fleet-admin. It blocks. */
 
 #include "lib/backup/file.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-pki: the authority of a cluster, and its clients on a machine (docs/authority.md). */
+/* fleet-admin: all work on a machine that blocks or needs keys. That is the administrative commands of
+ * fleetd, the authority (docs/authority.md), and the jobs that fleetd runs (fleetd/jobs/). */
 
 #include <signal.h>
 #include <stdio.h>
@@ -39,6 +40,6 @@ int main(int argc, char **argv) {
                         (void)fprintf(stderr, "%s\n", *diag.message ? diag.message : strerror(-r));
                 return r < 0 ? EXIT_FAILURE : r;
         }
-        (void)fputs("fleet-pki is run by fleetd and systemd; see fleetd(8)\n", stderr);
+        (void)fputs("fleet-admin is run by fleetd and systemd; see fleetd(8)\n", stderr);
         return 2;
 }

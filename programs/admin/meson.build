@@ -2,8 +2,10 @@ foreach directory : ['backup', 'members', 'join', 'restore', 'pki']
   subdir(directory)
 endforeach
 
-fleet_pki = executable('fleet-pki', 'main.c',
+fleet_admin = executable('fleet-admin', 'main.c',
   include_directories: root,
   link_with: [restore_parts, join_parts, members_parts, backup_parts, pki_parts, machine, pki, model, unit, base],
   install: true,
   install_dir: guard_dir)
+# A daemon from before the upgrade runs it by this name until it is restarted.
+install_symlink('fleet-pki', pointing_to: 'fleet-admin', install_dir: guard_dir)

@@ -89,7 +89,7 @@ class Damaged:
     def is_whole(self, machine):
         for one in self.machines:
             one.fleetctl("doctor").ok()
-        machine.exec("/usr/lib/fleet/fleet-pki", "renew", "--force").ok()
+        machine.exec("/usr/lib/fleet/fleet-admin", "renew", "--force").ok()
         self.n_probes += 1
         name = f"probe-{self.n_probes}.service"
         lines = ["Type=oneshot", "RemainAfterExit=yes"]
@@ -122,7 +122,7 @@ class Damaged:
         wait_for(lambda: time.time() > int((machine.root / STATE[1:] / "pki/machine.pem").stat().st_ctime) + 1.1)
         machine.exec("sh", "-ec", f"cd {STATE}; file={name}; rm -f $file-wal $file-shm; {DAMAGES[damage]}").ok()
         machine.begin_daemon()
-        wait_for(lambda: machine.exec("pgrep", "-f", "fleet-pki [c]heck").rc == 1, WAIT_S, "fleetd has judged its files")
+        wait_for(lambda: machine.exec("pgrep", "-f", "fleet-admin [c]heck").rc == 1, WAIT_S, "fleetd has judged its files")
         deadline = time.monotonic() + WAIT_S * BUSY
         while True:
             doctor = machine.fleetctl("doctor")

@@ -37,7 +37,7 @@ class Tar(FreshTest):
         self.assertEqual(set(re.findall(r"NEEDED.*\[(lib[^.]*)", dynamic.stdout)) - {"libm", "libresolv"}, {"libc", "libsystemd"})
 
     def secure(self, store, other):
-        """Use each copy of OpenSSL: in fleet-pki, in fleetctl, and in the modules for TLS and secrets, which nothing has loaded so far."""
+        """Use each copy of OpenSSL: in fleet-admin, in fleetctl, and in the modules for TLS and secrets, which nothing has loaded so far."""
         address, token = join_arguments(sh(store, "fleetd init"))
         sh(other, f"fleetd join {address} {token}")
         wait_for(lambda: "closed the store" in store.journal("fleet-secure.service"), 60)

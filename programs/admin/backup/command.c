@@ -239,7 +239,7 @@ int command_backups(int argc, char **argv, Diag *diag) {
         if (argc == 2 && streq(argv[1], "delete"))
                 return delete_all(diag);
         if (argc != 5 || setenv("FLEET_PKI_SOCKET", argv[1], true) < 0)
-                return diag_set(diag, -EINVAL, "fleet-pki backups is run by fleetd");
+                return diag_set(diag, -EINVAL, "fleet-admin backups is run by fleetd");
         run.machine = argv[2];
         run.n_kept = strtoul(argv[3], NULL, 10);
         run.has_store = streq(argv[4], "store");

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The subcommands of fleet-pki for backups, as in programs/admin/pki/command.h. */
+/* The subcommands of fleet-admin for backups, as in programs/admin/pki/command.h. */
 
 #include "lib/base/diag.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The subcommands of fleet-pki that set a machine up; see programs/admin/pki/command.h. */
+/* The subcommands of fleet-admin that set a machine up; see programs/admin/pki/command.h. */
 
 #include "lib/base/diag.h"
 

@@ -251,7 +251,7 @@ int command_secure(int argc, char **argv, Diag *diag) {
 
         (void)argv;
         if (argc > 1)
-                return diag_set(diag, -EINVAL, "Usage: fleet-pki secure");
+                return diag_set(diag, -EINVAL, "Usage: fleet-admin secure");
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
         while (secure_is_pending()) {
                 Diag news = { 0 };

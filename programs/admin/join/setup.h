@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* What `fleetd init` and `fleetd join` share. They run in fleet-pki, and block.
+/* What `fleetd init` and `fleetd join` share. They run in fleet-admin, and block.
  *
  * Each first looks at the machine, and refuses before it has changed anything. Then every step compares what is
  * there with what should be, and replaces whole files; so an interrupted run is finished by the next.

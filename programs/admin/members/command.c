@@ -94,7 +94,7 @@ int command_members(int argc, char **argv, Diag *diag) {
         if (argc == 2 && streq(argv[1], "--crl"))
                 return revoked_install(true, diag);
         if (argc > 1)
-                return diag_set(diag, -EINVAL, "Usage: fleet-pki members [--crl]");
+                return diag_set(diag, -EINVAL, "Usage: fleet-admin members [--crl]");
         r = identity_read(&identity, "", diag);
         if (r < 0)
                 return r;

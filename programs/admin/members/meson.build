@@ -1,4 +1,4 @@
-# The work on the members of a replicated store, which runs in fleet-pki.
+# The work on the members of a replicated store, which runs in fleet-admin.
 admin_proto = custom_target('admin-proto',
   input: 'admin.proto',
   output: ['admin.pb-c.c', 'admin.pb-c.h'],

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The subcommands of fleet-pki, listed in main.c. Each gets its name as argv[0], and returns 0 or a negative errno
+/* The subcommands of fleet-admin, listed in main.c. Each gets its name as argv[0], and returns 0 or a negative errno
  * with a message. */
 
 #include "lib/base/diag.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-pki locate, which fleetd runs while it cannot reach the store (fleetd/jobs/locate.c).
+/* fleet-admin locate, which fleetd runs while it cannot reach the store (fleetd/jobs/locate.c).
  * It succeeds if the authority says that the store is replicated now, and then has written the
  * members to this machine's copy of the record `cluster`. With --replicated fleetd knows that already, and
  * only asks whether its key is revoked. */
@@ -20,7 +20,7 @@ int command_locate(int argc, char **argv, Diag *diag) {
         int r;
 
         if (argc > 1 + is_replicated)
-                return diag_set(diag, -EINVAL, "Usage: fleet-pki locate [--replicated]");
+                return diag_set(diag, -EINVAL, "Usage: fleet-admin locate [--replicated]");
         r = machine_ask("", ATTEMPT_US, &grant, diag);
         if (r < 0)
                 return r == -EKEYREVOKED ? LOCATE_EXIT_REVOKED : r;

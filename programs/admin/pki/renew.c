@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-pki renew, which fleetd runs (fleetd/daemon-renewal.c). Whatever the outcome, it prints the lifetime of
+/* fleet-admin renew, which fleetd runs (fleetd/daemon-renewal.c). Whatever the outcome, it prints the lifetime of
  * the certificate and the time until its renewal is due, in seconds, and 1 if it was renewed, else 0. */
 
 #include <inttypes.h>
@@ -69,7 +69,7 @@ int command_renew(int argc, char **argv, Diag *diag) {
         int r;
 
         if (argc > 2 + is_forced || (*given && parsed.n_items == 0))
-                return diag_set(diag, -EINVAL, "Usage: fleet-pki renew [--force] [ADDRESS]");
+                return diag_set(diag, -EINVAL, "Usage: fleet-admin renew [--force] [ADDRESS]");
         /* As a certificate spells it. */
         if (!*given || !address_format(&parsed.items[0].any, address) ||
             !address_is_reachable(address))

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-pki serve: the authority, on the socket that fleet-authority.socket passes. One process serves all
+/* fleet-admin serve: the authority, on the socket that fleet-authority.socket passes. One process serves all
  * clients, and ends when it is idle. No client and no damaged file makes it fail, since systemd would start it
  * again at once. */
 
@@ -207,7 +207,7 @@ int command_serve(int argc, char **argv, Diag *diag) {
         if (argc > 1 || !streq_optional(getenv("LISTEN_FDS"), "1") || !is_listening ||
             fcntl(LISTEN_FD, F_SETFL, O_NONBLOCK) < 0)
                 return diag_set(diag, -EINVAL,
-                                "fleet-pki serve takes no arguments, and exactly one socket from "
+                                "fleet-admin serve takes no arguments, and exactly one socket from "
                                 "fleet-authority.socket");
 
         log_set_sink(log_with_prefix);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The subcommands of fleet-pki about a restore; see programs/admin/pki/command.h. */
+/* The subcommands of fleet-admin about a restore; see programs/admin/pki/command.h. */
 
 #include "lib/base/diag.h"
 
@@ -12,7 +12,7 @@ int command_restore(int argc, char **argv, Diag *diag);
  * SuccessionStatus. */
 int command_succession(int argc, char **argv, Diag *diag);
 
-/* The exit status of `fleet-pki succession`; any other one is a failure. */
+/* The exit status of `fleet-admin succession`; any other one is a failure. */
 typedef enum SuccessionStatus {
         SUCCESSION_EXIT_NONE = 0,    /* no machine has a store of a higher epoch */
         SUCCESSION_EXIT_SILENT = 10, /* none that answers, and one that is no member does not */

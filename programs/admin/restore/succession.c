@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* fleet-pki succession (fleetd/jobs/succession.c runs it): has a machine that this one knows restored the
+/* fleet-admin succession (fleetd/jobs/succession.c runs it): has a machine that this one knows restored the
  * store? The members are forgotten within agent_ttl of a boot, so their addresses are kept in a file. */
 
 #include <stdio.h>
@@ -151,7 +151,7 @@ int command_succession(int argc, char **argv, Diag *diag) {
 
         (void)argv;
         if (argc > 1)
-                return diag_set(diag, -EINVAL, "Usage: fleet-pki succession");
+                return diag_set(diag, -EINVAL, "Usage: fleet-admin succession");
         if (!search)
                 return -ENOMEM;
 

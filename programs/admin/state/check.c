@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* `fleet-pki check`: adds to the files what only the network and the store know, and repairs by a renewal. */
+/* `fleet-admin check`: adds to the files what only the network and the store know, and repairs by a renewal. */
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -87,7 +87,7 @@ int command_check(int argc, char **argv, Diag *diag) {
         int r;
 
         if (argc != 2)
-                return diag_set(diag, -EINVAL, "fleet-pki check is run by fleetd");
+                return diag_set(diag, -EINVAL, "fleet-admin check is run by fleetd");
         if (lock_fd >= 0 && flock(lock_fd, LOCK_EX | LOCK_NB) < 0)
                 return 0;
         r = identity_read(&identity, "", diag)

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""fleet-pki serve and renew, with the real client and a stub of fleetd. Usage: test_authority.py FLEET-PKI ASKER"""
+"""fleet-admin serve and renew, with the real client and a stub of fleetd. Usage: test_authority.py FLEET-ADMIN ASKER"""
 
 import contextlib
 import hashlib
