@@ -30,6 +30,8 @@ def _wrong_own(header, part, law):
         return _wrong_foreign("protobuf-c/", part, law)
     if law.part_of(header) is None:
         return f'"{header}" is not a path from the root of the tree'
+    if any(is_below(part, folder) for folder in law.loop) and any(is_below(header, folder) for folder in law.blocking):
+        return f'"{header}" blocks, and {part} runs in an event loop'
     if not any(is_below(header, folder) for folder in law.parts[part]):
         return f'{part} may not include "{header}", only {" ".join(law.parts[part])}'
     return None

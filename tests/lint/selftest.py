@@ -25,6 +25,8 @@ PLANTED = [
     ("layers", "agent/x.c", "#include <curl/curl.h>\n", "belongs to fleetctl/client"),
     ("layers", "lib/http/x.c", "#include <systemd/sd-bus.h>\n", "belongs to lib/host"),
     ("layers", "lib/base/x.c", '#include "a.h"\n', "not a path from the root"),
+    ("layers", "fleetd/jobs/x.c", '#include "lib/pki/client.h"\n', "blocks, and fleetd/jobs runs in an event loop"),
+    ("layers", "fleetd/x.c", '#include "programs/admin/join/setup.h"\n', "fleetd may not include"),
     ("layers", "helpers/x.c", "int x;\n", "is in no part"),
     ("banned", "lib/unit/x.c", "void f(char *a) {\n        strcpy(a, a);\n}\n", "calls strcpy()"),
     ("banned", "engine/x.c", "long f(void) {\n        return time(0);\n}\n", "calls time(); only"),

@@ -61,6 +61,8 @@ class Law:
     parts: dict = field(default_factory=dict)  # part -> the folders it may include
     owners: list = field(default_factory=list)  # (header prefix, folders); the first match counts
     banned: list = field(default_factory=list)  # (function names, folders or files that may call them)
+    blocking: list = field(default_factory=list)  # headers, or their folders
+    loop: list = field(default_factory=list)  # folders that may not include those
 
     def part_of(self, path):
         """Return the part of the tree that contains the file, or None."""
@@ -84,6 +86,8 @@ def read_law(path):
                 law.parts[layer] = rest[: index + 1]
         elif kind == "part":
             law.parts[rest[0]] = rest
+        elif kind in ("blocking", "loop"):
+            getattr(law, kind).extend(rest)
         elif kind == "owner":
             law.owners.append((rest[0], rest[1:]))
         elif kind == "banned":
