@@ -16,7 +16,8 @@ enum {
 typedef struct CheckWait {
         AgentUnit *unit; /* back pointer */
         LoopTimer timer;
-        char *text; /* owned; NULL until the timer has fired */
+        char *text;          /* owned; NULL until the timer has fired */
+        uint64_t generation; /* of the request that the text is about */
 } CheckWait;
 
 DEFINE_UNIT_OBJECT(wait, CheckWait, check_wait_feature)
@@ -26,6 +27,7 @@ static void on_timer(LoopTimer *timer) {
         AgentUnit *unit = wait->unit;
         _cleanup_(freep) char *last = host_check_last_failure(unit->agent->host, unit->name);
 
+        wait->generation = unit->assignment.generation;
         free(wait->text);
         wait->text = text_format("waits for its health check to pass%s%s", last ? ": " : "",
                                  last ?: "");
@@ -54,8 +56,8 @@ static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) 
 
 /* Nothing waits for the result of a unit that has been confirmed. */
 static void check_wait_report(const AgentUnit *unit, StateRecord *state) {
-        if (wait_of(unit) && !state->waits &&
-            (state->is_provisional || !active_state_is_up(state->active)))
+        if (wait_of(unit) && wait_of(unit)->generation == unit->assignment.generation &&
+            !state->waits && (state->is_provisional || !active_state_is_up(state->active)))
                 state->waits = wait_of(unit)->text;
 }
 
