@@ -141,14 +141,14 @@ class OnThisHost(unittest.TestCase):
         words = [demo] if harness.STORE == "served" else [demo, "--etcd"]
         done = subprocess.run(words, env=environment, capture_output=True, text=True, check=False, timeout=120)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"== all of them are active elsewhere after \d+\.\d s")
+        self.assertRegex(done.stdout, r"== it answers elsewhere after \d+\.\d s")
         self.assertIn("== the site survived: apply failed, 2 of 3 replicas never stopped", done.stdout)
         [shown] = [example.text for example in examples.find("text") if "power cut" in example.text]
         for line in shown.splitlines():
             if line.startswith("$ "):
-                self.assertIn(line, done.stdout)
+                self.assertIn(line.rstrip("123"), done.stdout)  # any instance may be on the lost machine
         listed = subprocess.run([demo, "fleetctl", "list-machines", "--no-legend"], env=environment, capture_output=True, text=True, check=True).stdout
         self.assertEqual(len(listed.splitlines()), 2)
-        # They are never on the same machine, so one of them is reached by SSH.
-        status = subprocess.run([demo, "exec", "m1", "fleetctl", "status", "edge@1", "edge@2"], env=environment, capture_output=True, text=True, check=False)
-        self.assertEqual((status.returncode, status.stdout.count("Active: active (running)")), (0, 2), str(status))
+        # Both machines have one of them, so one is reached by SSH.
+        status = subprocess.run([demo, "exec", "m1", "fleetctl", "status", "site@*"], env=environment, capture_output=True, text=True, check=False)
+        self.assertEqual((status.returncode, status.stdout.count("Active: active (running)")), (0, 3), str(status))
