@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Limits the length of functions, source files and headers, without exceptions."""
+"""Limits the length of functions, source files and headers, and the number of C files in a folder of the product."""
 
+import posixpath
 import subprocess
+from collections import Counter
 
 from source import Violation, c_files, read
 
 FUNCTION_LINES = 70
 SOURCE_LINES = 1000
 HEADER_LINES = 500
+FOLDER_FILES = 30
 
 
 def check(root, _law):
@@ -18,7 +21,12 @@ def check(root, _law):
         n_lines = read(root, path).count("\n")
         if n_lines > limit:
             violations.append(Violation(path, limit + 1, f"has {n_lines} lines; the limit is {limit}"))
-    return violations + _long_functions(root, paths)
+    return violations + _long_functions(root, paths) + _full_folders(paths)
+
+
+def _full_folders(paths):
+    counts = Counter(posixpath.dirname(path) for path in paths if not path.startswith("tests/"))
+    return [Violation(folder, 1, f"has {n} C files; the limit is {FOLDER_FILES}") for folder, n in counts.items() if n > FOLDER_FILES]
 
 
 def _long_functions(root, paths):
