@@ -41,9 +41,9 @@ class Pages(unittest.TestCase):
                     broken.append(f"{page.relative_to(TOP)}: {name}#{anchor}")
         self.assertEqual(broken, [])
 
-    def test_the_readme_lists_every_page(self):
-        readme = prose(TOP / "README.md")
-        self.assertEqual([page.name for page in TOP.glob("docs/*.md") if f"(docs/{page.name})" not in readme], [])
+    def test_the_index_lists_every_page(self):
+        index = prose(TOP / "docs/README.md")
+        self.assertEqual([page.name for page in TOP.glob("docs/*.md") if f"({page.name})" not in index], ["README.md"])
 
     def test_the_product_has_every_message_of_troubleshooting(self):
         tables = re.findall(r"^\| message \|.*?\n\n", prose(TOP / "docs/troubleshooting.md"), re.MULTILINE | re.DOTALL)
