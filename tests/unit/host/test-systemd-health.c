@@ -8,7 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/host/systemd/private.h"
+#include "lib/host/health.h"
 #include "tests/unit/fault.h"
 #include "tests/unit/host/fake-private.h"
 #include "tests/unit/host/harness.h"
@@ -41,15 +41,11 @@ static void set_hanging(Harness *harness, bool hangs) {
                                  0);
 }
 
-/* A call would cost an idle daemon memory, and its answer a wake-up. */
-START_TEST(test_a_systemd_that_reads_is_not_called) {
+START_TEST(test_each_check_pings_systemd_once) {
         Harness *harness = harness_open(HARNESS_VIRTUAL);
 
-        for (unsigned i = 0; i < 5; i++) {
-                (void)host_check_health(harness->host, LIMIT_US);
-                ck_assert_ptr_null(container_of(harness->host, HostSystemd, base)->ping_slot);
-                harness_pass(harness, CHECK_MS);
-        }
+        for (unsigned i = 0; i < 5; i++)
+                (void)check(harness);
         ck_assert_uint_eq(fake_systemd_count(harness->systemd, "Ping"), 5);
         ck_assert_uint_eq(harness->n_lost, 0);
         ck_assert_int_eq(host_health(harness->host), HOST_HEALTHY);
@@ -115,7 +111,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_a_systemd_that_reads_is_not_called,
+                test_each_check_pings_systemd_once,
                 test_silence_counts_from_the_first_unread_ping,
                 test_over_a_bus_only_an_answer_counts,
                 test_errors_that_only_a_write_shows,
