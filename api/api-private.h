@@ -102,6 +102,9 @@ typedef struct ApiCallVtable {
         void (*audit)(ApiCall *call);
         /* It keeps the store busy itself, and clients expect that: its timeouts follow the load. */
         bool is_slow;
+        /* All reads of the call, or of an attempt, are made at the revision of the first one. That
+         * revision may get compacted. */
+        bool is_consistent;
 } ApiCallVtable;
 
 /* What a call has written, and not logged yet. */
@@ -147,11 +150,10 @@ typedef struct ApiFetch {
 
 /* A read of many records, page by page. */
 typedef struct ApiScan {
-        RegistryRange range; /* with a limit; `revision` is filled in if `is_consistent` */
+        RegistryRange range; /* with a limit */
         ApiScanTake take;
         ApiStep then;
-        bool is_consistent; /* all pages are read at one revision, which may get compacted */
-        bool is_stopped;    /* `take` may set it: no more records are wanted */
+        bool is_stopped; /* `take` may set it: no more records are wanted */
 } ApiScan;
 
 /* One request of a client. Embed it first in the object of its kind. */
@@ -166,6 +168,7 @@ struct ApiCall {
         ApiChange change;
         ApiStep attempt;    /* the first step of each attempt; see api_call_attempt() */
         unsigned n_retries; /* attempts that have ended without success */
+        int64_t revision;   /* with is_consistent: at which it reads; 0 before the first read */
         RegistryRead read;
         ApiReadStep read_then;
         ApiScan scan;
@@ -174,7 +177,7 @@ struct ApiCall {
         MembersCheck *members;   /* owned, or NULL (maintenance/members.h) */
         RegistryWrite write;
         ApiWriteStep write_then;
-        int64_t revision; /* of the last write's commit; 0 unless that succeeded */
+        int64_t written; /* revision of the last write's commit; 0 unless that succeeded */
         StoreRequest status;
         ApiStatusStep status_then;
         ListNode node;
@@ -232,7 +235,7 @@ void api_call_give_up(ApiCall *call, int status);
 
 /* Steps. Read, then run `then`. A failure answers and ends the call. */
 void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then);
-/* Read all pages of a range, whose key must outlive the scan, then run `then`. */
+/* Read all pages of a range, whose strings except `after` must outlive the scan, then run `then`. */
 void api_call_scan(ApiCall *call, ApiScan scan);
 /* Read `n_items` items, then run `then`; at once if there are no items. */
 void api_call_fetch(ApiCall *call, size_t n_items, ApiFetchRange range, ApiFetchTake take,
@@ -263,6 +266,9 @@ void api_call_retry(ApiCall *call, int status);
 /* An ApiCallVtable.fail for attempts that make several reads at one revision: retries if that revision
  * was compacted in the meantime. */
 void api_call_retry_if_compacted(ApiCall *call, int status);
+
+/* For the steps themselves: a read has returned this page. Sets call->revision if it is the first. */
+void api_call_note_page(ApiCall *call, const RegistryPage *page);
 
 /* One part of a cancelled call has ended: end the call if that was the last. */
 void api_call_ended_one(ApiCall *call);

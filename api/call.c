@@ -275,9 +275,15 @@ void api_call_fail(ApiCall *call, int status) {
 
 /* Steps */
 
+void api_call_note_page(ApiCall *call, const RegistryPage *page) {
+        if (page && call->vtable->is_consistent && call->revision == 0)
+                call->revision = page->revision;
+}
+
 static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
         ApiCall *call = container_of(read, ApiCall, read);
 
+        api_call_note_page(call, page);
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else if (status != 0)
@@ -287,13 +293,15 @@ static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
 }
 
 void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) {
+        RegistryRange pinned = *range;
         int r;
 
         assert(!registry_read_is_pending(&call->read));
 
+        pinned.revision = range->revision ?: call->revision;
         call->read_then = then;
         call->read.is_awaited = !call->vtable->is_slow;
-        r = registry_read(call->api->registry, &call->read, range, on_read);
+        r = registry_read(call->api->registry, &call->read, &pinned, on_read);
         if (r != 0)
                 api_call_fail(call, r);
 }
@@ -321,8 +329,6 @@ static void on_scanned(ApiCall *call, const RegistryPage *page) {
                 api_call_fail(call, r);
                 return;
         }
-        if (scan->is_consistent)
-                scan->range.revision = page->revision;
         if (scan->is_stopped || !page->more || page->n_records == 0) {
                 scan->then(call);
                 return;
@@ -339,7 +345,7 @@ static void on_scanned(ApiCall *call, const RegistryPage *page) {
 }
 
 void api_call_scan(ApiCall *call, ApiScan scan) {
-        assert(!scan.range.key.machine && !scan.range.after && scan.range.limit > 0);
+        assert(!scan.range.key.machine && scan.range.limit > 0);
 
         call->scan = scan;
         api_call_read(call, &scan.range, on_scanned);
@@ -348,7 +354,7 @@ void api_call_scan(ApiCall *call, ApiScan scan) {
 static void on_write(RegistryWrite *write, int status, int64_t revision) {
         ApiCall *call = container_of(write, ApiCall, write);
 
-        call->revision = revision;
+        call->written = revision;
         if (call->is_cancelled)
                 api_call_ended_one(call);
         else if (status == 0 || status == REGISTRY_E_CONFLICT || status == REGISTRY_E_UNKNOWN)
@@ -395,6 +401,7 @@ void api_call_status(ApiCall *call, ApiStatusStep then) {
 void api_call_attempt(ApiCall *call, ApiStep attempt) {
         call->attempt = attempt;
         call->n_retries = 0;
+        call->revision = 0;
         attempt(call);
 }
 
@@ -422,6 +429,7 @@ void api_call_commit(ApiCall *call) {
 void api_call_retry(ApiCall *call, int status) {
         assert(call->attempt && status != 0);
 
+        call->revision = 0;
         if (++call->n_retries < API_ATTEMPTS_MAX)
                 call->attempt(call);
         else

@@ -60,8 +60,7 @@ static void read_endpoints(EndpointsCall *endpoints) {
                 .limit = STORE_PAGE_KEYS,
         };
 
-        api_call_scan(&endpoints->call,
-                      (ApiScan){ range, take_endpoint, reply, .is_consistent = true });
+        api_call_scan(&endpoints->call, (ApiScan){ range, take_endpoint, reply });
 }
 
 static bool read_label(const ApiCall *call, const char *parameter,
@@ -72,7 +71,7 @@ static bool read_label(const ApiCall *call, const char *parameter,
 }
 
 void api_endpoints(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = endpoints_done };
+        static const ApiCallVtable vtable = { .done = endpoints_done, .is_consistent = true };
         _cleanup_(freep) char *format = list_parameter(exchange, "format");
         EndpointsCall *endpoints = api_call_new(sizeof(*endpoints), api, exchange, &vtable);
 

@@ -40,6 +40,7 @@ static RegistryRange item_range(ApiCall *call, size_t i) {
         RegistryRange range = { 0 };
 
         call->fetch.range(call, i, &range);
+        range.revision = range.revision ?: call->revision;
         return range;
 }
 
@@ -92,6 +93,7 @@ static void on_item(RegistryRead *read, int status, const RegistryPage *page) {
         ApiFetch *fetch = &call->fetch;
 
         fetch->n_pending--;
+        api_call_note_page(call, page);
         if (status == 0 && fetch->status == 0)
                 status = fetch->take(call, slot->i, page);
         if (status != 0 && fetch->status == 0) {

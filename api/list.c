@@ -38,6 +38,7 @@ void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCall
         }
 
         list->token = token;
+        list->call.revision = token.revision;
         list->unit_prefix = list_parameter(exchange, "unitPrefix");
         list->machine_prefix = list_parameter(exchange, "machinePrefix");
         list->is_large = list_parameter_is(exchange, "pages", "large");
@@ -63,14 +64,12 @@ RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last
                 .prefix = list->kind == RECORD_UNIT ? list->unit_prefix : list->machine_prefix,
                 .after = list->token.after,
                 .until = last,
-                .revision = list->token.revision,
         };
 }
 
 static void on_page(ApiCall *call, const RegistryPage *page) {
         ListCall *list = container_of(call, ListCall, call);
 
-        list->token.revision = page->revision;
         if (page->n_records == 0)
                 list_reply(list, (Page){ 0 }, *list->until ? list->until : NULL);
         else
@@ -99,7 +98,6 @@ static void on_skipped(ApiCall *call, const RegistryPage *page) {
                 list_reply(list, (Page){ 0 }, NULL);
                 return;
         }
-        list->token.revision = page->revision;
         list->token.after = api_key_text(&page->records[page->n_records - 1].key);
         if (list->token.after)
                 read_page(list);
@@ -142,7 +140,7 @@ void list_reply(ListCall *list, Page page, const char *last) {
         _cleanup_(freep) char *token = NULL;
 
         if (last)
-                token = page_token_encode(list->call.token_limit, list->token.revision, last);
+                token = page_token_encode(list->call.token_limit, list->call.revision, last);
         page.next_page_token = token;
         page.is_terse = list->is_terse && page.n_states > 0;
         for (size_t i = 0; !list->wants_facts && i < page.n_states; i++)

@@ -60,7 +60,7 @@ RegistryRange list_range(const ListCall *list, RecordKind kind, const char *last
 size_t list_cut(const ListCall *list, const RegistryPage *page);
 
 /* Answer with these entries, and end the call. Unless `last` is NULL, another page follows after this
- * key, at the revision in `list->token`. */
+ * key, at the call's revision. */
 void list_reply(ListCall *list, Page page, const char *last);
 
 /* Append the machine IDs in the keys of a page. Returns 0 or -ENOMEM. */

@@ -39,7 +39,7 @@ static void machines_done(ApiCall *call) {
         list_call_done(&machines->list);
 }
 
-static const ApiCallVtable machines_vtable = { .done = machines_done };
+static const ApiCallVtable machines_vtable = { .done = machines_done, .is_consistent = true };
 
 static int machines_merge(MachinesCall *machines, const RegistryPage *page) {
         size_t i = 0;

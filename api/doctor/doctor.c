@@ -257,7 +257,7 @@ static void on_asked(ApiCall *call, int status) {
                 return;
         }
         doctor->step = DOCTOR_READING;
-        doctor->view.asked = call->revision;
+        doctor->view.asked = call->written;
         doctor->until_us = loop_now_us(loop) + DOCTOR_TIMEOUT_US;
         doctor_read(doctor);
 }

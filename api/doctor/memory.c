@@ -58,7 +58,7 @@ static int compare_leases(const void *a, const void *b) {
 static bool is_answer(const MemoryCall *memory, const Record *report) {
         const int64_t lease = (int64_t)strtoull(report->key.unit, NULL, 16);
 
-        return report->mod_revision > memory->call.revision &&
+        return report->mod_revision > memory->call.written &&
                bsearch(&lease, memory->leases, memory->n_leases, sizeof(int64_t), compare_leases);
 }
 

@@ -38,11 +38,8 @@ typedef struct Match {
 typedef struct HistoryCall {
         ApiCall call;
         HistoryRequest request;
-        int64_t revision;
         HistoryPage page;
-        char *leader;                     /* owned: its ID */
-        char after[HISTORY_NUMBER_BYTES]; /* the last index that was read */
-        Batch *batches;                   /* owned: those to read, the latest first */
+        Batch *batches; /* owned: those to read, the latest first */
         size_t n_batches, n_read;
         HistoryPosition at; /* in the batch that is being decoded */
         Match *matches;     /* owned; after a round, the latest first */
@@ -64,7 +61,6 @@ static void history_done(ApiCall *call) {
                 event_done(&history->matches[i].event);
         free(history->matches);
         free(history->batches);
-        free(history->leader);
 }
 
 static bool is_before(const HistoryPosition *a, const HistoryPosition *b) {
@@ -145,7 +141,7 @@ static void reply(HistoryCall *history) {
         HistoryPage *page = &history->page;
 
         if (history->has_more)
-                page->next_token = history_request_token(history->revision,
+                page->next_token = history_request_token(history->call.revision,
                                                          &history->matches[n - 1].position);
         if ((history->has_more && !page->next_token) ||
             (n > 0 && ARRAY_RESERVE(page->events, n) < 0)) {
@@ -156,7 +152,7 @@ static void reply(HistoryCall *history) {
                 page->events[i] = history->matches[i].event;
         page->n_events = n;
         history->n_matches = 0;
-        page->revision = (uint64_t)history->revision;
+        page->revision = (uint64_t)history->call.revision;
         api_call_reply_value(&history->call, &history_page_schema, page);
 }
 
@@ -168,8 +164,7 @@ static const Batch *batch_of(ApiCall *call, size_t i) {
 }
 
 static void batch_range(ApiCall *call, size_t i, RegistryRange *range) {
-        *range = (RegistryRange){ .key = { RECORD_BATCH, .unit = batch_of(call, i)->number },
-                                  .revision = history_of(call)->revision };
+        range->key = (RecordKey){ RECORD_BATCH, .unit = batch_of(call, i)->number };
 }
 
 static int batch_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -206,12 +201,12 @@ static void read_batches(ApiCall *call) {
                 reply(history);
 }
 
-static int add_index(HistoryCall *history, const Record *record) {
+static int take_index(ApiCall *call, const Record *record) {
+        HistoryCall *history = history_of(call);
         const bool is_open = history_number_parse(record->key.unit) == HISTORY_OPEN_BATCH;
         HistoryIndexRecord index = record->index;
         Batch *batch;
 
-        memcpy(history->after, record->key.unit, sizeof(history->after));
         if (record->is_bad) /* then nothing is known of the batch */
                 index = (HistoryIndexRecord){ .last_ms = UINT64_MAX, .n_bytes = ROUND_BYTES };
         else if (is_open) /* its gap may have no end */
@@ -223,40 +218,22 @@ static int add_index(HistoryCall *history, const Record *record) {
         if (!batch)
                 return -ENOMEM;
         *batch = (Batch){ index.last_ms, index.n_bytes };
-        memcpy(batch->number, history->after, sizeof(batch->number));
+        memcpy(batch->number, record->key.unit, sizeof(batch->number));
         return 0;
 }
 
-static void read_indexes(ApiCall *call);
-
-static void on_indexes(ApiCall *call, const RegistryPage *page) {
+static void on_indexes(ApiCall *call) {
         HistoryCall *history = history_of(call);
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++)
-                r = add_index(history, &page->records[i]);
-        if (r < 0) {
-                api_call_fail(call, r);
-                return;
-        }
-        if (page->more) {
-                read_indexes(call);
-                return;
-        }
         if (history->n_batches > 1)
                 qsort(history->batches, history->n_batches, sizeof(Batch), compare_batches);
         read_batches(call);
 }
 
 static void read_indexes(ApiCall *call) {
-        const HistoryCall *history = history_of(call);
+        const RegistryRange range = { .key.kind = RECORD_INDEX, .limit = READ_INDEXES };
 
-        api_call_read(call,
-                      &(RegistryRange){ .key.kind = RECORD_INDEX,
-                                        .after = history->after[0] ? history->after : NULL,
-                                        .revision = history->revision,
-                                        .limit = READ_INDEXES },
-                      on_indexes);
+        api_call_scan(call, (ApiScan){ range, take_index, on_indexes });
 }
 
 /* Takes `text`, which is NULL if memory has run out. */
@@ -283,22 +260,13 @@ static void on_leader_machine(ApiCall *call, const RegistryPage *page) {
 }
 
 static void on_leader(ApiCall *call, const RegistryPage *page) {
-        HistoryCall *history = history_of(call);
-
-        if (page->n_records == 0 || page->records->is_bad) {
+        if (page->n_records == 0 || page->records->is_bad)
                 warn_and_continue(call, strdup("the latest events may not be recorded yet: the "
                                                "cluster has no leader"));
-                return;
-        }
-        history->leader = strdup(page->records->leader.machine);
-        if (!history->leader) {
-                api_call_fail(call, -ENOMEM);
-                return;
-        }
-        api_call_read(call,
-                      &(RegistryRange){ .key = { RECORD_MACHINE, history->leader },
-                                        .revision = history->revision },
-                      on_leader_machine);
+        else
+                api_call_read(call,
+                              &(RegistryRange){ { RECORD_MACHINE, page->records->leader.machine } },
+                              on_leader_machine);
 }
 
 static void on_head(ApiCall *call, const RegistryPage *page) {
@@ -306,17 +274,14 @@ static void on_head(ApiCall *call, const RegistryPage *page) {
         const uint64_t recorded = page->n_records > 0 ? page->records->head.revision : 0;
         HistoryCall *history = history_of(call);
 
-        history->revision = page->revision;
         history->page.first_ms = page->n_records > 0 ? page->records->head.since_ms : 0;
         if (recorded > base && recorded - base <= (uint64_t)page->revision)
                 history->page.recorded = recorded - base;
-        api_call_read(call,
-                      &(RegistryRange){ .key.kind = RECORD_LEADER, .revision = history->revision },
-                      on_leader);
+        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_LEADER }, on_leader);
 }
 
 void api_history(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = history_done };
+        static const ApiCallVtable vtable = { .done = history_done, .is_consistent = true };
         HistoryCall *history = api_call_new(sizeof(*history), api, exchange, &vtable);
         Diag diag = { 0 };
         int r;
@@ -325,12 +290,12 @@ void api_history(Api *api, HttpExchange *exchange, const char *name) {
         if (!history)
                 return;
         r = history_request_parse(http_exchange_query(exchange), &history->request, &diag);
-        history->revision = history->request.revision;
+        history->call.revision = history->request.revision;
         if (r == -EINVAL)
                 api_call_error(&history->call, 400, "%s", diag.message);
         else if (r < 0)
                 api_call_fail(&history->call, r);
-        else if (history->revision > 0)
+        else if (history->call.revision > 0)
                 read_indexes(&history->call);
         else
                 api_call_read(&history->call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);

@@ -21,7 +21,6 @@ enum {
 
 typedef struct BackupCall {
         ApiCall call;
-        int64_t revision;
         RecordKind kind;                       /* that is being read */
         char after[BACKUP_NAME_MAX_BYTES + 1]; /* its word, then the rest of the last key, if any */
         Buf page;
@@ -43,7 +42,7 @@ static int add_fact(BackupCall *backup, const char *name, const char *value) {
 
 static int add_token(BackupCall *backup) {
         char token[24 + 2 * sizeof(backup->after)];
-        int n = snprintf(token, sizeof(token), "%" PRId64 "-", backup->revision);
+        int n = snprintf(token, sizeof(token), "%" PRId64 "-", backup->call.revision);
 
         keyring_hex_encode((const uint8_t *)backup->after, strlen(backup->after), token + n);
         return add_fact(backup, "nextPageToken", token);
@@ -57,11 +56,11 @@ static bool read_token(BackupCall *backup, const char *token) {
             strlen(key) / 2 >= sizeof(backup->after) ||
             !keyring_hex_decode(key, strlen(key) / 2, (uint8_t *)backup->after))
                 return false;
-        backup->revision = strtoll(token, NULL, 10);
+        backup->call.revision = strtoll(token, NULL, 10);
         while (backup->kind < _RECORD_KIND_MAX &&
                !begins_with(backup->after, record_format(backup->kind)->word))
                 backup->kind++;
-        return backup->revision > 0 && backup->kind < _RECORD_KIND_MAX;
+        return backup->call.revision > 0 && backup->kind < _RECORD_KIND_MAX;
 }
 
 static void begin_kind(BackupCall *backup, RecordKind kind) {
@@ -125,7 +124,6 @@ static void read_next(BackupCall *backup) {
         api_call_read(&backup->call,
                       &(RegistryRange){ .key.kind = backup->kind,
                                         .after = *rest ? rest : NULL,
-                                        .revision = backup->revision,
                                         .limit = is_large ? READ_LARGE_RECORDS : READ_RECORDS },
                       on_records);
 }
@@ -138,7 +136,6 @@ static void on_origin(ApiCall *call, const RegistryPage *page) {
         char revision[24], at[24];
         int r;
 
-        backup->revision = page->revision;
         (void)snprintf(revision, sizeof(revision), "%" PRIu64, origin + (uint64_t)page->revision);
         (void)snprintf(at, sizeof(at), "%" PRIu64, api_call_wall_us(call) / US_PER_S);
         r = add_fact(backup, "at", at);
@@ -158,7 +155,7 @@ static void on_origin(ApiCall *call, const RegistryPage *page) {
 }
 
 void api_backup(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = backup_done };
+        static const ApiCallVtable vtable = { .done = backup_done, .is_consistent = true };
         _cleanup_(freep) char *token = http_exchange_parameter(exchange, "nextPageToken", 0);
         BackupCall *backup = api_call_new(sizeof(*backup), api, exchange, &vtable);
 

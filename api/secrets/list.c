@@ -65,20 +65,17 @@ static void reply(ApiCall *call) {
 }
 
 static void read_versions(ApiCall *call) {
-        const RegistryRange range = { .key.kind = RECORD_SECRET,
-                                      .revision = call->scan.range.revision,
-                                      .limit = VERSIONS_PAGE_KEYS };
+        const RegistryRange range = { .key.kind = RECORD_SECRET, .limit = VERSIONS_PAGE_KEYS };
 
-        api_call_scan(call, (ApiScan){ range, take_version, reply, .is_consistent = true });
+        api_call_scan(call, (ApiScan){ range, take_version, reply });
 }
 
 void api_secrets_list(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = secrets_done };
+        static const ApiCallVtable vtable = { .done = secrets_done, .is_consistent = true };
         const RegistryRange range = { .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
         ApiCall *call = api_call_new(sizeof(SecretsCall), api, exchange, &vtable);
 
         (void)name;
         if (call)
-                api_call_scan(call, (ApiScan){ range, take_current, read_versions,
-                                               .is_consistent = true });
+                api_call_scan(call, (ApiScan){ range, take_current, read_versions });
 }

@@ -59,7 +59,6 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
 static void read_versions(ApiCall *call) {
         const RemoveCall *self = remove_of(call);
         const RegistryRange range = { .key = secret_call_version(&self->secret, NULL),
-                                      .revision = call->scan.range.revision,
                                       .limit = REMOVALS_MAX,
                                       .keys_only = true };
 
@@ -98,28 +97,26 @@ static int take_file(ApiCall *call, const Record *record) {
 }
 
 static void read_units(ApiCall *call) {
-        const RegistryRange range = { .key.kind = RECORD_UNIT,
-                                      .revision = call->scan.range.revision,
-                                      .limit = STORE_PAGE_KEYS };
+        const RegistryRange range = { .key.kind = RECORD_UNIT, .limit = STORE_PAGE_KEYS };
 
         if (remove_of(call)->files.n_items == 0)
                 read_versions(call);
         else
-                api_call_scan(call,
-                              (ApiScan){ range, take_unit, read_versions, .is_consistent = true });
+                api_call_scan(call, (ApiScan){ range, take_unit, read_versions });
 }
 
 static void remove_read(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_FILE, .limit = FILES_PAGE_KEYS };
 
         strlist_done(&remove_of(call)->files);
-        api_call_scan(call, (ApiScan){ range, take_file, read_units, .is_consistent = true });
+        api_call_scan(call, (ApiScan){ range, take_file, read_units });
 }
 
 void api_secret_delete(Api *api, HttpExchange *exchange, const char *name) {
         static const ApiCallVtable vtable = { .done = remove_done,
                                               .fail = api_call_retry_if_compacted,
-                                              .audit = secret_call_audit };
+                                              .audit = secret_call_audit,
+                                              .is_consistent = true };
         RemoveCall *self = secret_call_new(sizeof(*self), api, exchange, name, &vtable);
 
         if (!self)

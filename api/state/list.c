@@ -90,7 +90,7 @@ static void states_done(ApiCall *call) {
         list_call_done(&states->list);
 }
 
-static const ApiCallVtable states_vtable = { .done = states_done };
+static const ApiCallVtable states_vtable = { .done = states_done, .is_consistent = true };
 
 static size_t states_limit(const StatesCall *states) {
         return states->list.call.token_limit;
@@ -144,7 +144,6 @@ static void round_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ .kind = RECORD_STATE,
                                   .machine = states->pairs[i].machine,
                                   .unit = states->pairs[i].unit };
-        range->revision = states->list.token.revision;
 }
 
 static int round_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -210,9 +209,7 @@ static void states_read_chunk(StatesCall *states);
 
 static void states_next(ApiCall *call) {
         StatesCall *states = container_of(call, StatesCall, list.call);
-        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE },
-                                         .revision = states->list.token.revision,
-                                         .keys_only = true };
+        const RegistryRange machines = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
         bool needs_machines = false;
 
         states->n_pairs = 0;
@@ -313,14 +310,12 @@ static void on_chunk(ApiCall *call, const RegistryPage *page) {
                              : states->is_resuming ? states->from_unit
                                                    : NULL;
 
-        states->list.token.revision = page->revision;
         states->more_units = page->more || (states->is_resuming && !states->unit);
         if (states_take_units(states, page) < 0) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
 
-        range.revision = states->list.token.revision;
         range.key.unit = single;
         if (!single) {
                 range.prefix = states->list.unit_prefix;
@@ -332,8 +327,7 @@ static void on_chunk(ApiCall *call, const RegistryPage *page) {
 
 /* Read the next chunk. */
 static void states_read_chunk(StatesCall *states) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT },
-                                .revision = states->list.token.revision };
+        RegistryRange range = { .key = { .kind = RECORD_UNIT } };
 
         if (states->chunk_last) {
                 free(states->chunk_after);
@@ -364,7 +358,6 @@ static void on_machine_states(ApiCall *call, const RegistryPage *page) {
         StatesCall *states = container_of(call, StatesCall, list.call);
         int r = 0;
 
-        states->list.token.revision = page->revision;
         for (size_t i = 0; i < page->n_records && r == 0; i++) {
                 UnitState state = { 0 };
 
@@ -386,7 +379,6 @@ static void states_read_machine(StatesCall *states) {
                 .key = { .kind = RECORD_STATE, .machine = states->machine, .unit = states->unit },
                 .prefix = states->list.unit_prefix,
                 .after = states->unit ? NULL : states->from_unit,
-                .revision = states->list.token.revision,
                 .limit = (int64_t)states_limit(states) + 1 + (int64_t)states->n_skip,
         };
 

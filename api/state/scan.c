@@ -13,7 +13,7 @@ static void scan_done(ApiCall *call) {
         list_call_done(container_of(call, ListCall, call));
 }
 
-static const ApiCallVtable scan_vtable = { .done = scan_done };
+static const ApiCallVtable scan_vtable = { .done = scan_done, .is_consistent = true };
 
 static void on_states(ApiCall *call, const RegistryPage *page) {
         ListCall *list = container_of(call, ListCall, call);

@@ -245,10 +245,10 @@ static int take_sample(Sum *sum, const Record *record) {
 /* A global unit is wanted wherever it is reported. */
 static int take_unit(ApiCall *call, const Record *record) {
         const UnitRecord *unit = &record->unit;
-        Sum *sum = sum_get(call, record->key.unit);
+        Sum *sum = record->is_bad ? NULL : sum_get(call, record->key.unit);
 
         if (!sum)
-                return -ENOMEM;
+                return record->is_bad ? 0 : -ENOMEM;
         if (unit->desired == JOB_STATE_LAUNCHED)
                 sum->entry.n_wanted = unit->scope == UNIT_SCOPE_GLOBAL ? sum->n_states
                                                                        : sum->entry.n_wanted + 1;
@@ -267,33 +267,25 @@ static const char *prefix_of(ApiCall *call, size_t i, const char *end) {
         return prefix->text;
 }
 
-static void on_units(ApiCall *call, const RegistryPage *page);
+static void on_units(ApiCall *call);
 
 /* Up to the next service that was counted. */
 static void read_units(ApiCall *call, const char *after) {
         const ServicesCall *services = services_of(call);
         const bool is_last = services->i_counted == services->n_chosen;
+        const RegistryRange range = { { RECORD_UNIT },
+                                      after,
+                                      is_last ? NULL : prefix_of(call, services->i_counted, ""),
+                                      .limit = STORE_PAGE_KEYS };
 
-        api_call_read(call,
-                      &(RegistryRange){ { RECORD_UNIT },
-                                        after,
-                                        is_last ? NULL : prefix_of(call, services->i_counted, ""),
-                                        .limit = STORE_PAGE_KEYS },
-                      on_units);
+        api_call_scan(call, (ApiScan){ range, take_unit, on_units });
 }
 
-static void on_units(ApiCall *call, const RegistryPage *page) {
+static void on_units(ApiCall *call) {
         ServicesCall *services = services_of(call);
         ServiceName after;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < page->n_records; i++)
-                r = page->records[i].is_bad ? 0 : take_unit(call, &page->records[i]);
-        if (r < 0) {
-                api_call_fail(call, r);
-        } else if (page->more && page->n_records > 0) {
-                read_units(call, page->records[page->n_records - 1].key.unit);
-        } else if (services->i_counted < services->n_chosen) {
+        if (services->i_counted < services->n_chosen) {
                 (void)prefix_of(call, services->i_counted++, "~");
                 after = services->prefix;
                 read_units(call, after.text);

@@ -45,7 +45,6 @@ static void record_range(ApiCall *call, size_t i, RegistryRange *range) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         range->key = (RecordKey){ .kind = RECORD_UNIT, .unit = units->items[i].name };
-        range->revision = units->list.token.revision;
 }
 
 static int record_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -85,7 +84,6 @@ void api_units_list(Api *api, HttpExchange *exchange, const char *name) {
 static void on_unit(ApiCall *call, const RegistryPage *page) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
-        units->list.token.revision = page->revision;
         if (page->n_records == 0)
                 api_call_error(call, 404, "unit does not exist");
         else if (page->records->is_bad)

@@ -46,7 +46,7 @@ static void units_call_done(ApiCall *call) {
         free(units->name);
 }
 
-const ApiCallVtable units_vtable = { .done = units_call_done };
+const ApiCallVtable units_vtable = { .done = units_call_done, .is_consistent = true };
 
 /* The answer */
 
@@ -140,7 +140,6 @@ static void state_range(ApiCall *call, size_t i, RegistryRange *range) {
 
         range->key =
                 (RecordKey){ .kind = RECORD_STATE, .machine = item->machine, .unit = item->name };
-        range->revision = units->list.token.revision;
 }
 
 static int state_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -211,7 +210,6 @@ static void content_range(ApiCall *call, size_t i, RegistryRange *range) {
         size_t n_files = units->files.n_nodes, n = n_reads_per_kind(units);
         RecordKind kind = i < n_files + n ? RECORD_PLACEMENT : RECORD_VERSIONS;
 
-        range->revision = units->list.token.revision;
         if (i < n_files)
                 range->key = (RecordKey){ .kind = RECORD_FILE, .unit = units->fetched[i]->key };
         else if (is_contiguous(units))

@@ -125,7 +125,6 @@ static void state_range(ApiCall *call, size_t i, RegistryRange *range) {
         const Copy *copy = &selection->copies[i];
 
         range->key = (RecordKey){ RECORD_STATE, copy->machine, copy->item->name };
-        range->revision = selection->units.list.token.revision;
 }
 
 static int state_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -193,9 +192,7 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
 }
 
 static void read_machines(ApiCall *call) {
-        const RegistryRange range = { .key = { .kind = RECORD_MACHINE },
-                                      .revision = selection_of(call)->units.list.token.revision,
-                                      .keys_only = true };
+        const RegistryRange range = { .key = { .kind = RECORD_MACHINE }, .keys_only = true };
 
         api_call_read(call, &range, on_machines);
 }
@@ -257,7 +254,6 @@ static void member_range(ApiCall *call, size_t i, RegistryRange *range) {
         const SelectionCall *selection = selection_of(call);
 
         range->key = (RecordKey){ RECORD_UNIT, .unit = selection->members.items[i] };
-        range->revision = selection->units.list.token.revision;
 }
 
 /* Most members of a set have been read by their prefixes. */
@@ -287,7 +283,6 @@ static void term_range(ApiCall *call, size_t i, RegistryRange *range) {
                 *range = (RegistryRange){ { RECORD_UNIT }, .prefix = selection->prefixes.items[i] };
         else
                 range->key = (RecordKey){ RECORD_IN_SET, selection->sets.items[0] };
-        range->revision = selection->units.list.token.revision;
         range->limit = UNITS_MAX;
 }
 
@@ -306,7 +301,6 @@ static void on_leader(ApiCall *call, const RegistryPage *page) {
 
 static void on_index(ApiCall *call, const RegistryPage *page) {
         SelectionCall *selection = selection_of(call);
-        const RegistryRange leader = { { RECORD_LEADER }, .revision = page->revision };
         const Record *index = page->n_records > 0 ? page->records : NULL;
 
         call->api->has_set_index = index;
@@ -316,8 +310,7 @@ static void on_index(ApiCall *call, const RegistryPage *page) {
                 return;
         }
         selection->completed = index->mod_revision;
-        selection->units.list.token.revision = page->revision;
-        api_call_read(call, &leader, on_leader);
+        api_call_read(call, &(RegistryRange){ { RECORD_LEADER } }, on_leader);
 }
 
 /* The request */
@@ -356,7 +349,9 @@ static int read_terms(const HttpExchange *exchange, const char *name,
 }
 
 void api_selection(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = selection_done, .fail = selection_fail };
+        static const ApiCallVtable vtable = { .done = selection_done,
+                                              .fail = selection_fail,
+                                              .is_consistent = true };
         SelectionCall *selection = api_call_new(sizeof(*selection), api, exchange, &vtable);
         UnitsCall *units;
         int r;

@@ -99,8 +99,7 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
 static void on_versions(ApiCall *call, const RegistryPage *page) {
         VerdictCall *verdict = verdict_of(call);
         const Record *record = page->n_records > 0 ? page->records : NULL;
-        const RegistryRange range = { .key = key_of(verdict, RECORD_UNIT),
-                                      .revision = page->revision };
+        const RegistryRange range = { .key = key_of(verdict, RECORD_UNIT) };
 
         versions_record_done(&verdict->versions);
         verdict->versions_revision = record ? record->mod_revision : 0;
@@ -119,7 +118,8 @@ static void verdict_read(ApiCall *call) {
 
 void api_versions_put(Api *api, HttpExchange *exchange, const char *name) {
         static const ApiCallVtable vtable = { .done = verdict_done,
-                                              .fail = api_call_retry_if_compacted };
+                                              .fail = api_call_retry_if_compacted,
+                                              .is_consistent = true };
         VersionVerdict asked;
         VerdictCall *verdict;
 

@@ -20,7 +20,6 @@ typedef struct VersionsCall {
         UnitVersions answer;
         char file[UNIT_HASH_BYTES]; /* the unit's content */
         int64_t create_revision;    /* of the unit */
-        int64_t revision;           /* at which everything is read */
 } VersionsCall;
 
 static void versions_call_done(ApiCall *call) {
@@ -29,7 +28,7 @@ static void versions_call_done(ApiCall *call) {
         unit_versions_done(&versions->answer);
 }
 
-static const ApiCallVtable versions_vtable = { .done = versions_call_done };
+static const ApiCallVtable versions_vtable = { .done = versions_call_done, .is_consistent = true };
 
 static void versions_reply(ApiCall *call) {
         api_call_reply_value(call, &unit_versions_schema,
@@ -42,7 +41,6 @@ static const RecordKind places[] = { RECORD_FILE, RECORD_BLOB };
 static void text_range(ApiCall *call, size_t i, RegistryRange *range) {
         VersionsCall *versions = container_of(call, VersionsCall, call);
 
-        range->revision = versions->revision;
         range->key = (RecordKey){ .kind = places[i % ELEMENTSOF(places)],
                                   .unit = versions->answer.versions[i / ELEMENTSOF(places)].hash };
 }
@@ -121,7 +119,6 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
         }
         memcpy(versions->file, page->records->unit.file, sizeof(versions->file));
         versions->create_revision = page->records->create_revision;
-        range.revision = versions->revision = page->revision;
         if (take_request(&versions->answer, &page->records->unit) < 0)
                 api_call_fail(call, -ENOMEM);
         else

@@ -55,7 +55,6 @@ typedef struct WriteCall {
         int refusal; /* HTTP status of the first refused unit at the last read, or 0 */
         size_t i_refused;
         Diag refusal_diag;
-        int64_t revision;         /* of the last read */
         int64_t unknown_revision; /* of the read before the first transaction whose outcome is
                                      unknown */
         size_t n_texts_done;      /* contents that have been written */
@@ -80,7 +79,8 @@ static void write_audit(ApiCall *call) {
 
 static const ApiCallVtable write_vtable = { .done = write_done,
                                             .fail = api_call_retry_if_compacted,
-                                            .audit = write_audit };
+                                            .audit = write_audit,
+                                            .is_consistent = true };
 
 static void write_refuse(WriteCall *write, int status, const char *name, const char *message) {
         if (write->is_batch)
@@ -115,7 +115,7 @@ static void on_units_written(ApiCall *call, int status) {
         write->reads_names |= status == REGISTRY_E_CONFLICT;
         if (status == REGISTRY_E_UNKNOWN && !write->maybe_made) {
                 write->maybe_made = true;
-                write->unknown_revision = write->revision;
+                write->unknown_revision = write->call.revision;
         }
         if (status == REGISTRY_E_CONFLICT && write_has_time(write) &&
             call->n_retries == API_ATTEMPTS_MAX - 1)
@@ -175,14 +175,14 @@ static void write_units(WriteCall *write) {
         RegistryWrite *txn = &write->call.write;
 
         api_call_begin_write(&write->call);
-        unit_writes_compare(txn, write->changes, write->n_changes, write->revision,
+        unit_writes_compare(txn, write->changes, write->n_changes, write->call.revision,
                             write->unknown_revision);
         for (size_t i = 0;
              write->n_changes <= NAME_CONFLICTS_COMPARED_MAX && i < write->conflicts.n_items; i++)
                 registry_write_if_modified_at(
                         txn, name_conflicts_key(&write->conflicts, write->changes, i), 0);
         versions_write_index(txn, write->changes, write->n_changes, write->call.api->has_set_index);
-        versions_compare(&write->versions, txn, write->revision);
+        versions_compare(&write->versions, txn, write->call.revision);
         for (size_t i = 0; i < write->n_changes; i++)
                 write_unit(txn, &write->changes[i]);
         for (size_t i = 0; i < write_n_texts(write); i++) {
@@ -195,7 +195,7 @@ static void write_units(WriteCall *write) {
                 else if (txn->n_compares < STORE_TXN_OPS_MAX)
                         registry_write_if_present(txn, text.key);
         }
-        circles_compare(&write->circles, txn, write->revision);
+        circles_compare(&write->circles, txn, write->call.revision);
         if (registry_write_is_empty(txn))
                 write_succeed(write);
         else
@@ -304,11 +304,9 @@ static int unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
         Diag diag = { 0 };
         int refusal;
 
-        if (write->revision == 0)
-                write->revision = page->revision;
         write_compare_with_sent(write, change, record);
-        refusal = unit_write_decide(change, record,
-                                    registry_base(call->api->registry) + write->revision, &diag);
+        refusal = unit_write_decide(
+                change, record, registry_base(call->api->registry) + write->call.revision, &diag);
         if (refusal < 0)
                 return refusal;
         change->record.at_s = write->at_s;
@@ -382,10 +380,7 @@ static void on_versions(ApiCall *call) {
 }
 
 static void versions_range(ApiCall *call, size_t i, RegistryRange *range) {
-        WriteCall *write = container_of(call, WriteCall, call);
-
-        versions_read_range(&write->versions, i, range);
-        range->revision = write->revision;
+        versions_read_range(&container_of(call, WriteCall, call)->versions, i, range);
 }
 
 static int versions_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -418,10 +413,7 @@ static void write_read_versions(ApiCall *call) {
 static void find_circle(ApiCall *call);
 
 static void circle_file_range(ApiCall *call, size_t i, RegistryRange *range) {
-        WriteCall *write = container_of(call, WriteCall, call);
-
-        circles_file_range(&write->circles, i, range);
-        range->revision = write->revision;
+        circles_file_range(&container_of(call, WriteCall, call)->circles, i, range);
 }
 
 static int circle_file_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -434,10 +426,7 @@ static void read_circle_files(ApiCall *call) {
 }
 
 static void circle_unit_range(ApiCall *call, size_t i, RegistryRange *range) {
-        WriteCall *write = container_of(call, WriteCall, call);
-
-        circles_unit_range(&write->circles, i, range);
-        range->revision = write->revision;
+        circles_unit_range(&container_of(call, WriteCall, call)->circles, i, range);
 }
 
 static int circle_unit_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -544,7 +533,6 @@ static void name_range(ApiCall *call, size_t i, RegistryRange *range) {
         WriteCall *write = container_of(call, WriteCall, call);
 
         range->key = name_conflicts_key(&write->conflicts, write->changes, i);
-        range->revision = write->revision;
 }
 
 static int name_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -577,7 +565,6 @@ static void model_range(ApiCall *call, size_t i, RegistryRange *range) {
         range->key = (RecordKey){ .kind = RECORD_UNIT,
                                   .unit = change->template ? change->template
                                                            : change->asked.name };
-        range->revision = write->revision;
 }
 
 static int model_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -606,14 +593,13 @@ static void unit_range(ApiCall *call, size_t i, RegistryRange *range) {
         WriteCall *write = container_of(call, WriteCall, call);
 
         range->key = (RecordKey){ .kind = RECORD_UNIT, .unit = write->changes[i].asked.name };
-        range->revision = write->revision;
 }
 
+/* The page has only fixed the revision. */
 static void write_fetch_all(ApiCall *call, const RegistryPage *page) {
-        WriteCall *write = container_of(call, WriteCall, call);
-
-        write->revision = page->revision;
-        api_call_fetch(call, write->n_changes, unit_range, unit_take, on_decided);
+        (void)page;
+        api_call_fetch(call, container_of(call, WriteCall, call)->n_changes, unit_range, unit_take,
+                       on_decided);
 }
 
 static void write_read(ApiCall *call) {
@@ -622,7 +608,6 @@ static void write_read(ApiCall *call) {
                                                .unit = write->changes[0].asked.name },
                                       .keys_only = true };
 
-        write->revision = 0;
         write->refusal = 0;
         write->n_as_sent = write->n_otherwise = 0;
         if (write->n_changes == 1)
