@@ -2,7 +2,9 @@
 #pragma once
 
 /* Shared by the files of the API; only api/ includes this. It holds the state of a request that
- * needs the registry (a "call"), and the ways to answer one.
+ * has found its route (a "call"), and the ways to answer one.
+ *
+ * The router makes the call as the route's ApiHandler describes it, and runs its first step.
  *
  * A call is a plain sequence of steps. Each step starts one thing (a read, a fetch of many records,
  * a write) and names the next step. Every step ends by starting the next one or by replying, and
@@ -13,6 +15,7 @@
 
 #include "api/api.h"
 #include "lib/base/diag.h"
+#include "lib/base/log.h"
 #include "lib/base/rate-limit.h"
 #include "lib/loop/cipher.h"
 #include "lib/registry/write.h"
@@ -77,9 +80,9 @@ struct Api {
         List calls; /* ApiCall.node */
         unsigned n_waits;
         unsigned n_event_streams;
-        size_t n_spare;     /* how much of API_WAIT_SPARE_MAX is in use */
-        bool has_doctor;    /* a doctor run is in progress */
-        bool has_set_index; /* engine/sets was there when it was last read */
+        size_t n_spare;        /* how much of API_WAIT_SPARE_MAX is in use */
+        const ApiCall *doctor; /* the call that asks all daemons, or NULL */
+        bool has_set_index;    /* engine/sets was there when it was last read */
         /* Answers by the exchange's tag, and by the first digit of the status, starting at 2. */
         uint64_t n_replies[_API_CLASS_MAX][API_STATUS_CLASSES];
         RateLimit refusals;     /* lines about clients that lack a role... */
@@ -90,22 +93,29 @@ struct Api {
         void *closed_userdata;
 };
 
-/* What differs between kinds of calls. */
-typedef struct ApiCallVtable {
+/* A step that is not given a result, unlike those below. */
+typedef void (*ApiStep)(ApiCall *call);
+
+/* A kind of call: what answers the requests of a route. */
+typedef struct ApiHandler {
+        /* The first step. It checks the request, in the order in which faults are to be reported. */
+        ApiStep start;
+        /* The size of the zeroed object that begins with the ApiCall; 0 = there is only that. */
+        size_t size;
         /* Stop anything other than the call's own reads, fetches and writes; or NULL. */
         void (*cancel)(ApiCall *call);
-        /* Free the members of the object, except its ApiCall; or NULL. */
+        /* Free the members of the object, except its ApiCall, also after a refusal; or NULL. */
         void (*done)(ApiCall *call);
         /* Called if a step fails, instead of answering and ending the call; or NULL. */
         void (*fail)(ApiCall *call, int status);
-        /* Log with api_call_log() what the call has written; NULL if it changes nothing. */
+        /* Log with api_call_log() what the call has written; NULL if ApiCall.logged is enough. */
         void (*audit)(ApiCall *call);
         /* It keeps the store busy itself, and clients expect that: its timeouts follow the load. */
         bool is_slow;
         /* All reads of the call, or of an attempt, are made at the revision of the first one. That
          * revision may get compacted. */
         bool is_consistent;
-} ApiCallVtable;
+} ApiHandler;
 
 /* What a call has written, and not logged yet. */
 typedef enum ApiChange {
@@ -119,9 +129,6 @@ typedef void (*ApiReadStep)(ApiCall *call, const RegistryPage *page);
 
 /* Takes a record of a scan. Returns 0, or an error that ends the call. */
 typedef int (*ApiScanTake)(ApiCall *call, const Record *record);
-
-/* A step that follows anything else. */
-typedef void (*ApiStep)(ApiCall *call);
 
 /* A step that follows a write: 0, REGISTRY_E_CONFLICT or REGISTRY_E_UNKNOWN. */
 typedef void (*ApiWriteStep)(ApiCall *call, int status);
@@ -158,14 +165,16 @@ typedef struct ApiScan {
 
 /* One request of a client. Embed it first in the object of its kind. */
 struct ApiCall {
-        Api *api;                    /* borrowed */
-        const ApiCallVtable *vtable; /* static */
-        HttpExchange *exchange;      /* NULL once it was answered or the client has disconnected */
-        uint16_t token_limit;        /* as it was when the call began */
+        Api *api;                  /* borrowed */
+        const ApiHandler *handler; /* static */
+        const char *name; /* the decoded last segment of the path, or NULL; freed with the call */
+        HttpExchange *exchange; /* NULL once it was answered or the client has disconnected */
+        uint16_t token_limit;   /* as it was when the call began */
         bool is_cancelled;
         char user[ACCESS_USER_BYTES]; /* the client, which the call may outlive */
         char address[ADDRESS_BYTES];
         ApiChange change;
+        LogSubject logged;  /* logged with `name` after a write, if it has an action */
         ApiStep attempt;    /* the first step of each attempt; see api_call_attempt() */
         unsigned n_retries; /* attempts that have ended without success */
         int64_t revision;   /* with is_consistent: at which it reads; 0 before the first read */
@@ -183,10 +192,6 @@ struct ApiCall {
         ListNode node;
 };
 
-/* The handler of a route. `name` is the decoded last segment of the path, or NULL; borrowed until
- * the handler returns. */
-typedef void (*ApiHandler)(Api *api, HttpExchange *exchange, const char *name);
-
 /* Count an answer with this status. The functions below do that themselves. */
 void api_count_reply(Api *api, const HttpExchange *exchange, int status);
 /* Replies that need no call. Each consumes the exchange. */
@@ -200,17 +205,22 @@ void api_reply_unavailable(Api *api, HttpExchange *exchange);
 /* Answer a failure: a REGISTRY_E_* or a negative errno. */
 void api_reply_failure(Api *api, HttpExchange *exchange, int status);
 
-/* Decode the body of the request into a value of this schema. If that fails, answers and returns
- * false. */
-bool api_decode_body(Api *api, HttpExchange *exchange, const Schema *schema, void *ret_value);
+/* Make a call for the exchange, and run its first step. `name` is copied, and may be NULL. */
+void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name);
 
-/* Allocate an object of `size`, whose first member is an ApiCall, and tie it to the exchange. `vtable`
- * may be NULL. If out of memory, answers with an error and returns NULL. */
-void *api_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable);
-/* The same for a call that asks all daemons; answers 503 while another one runs. Its `done` must clear
- * Api.has_doctor. */
-void *api_doctor_call_new(size_t size, Api *api, HttpExchange *exchange,
-                          const ApiCallVtable *vtable);
+/* Checks of the request. Each returns true, or else answers, ends the call and returns false.
+ *
+ * Content-Type must be JSON (section 4.6 of tests/compatibility.md). */
+bool api_call_check_type(ApiCall *call);
+/* The name must be that of a unit, the ID of a machine, or the name of a set. */
+bool api_call_check_unit(ApiCall *call);
+bool api_call_check_machine(ApiCall *call);
+bool api_call_check_set(ApiCall *call);
+/* The body must be a value of this schema. */
+bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value);
+/* No other call may be asking all daemons. This one then counts as doing so until it ends. */
+bool api_call_claim_doctor(ApiCall *call);
+
 /* The loop that a call runs on, and its wall clock. */
 static inline Loop *api_call_loop(const ApiCall *call) {
         return registry_loop(call->api->registry);
@@ -223,6 +233,7 @@ static inline uint64_t api_call_wall_us(const ApiCall *call) {
 void api_call_end(ApiCall *call);
 /* Answer and end the call. `body` may be NULL. */
 void api_call_reply(ApiCall *call, int status, const Buf *body);
+void api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body);
 void api_call_error(ApiCall *call, int status, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 void api_call_fail(ApiCall *call, int status);
@@ -263,7 +274,7 @@ void api_call_begin_write(ApiCall *call);
 void api_call_commit(ApiCall *call);
 /* Run the next attempt. If none is left, answer `status` as the failure. */
 void api_call_retry(ApiCall *call, int status);
-/* An ApiCallVtable.fail for attempts that make several reads at one revision: retries if that revision
+/* An ApiHandler.fail for attempts that make several reads at one revision: retries if that revision
  * was compacted in the meantime. */
 void api_call_retry_if_compacted(ApiCall *call, int status);
 
@@ -279,40 +290,35 @@ void api_fetch_cancel(ApiFetch *fetch);
 
 /* Is it application/json, ignoring case and parameters? */
 bool api_type_is_json(const char *content_type);
-/* Check Content-Type (section 4.6 of tests/compatibility.md). If it is wrong, answers and returns
- * false. */
-bool api_check_content_type(Api *api, HttpExchange *exchange);
-/* The same for the name of a set. */
-bool api_check_set_name(Api *api, HttpExchange *exchange, const char *name);
 
-/* Handlers */
-void api_doctor(Api *api, HttpExchange *exchange, const char *name);
-void api_endpoints(Api *api, HttpExchange *exchange, const char *name);
-void api_events(Api *api, HttpExchange *exchange, const char *name);
-void api_evictions_list(Api *api, HttpExchange *exchange, const char *name);
-void api_eviction_put(Api *api, HttpExchange *exchange, const char *name);
-void api_discovery(Api *api, HttpExchange *exchange, const char *name);
-void api_openapi(Api *api, HttpExchange *exchange, const char *name);
-void api_memory(Api *api, HttpExchange *exchange, const char *name);
-void api_metrics(Api *api, HttpExchange *exchange, const char *name);
-void api_file_get(Api *api, HttpExchange *exchange, const char *name);
-void api_file_put(Api *api, HttpExchange *exchange, const char *name);
-void api_journal(Api *api, HttpExchange *exchange, const char *name);
-void api_status(Api *api, HttpExchange *exchange, const char *name);
-void api_machines_list(Api *api, HttpExchange *exchange, const char *name);
-void api_machines_patch(Api *api, HttpExchange *exchange, const char *name);
-void api_units_list(Api *api, HttpExchange *exchange, const char *name);
-void api_units_post(Api *api, HttpExchange *exchange, const char *name);
-void api_unit_get(Api *api, HttpExchange *exchange, const char *name);
-void api_unit_put(Api *api, HttpExchange *exchange, const char *name);
-void api_unit_delete(Api *api, HttpExchange *exchange, const char *name);
-void api_selection(Api *api, HttpExchange *exchange, const char *name);
-void api_releases_get(Api *api, HttpExchange *exchange, const char *name);
-void api_releases_put(Api *api, HttpExchange *exchange, const char *name);
-void api_services(Api *api, HttpExchange *exchange, const char *name);
-void api_set(Api *api, HttpExchange *exchange, const char *name);
-void api_states_list(Api *api, HttpExchange *exchange, const char *name);
-void api_state_get(Api *api, HttpExchange *exchange, const char *name);
-void api_versions_get(Api *api, HttpExchange *exchange, const char *name);
-void api_versions_put(Api *api, HttpExchange *exchange, const char *name);
-void api_wait(Api *api, HttpExchange *exchange, const char *name);
+/* Answer GET /metrics, which needs no call. */
+void api_metrics(Api *api, HttpExchange *exchange);
+
+/* Handlers, for the table in routes.c */
+extern const ApiHandler api_doctor;
+extern const ApiHandler api_endpoints;
+extern const ApiHandler api_events;
+extern const ApiHandler api_evictions_list;
+extern const ApiHandler api_eviction_put;
+extern const ApiHandler api_discovery;
+extern const ApiHandler api_openapi;
+extern const ApiHandler api_memory;
+extern const ApiHandler api_file_get;
+extern const ApiHandler api_file_put;
+extern const ApiHandler api_journal;
+extern const ApiHandler api_status;
+extern const ApiHandler api_machines_list;
+extern const ApiHandler api_machines_patch;
+extern const ApiHandler api_units_get;
+extern const ApiHandler api_units_write;
+extern const ApiHandler api_unit_delete;
+extern const ApiHandler api_selection;
+extern const ApiHandler api_releases_get;
+extern const ApiHandler api_releases_put;
+extern const ApiHandler api_services;
+extern const ApiHandler api_set;
+extern const ApiHandler api_states_list;
+extern const ApiHandler api_state_get;
+extern const ApiHandler api_versions_get;
+extern const ApiHandler api_versions_put;
+extern const ApiHandler api_wait;

@@ -19,6 +19,7 @@
 #include "lib/model/entity/entity.h"
 #include "lib/store/load.h"
 #include "lib/store/space.h"
+#include "lib/unit/unit-name.h"
 
 static const char json_type[] = "application/json";
 
@@ -121,29 +122,53 @@ bool api_type_is_json(const char *content_type) {
                strncasecmp(content_type, json_type, n_bytes) == 0;
 }
 
-bool api_check_content_type(Api *api, HttpExchange *exchange) {
-        unsigned n = http_exchange_count_header(exchange, "Content-Type");
+/* Checks */
+
+bool api_call_check_type(ApiCall *call) {
+        unsigned n = http_exchange_count_header(call->exchange, "Content-Type");
 
         if (n != 1)
-                api_reply_error(api, exchange, 415, "expected 1 Content-Type, got %u", n);
-        else if (!api_type_is_json(http_exchange_header(exchange, "Content-Type")))
-                api_reply_error(api, exchange, 415,
-                                "only acceptable Content-Type is application/json");
+                api_call_error(call, 415, "expected 1 Content-Type, got %u", n);
+        else if (!api_type_is_json(http_exchange_header(call->exchange, "Content-Type")))
+                api_call_error(call, 415, "only acceptable Content-Type is application/json");
         else
                 return true;
         return false;
 }
 
-bool api_decode_body(Api *api, HttpExchange *exchange, const Schema *schema, void *ret_value) {
+bool api_call_check_unit(ApiCall *call) {
+        if (unit_name_check(call->name, NULL) == 0)
+                return true;
+        api_call_error(call, 404, "unit does not exist");
+        return false;
+}
+
+bool api_call_check_machine(ApiCall *call) {
+        if (record_machine_id_is_valid(call->name))
+                return true;
+        api_call_error(call, 400, "this is not the ID of a machine");
+        return false;
+}
+
+bool api_call_check_set(ApiCall *call) {
+        if (unit_set_is_valid(call->name))
+                return true;
+        api_call_error(call, 400,
+                       "invalid name of a set: it must have at most %d letters, digits and \"-_.\"",
+                       UNIT_SET_MAX_BYTES);
+        return false;
+}
+
+bool api_call_decode(ApiCall *call, const Schema *schema, void *ret_value) {
         Diag diag = { 0 };
         size_t n_bytes;
-        const char *body = http_exchange_body(exchange, &n_bytes);
+        const char *body = http_exchange_body(call->exchange, &n_bytes);
         int r = schema_decode(schema, body, n_bytes, ret_value, &diag);
 
         if (r == -EBADMSG)
-                api_reply_error(api, exchange, 400, "unable to decode body: %s", diag.message);
+                api_call_error(call, 400, "unable to decode body: %s", diag.message);
         else if (r < 0)
-                api_reply_failure(api, exchange, r);
+                api_call_give_up(call, r);
         return r == 0;
 }
 
@@ -157,26 +182,28 @@ static void on_client_gone(HttpExchange *exchange, void *userdata) {
         api_call_cancel(call);
 }
 
-void *api_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable) {
-        static const ApiCallVtable plain = { 0 };
-        ApiCall *call = calloc(1, size);
+void api_call_start(Api *api, HttpExchange *exchange, const ApiHandler *handler, const char *name) {
+        const size_t size = handler->size ?: sizeof(ApiCall),
+                     n_name_bytes = name ? strlen(name) + 1 : 0;
+        ApiCall *call = calloc(1, size + n_name_bytes);
 
         assert(size >= sizeof(*call));
 
         if (!call) {
                 api_reply_failure(api, exchange, -ENOMEM);
-                return NULL;
+                return;
         }
 
         call->api = api;
         call->exchange = exchange;
-        call->vtable = vtable ?: &plain;
+        call->handler = handler;
+        call->name = name ? memcpy((char *)call + size, name, n_name_bytes) : NULL;
         call->token_limit = api->options.token_limit;
         (void)access_user(http_exchange_peer(exchange), call->user);
         memcpy(call->address, http_exchange_peer(exchange)->address, sizeof(call->address));
         list_append(&api->calls, &call->node);
         http_exchange_set_closed(exchange, on_client_gone, call);
-        return call;
+        handler->start(call);
 }
 
 /* Does the call have a read, write, fetch or status request in flight? */
@@ -191,12 +218,14 @@ void api_call_end(ApiCall *call) {
 
         api_call_audit(call, false);
         list_remove(&call->node);
+        if (call->api->doctor == call)
+                call->api->doctor = NULL;
         free(call->fetch.slots);
         free(call->level_check);
         members_check_free(call->members);
         registry_write_clear(&call->write);
-        if (call->vtable->done)
-                call->vtable->done(call);
+        if (call->handler->done)
+                call->handler->done(call);
         free(call);
 }
 
@@ -212,8 +241,8 @@ void api_call_cancel(ApiCall *call) {
                 return;
 
         call->is_cancelled = true;
-        if (call->vtable->cancel)
-                call->vtable->cancel(call);
+        if (call->handler->cancel)
+                call->handler->cancel(call);
         registry_read_cancel(&call->read);
         registry_write_cancel(&call->write);
         store_cancel(&call->status);
@@ -221,14 +250,18 @@ void api_call_cancel(ApiCall *call) {
         api_call_ended_one(call);
 }
 
-void api_call_reply(ApiCall *call, int status, const Buf *body) {
+void api_call_reply_as(ApiCall *call, int status, const char *content_type, const Buf *body) {
         HttpExchange *exchange;
 
         api_call_audit(call, true);
         exchange = TAKE(call->exchange);
         if (exchange)
-                api_reply_bytes(call->api, exchange, status, body ? json_type : NULL, body);
+                api_reply_bytes(call->api, exchange, status, content_type, body);
         api_call_end(call);
+}
+
+void api_call_reply(ApiCall *call, int status, const Buf *body) {
+        api_call_reply_as(call, status, body ? json_type : NULL, body);
 }
 
 void api_call_reply_json(ApiCall *call, const char *json, size_t n_bytes) {
@@ -267,8 +300,8 @@ void api_call_give_up(ApiCall *call, int status) {
 }
 
 void api_call_fail(ApiCall *call, int status) {
-        if (call->vtable->fail)
-                call->vtable->fail(call, status);
+        if (call->handler->fail)
+                call->handler->fail(call, status);
         else
                 api_call_give_up(call, status);
 }
@@ -276,7 +309,7 @@ void api_call_fail(ApiCall *call, int status) {
 /* Steps */
 
 void api_call_note_page(ApiCall *call, const RegistryPage *page) {
-        if (page && call->vtable->is_consistent && call->revision == 0)
+        if (page && call->handler->is_consistent && call->revision == 0)
                 call->revision = page->revision;
 }
 
@@ -300,7 +333,7 @@ void api_call_read(ApiCall *call, const RegistryRange *range, ApiReadStep then) 
 
         pinned.revision = range->revision ?: call->revision;
         call->read_then = then;
-        call->read.is_awaited = !call->vtable->is_slow;
+        call->read.is_awaited = !call->handler->is_slow;
         r = registry_read(call->api->registry, &call->read, &pinned, on_read);
         if (r != 0)
                 api_call_fail(call, r);
@@ -369,7 +402,7 @@ void api_call_write(ApiCall *call, ApiWriteStep then) {
         assert(!registry_write_is_pending(&call->write));
 
         call->write_then = then;
-        call->write.is_awaited = !call->vtable->is_slow;
+        call->write.is_awaited = !call->handler->is_slow;
         call->change = API_CHANGE_SENT;
         r = registry_write_commit(&call->write, on_write);
         if (r != 0)

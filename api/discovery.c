@@ -69,24 +69,19 @@ static const char document[] =
         "\"unitName\":{\"type\":\"string\",\"location\":\"query\"},\"machineID\":{\"type\":"
         "\"string\",\"location\":\"query\"}},\"response\":{\"$ref\":\"UnitStatePage\"}}}}}}";
 
-static void reply_document(Api *api, HttpExchange *exchange, const char *text) {
-        /* Borrowed, and only read. */
-        const Buf body = { .data = (char *)text,
-                           .n_bytes = strlen(text),
-                           .n_allocated = strlen(text) + 1 };
-
-        api_reply_bytes(api, exchange, 200, "application/json", &body);
+static void reply_discovery(ApiCall *call) {
+        api_call_reply_json(call, document, strlen(document));
 }
 
-void api_discovery(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        reply_document(api, exchange, document);
-}
+const ApiHandler api_discovery = { reply_discovery };
 
-void api_openapi(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        if (api->options.openapi)
-                reply_document(api, exchange, api->options.openapi);
+static void reply_openapi(ApiCall *call) {
+        const char *text = call->api->options.openapi;
+
+        if (text)
+                api_call_reply_json(call, text, strlen(text));
         else
-                api_reply_error(api, exchange, 404, "%s", "");
+                api_call_error(call, 404, "%s", "");
 }
+
+const ApiHandler api_openapi = { reply_openapi };

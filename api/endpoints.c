@@ -70,21 +70,20 @@ static bool read_label(const ApiCall *call, const char *parameter,
         return !value || (!strchr(value, '.') && endpoint_label(value, strlen(value), ret_label));
 }
 
-void api_endpoints(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = endpoints_done, .is_consistent = true };
-        _cleanup_(freep) char *format = list_parameter(exchange, "format");
-        EndpointsCall *endpoints = api_call_new(sizeof(*endpoints), api, exchange, &vtable);
+static void endpoints_start(ApiCall *call) {
+        _cleanup_(freep) char *format = list_parameter(call->exchange, "format");
+        EndpointsCall *endpoints = endpoints_of(call);
 
-        (void)name;
-        if (!endpoints)
-                return;
         endpoints->is_for_prometheus = format;
         if (format && !streq(format, "prometheus"))
-                api_call_error(&endpoints->call, 400, "format must be prometheus, or left out");
-        else if (!read_label(&endpoints->call, "name", endpoints->name) ||
-                 !read_label(&endpoints->call, "port", endpoints->port))
-                api_call_error(&endpoints->call, 400,
+                api_call_error(call, 400, "format must be prometheus, or left out");
+        else if (!read_label(call, "name", endpoints->name) ||
+                 !read_label(call, "port", endpoints->port))
+                api_call_error(call, 400,
                                "name and port must be DNS labels, as in name=web&port=http");
         else
                 read_endpoints(endpoints);
 }
+
+const ApiHandler api_endpoints = { endpoints_start, sizeof(EndpointsCall), .done = endpoints_done,
+                                   .is_consistent = true };

@@ -163,11 +163,14 @@ void api_call_log(const ApiCall *call, LogSubject subject, const char *object) {
 }
 
 void api_call_audit(ApiCall *call, bool is_made) {
-        if (call->change == API_CHANGE_NONE || !call->vtable->audit)
+        if (call->change == API_CHANGE_NONE)
                 return;
 
         if (is_made)
                 call->change = API_CHANGE_MADE;
-        call->vtable->audit(call);
+        if (call->handler->audit)
+                call->handler->audit(call);
+        else if (call->logged.action)
+                api_call_log(call, call->logged, call->name);
         call->change = API_CHANGE_NONE;
 }

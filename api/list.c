@@ -25,20 +25,13 @@ bool list_can_begin_a_name(const char *prefix) {
         return true;
 }
 
-void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable) {
-        PageToken token;
-        ListCall *list;
+bool list_call_begin(ListCall *list) {
+        const HttpExchange *exchange = list->call.exchange;
 
-        if (!api_page_token(api, exchange, &token))
-                return NULL;
-        list = api_call_new(size, api, exchange, vtable);
-        if (!list) {
-                page_token_done(&token);
-                return NULL;
-        }
+        if (!api_page_token(&list->call, &list->token))
+                return false;
 
-        list->token = token;
-        list->call.revision = token.revision;
+        list->call.revision = list->token.revision;
         list->unit_prefix = list_parameter(exchange, "unitPrefix");
         list->machine_prefix = list_parameter(exchange, "machinePrefix");
         list->is_large = list_parameter_is(exchange, "pages", "large");
@@ -47,9 +40,9 @@ void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCall
         list->wants_current = list_parameter_is(exchange, "current", "true");
         list->wants_facts = list_parameter_is(exchange, "facts", "true");
         if (list_can_begin_a_name(list->unit_prefix) && list_can_begin_a_name(list->machine_prefix))
-                return list;
+                return true;
         list_reply(list, (Page){ 0 }, NULL);
-        return NULL;
+        return false;
 }
 
 void list_call_done(ListCall *list) {

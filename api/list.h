@@ -32,9 +32,9 @@ typedef struct ListCall {
         ApiReadStep then; /* likewise */
 } ListCall;
 
-/* As api_call_new(), for an object that begins with a ListCall. Also answers and returns NULL if the
- * token is invalid, or if nothing can have the prefixes. */
-void *list_call_new(size_t size, Api *api, HttpExchange *exchange, const ApiCallVtable *vtable);
+/* Read the parameters. Answers, ends the call and returns false if the token is invalid, or if nothing
+ * can have the prefixes. The handler must be consistent. */
+bool list_call_begin(ListCall *list);
 
 /* Free the members. */
 void list_call_done(ListCall *list);
@@ -74,5 +74,5 @@ UnitState list_state_of(const Record *record);
  * Writes where the page after this key ends: "" for the last one, and if `after` is NULL. */
 void list_bound_states(const char *after, char ret_until[static 3]);
 
-/* GET state?order=machine (api/state/scan.c) */
-void list_states_by_machine(Api *api, HttpExchange *exchange);
+/* A step after list_call_begin(): answer GET state?order=machine (api/state/scan.c). */
+void list_states_by_machine(ListCall *list);

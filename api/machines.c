@@ -20,7 +20,6 @@
 
 typedef struct MachinesCall {
         ListCall list;
-        bool wants_facts;
         StrList hosts;     /* only machines with one of these names or addresses; empty = all */
         Machine *machines; /* owned */
         size_t n_machines;
@@ -38,8 +37,6 @@ static void machines_done(ApiCall *call) {
         strlist_done(&machines->hosts);
         list_call_done(&machines->list);
 }
-
-static const ApiCallVtable machines_vtable = { .done = machines_done, .is_consistent = true };
 
 static int machines_merge(MachinesCall *machines, const RegistryPage *page) {
         size_t i = 0;
@@ -105,7 +102,7 @@ static int machines_add(MachinesCall *machines, const Record *record) {
                              .metadata = from->metadata,
                              .is_leaving = from->is_leaving };
 
-        if (machines->wants_facts) {
+        if (machines->list.wants_facts) {
                 borrowed.level = from->level;
                 borrowed.has_level = true;
                 borrowed.api = from->api;
@@ -113,7 +110,7 @@ static int machines_add(MachinesCall *machines, const Record *record) {
         }
         if (schema_copy(&machine_schema, &borrowed, machine) < 0)
                 return -ENOMEM;
-        return machines->wants_facts ? machine_record_facts(from, &machine->facts) : 0;
+        return machines->list.wants_facts ? machine_record_facts(from, &machine->facts) : 0;
 }
 
 static bool machines_want(const MachinesCall *machines, const MachineRecord *record) {
@@ -151,28 +148,28 @@ static void on_machines(ApiCall *call, const RegistryPage *page) {
                 api_call_read(call, &range, on_metadata);
 }
 
-void api_machines_list(Api *api, HttpExchange *exchange, const char *name) {
-        MachinesCall *machines = list_call_new(sizeof(*machines), api, exchange, &machines_vtable);
+static void machines_start(ApiCall *call) {
+        MachinesCall *machines = container_of(call, MachinesCall, list.call);
         char *host;
 
-        (void)name;
-        if (!machines)
+        if (!list_call_begin(&machines->list))
                 return;
-        machines->wants_facts = list_parameter_is(exchange, "facts", "true");
-        for (unsigned i = 0; (host = http_exchange_parameter(exchange, "host", i)); i++) {
+        for (unsigned i = 0; (host = http_exchange_parameter(call->exchange, "host", i)); i++) {
                 const int r = i < LIST_HOSTS_MAX ? strlist_add(&machines->hosts, host) : -E2BIG;
 
                 free(host);
                 if (r == -E2BIG)
-                        api_call_error(&machines->list.call, 400, "give host at most %d times",
-                                       LIST_HOSTS_MAX);
+                        api_call_error(call, 400, "give host at most %d times", LIST_HOSTS_MAX);
                 else if (r < 0)
-                        api_call_fail(&machines->list.call, r);
+                        api_call_fail(call, r);
                 if (r < 0)
                         return;
         }
         list_read(&machines->list, RECORD_MACHINE, on_machines);
 }
+
+const ApiHandler api_machines_list = { machines_start, sizeof(MachinesCall), .done = machines_done,
+                                       .is_consistent = true };
 
 /* PATCH machines */
 
@@ -181,7 +178,6 @@ typedef struct PatchCall {
         MetadataChange *changes; /* owned; `machine` is NULL in changes that are done */
         size_t n_changes;
         size_t i_machine; /* the first change of the current machine */
-
 } PatchCall;
 
 static void patch_done(ApiCall *call) {
@@ -196,8 +192,6 @@ static void patch_audit(ApiCall *call) {
 
         api_call_log(call, (LogSubject){ .action = "metadata", .machine = machine }, machine);
 }
-
-static const ApiCallVtable patch_vtable = { .done = patch_done, .audit = patch_audit };
 
 static void patch_next(PatchCall *patch);
 
@@ -269,54 +263,30 @@ static void patch_read(ApiCall *call) {
 }
 
 static void patch_next(PatchCall *patch) {
-        HttpExchange *exchange;
-        Api *api = patch->call.api;
-
         while (patch->i_machine < patch->n_changes && !patch->changes[patch->i_machine].machine)
                 patch->i_machine++;
-        if (patch->i_machine < patch->n_changes) {
+        if (patch->i_machine < patch->n_changes)
                 api_call_attempt(&patch->call, patch_read);
-                return;
-        }
-
-        exchange = TAKE(patch->call.exchange);
-        if (exchange)
-                api_reply_bytes(api, exchange, 204, "application/json", NULL);
-        api_call_end(&patch->call);
+        else
+                api_call_reply_as(&patch->call, 204, "application/json", NULL);
 }
 
-void api_machines_patch(Api *api, HttpExchange *exchange, const char *name) {
-        MetadataChange *changes;
-        size_t n_changes, n_bytes;
-        PatchCall *patch;
+static void patch_start(ApiCall *call) {
+        PatchCall *patch = container_of(call, PatchCall, call);
         Diag diag = { 0 };
-        const char *body;
-        int r;
+        size_t n_bytes;
+        const char *body = http_exchange_body(call->exchange, &n_bytes);
+        int r = metadata_changes_decode(body, n_bytes, &patch->changes, &patch->n_changes, &diag);
 
-        (void)name;
-        body = http_exchange_body(exchange, &n_bytes);
-        r = metadata_changes_decode(body, n_bytes, &changes, &n_changes, &diag);
-        if (r == -EBADMSG) {
-                api_reply_error(api, exchange, 400, "%s", diag.message);
-                return;
-        }
-        if (r < 0) {
-                api_reply_failure(api, exchange, r);
-                return;
-        }
-
-        if (n_changes > API_BATCH_MAX) {
-                metadata_changes_free(changes, n_changes);
-                api_reply_error(api, exchange, 413, "more than %d changes", API_BATCH_MAX);
-                return;
-        }
-
-        patch = api_call_new(sizeof(*patch), api, exchange, &patch_vtable);
-        if (!patch) {
-                metadata_changes_free(changes, n_changes);
-                return;
-        }
-        patch->changes = changes;
-        patch->n_changes = n_changes;
-        patch_next(patch);
+        if (r == -EBADMSG)
+                api_call_error(call, 400, "%s", diag.message);
+        else if (r < 0)
+                api_call_fail(call, r);
+        else if (patch->n_changes > API_BATCH_MAX)
+                api_call_error(call, 413, "more than %d changes", API_BATCH_MAX);
+        else
+                patch_next(patch);
 }
+
+const ApiHandler api_machines_patch = { patch_start, sizeof(PatchCall), .done = patch_done,
+                                        .audit = patch_audit };

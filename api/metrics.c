@@ -134,8 +134,7 @@ static void reply_metrics(Api *api, HttpExchange *exchange) {
         buf_done(&body);
 }
 
-void api_metrics(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
+void api_metrics(Api *api, HttpExchange *exchange) {
         reply_metrics(api, exchange);
         /* For the next scrape: this one must not wait for the store. */
         store_space_refresh(registry_store(api->registry), METRICS_SPACE_AGE_US);

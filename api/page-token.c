@@ -160,24 +160,24 @@ char *page_token_encode(uint16_t limit, int64_t revision, const char *after) {
         return base64_encode(bytes, TOKEN_HEAD_BYTES + n_key);
 }
 
-bool api_page_token(Api *api, HttpExchange *exchange, PageToken *ret_token) {
-        _cleanup_(freep) char *text = http_exchange_parameter(exchange, "nextPageToken", 0);
-        _cleanup_(freep) char *second = http_exchange_parameter(exchange, "nextPageToken", 1);
+bool api_page_token(ApiCall *call, PageToken *ret_token) {
+        _cleanup_(freep) char *text = http_exchange_parameter(call->exchange, "nextPageToken", 0);
+        _cleanup_(freep) char *second = http_exchange_parameter(call->exchange, "nextPageToken", 1);
         Diag diag = { 0 };
         int r;
 
         *ret_token = (PageToken){ 0 };
         if (second) {
-                api_reply_error(api, exchange, 400, "too many values for page token");
+                api_call_error(call, 400, "too many values for page token");
                 return false;
         }
         if (!text || !*text)
                 return true;
 
-        r = page_token_decode(text, api->options.token_limit, ret_token, &diag);
+        r = page_token_decode(text, call->token_limit, ret_token, &diag);
         if (r == -EINVAL)
-                api_reply_error(api, exchange, 400, "%s", diag.message);
+                api_call_error(call, 400, "%s", diag.message);
         else if (r < 0)
-                api_reply_failure(api, exchange, r);
+                api_call_fail(call, r);
         return r == 0;
 }

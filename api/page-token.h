@@ -18,5 +18,6 @@ void page_token_done(PageToken *token);
 int page_token_decode(const char *text, uint16_t limit, PageToken *ret_token, Diag *diag);
 /* Encode the token of the page that follows `after`. The caller frees it; NULL = out of memory. */
 char *page_token_encode(uint16_t limit, int64_t revision, const char *after);
-/* Get the token from a request's query. If it is invalid, answers 400 and returns false. */
-bool api_page_token(Api *api, HttpExchange *exchange, PageToken *ret_token);
+/* Get the token from a request's query. If it is invalid, answers 400, ends the call and returns
+ * false. */
+bool api_page_token(ApiCall *call, PageToken *ret_token);

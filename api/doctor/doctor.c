@@ -52,7 +52,6 @@ static DoctorCall *doctor_of(ApiCall *call) {
 static void doctor_done(ApiCall *call) {
         DoctorCall *doctor = doctor_of(call);
 
-        call->api->has_doctor = false;
         timer_clear(&doctor->timer);
         doctor_view_done(&doctor->view);
         free(doctor->after);
@@ -87,13 +86,6 @@ static void doctor_fail(ApiCall *call, int status) {
         doctor->view.unasked = registry_outcome_to_string(status);
         doctor_read(doctor);
 }
-
-static const ApiCallVtable doctor_vtable = {
-        .cancel = doctor_cancel,
-        .done = doctor_done,
-        .fail = doctor_fail,
-        .is_slow = true,
-};
 
 static uint64_t wall_ms(const DoctorCall *doctor) {
         return api_call_wall_us(&doctor->call) / US_PER_MS;
@@ -282,33 +274,28 @@ static bool is_login(const Api *api, const HttpPeer *peer) {
         return key && key->role != ROLE_NONE;
 }
 
-static void reply_alone(Api *api, HttpExchange *exchange, const ReportRecord *report) {
+static void reply_alone(ApiCall *call, const ReportRecord *report) {
         _cleanup_(doctor_outcome_done) DoctorOutcome outcome = { 0 };
-        _cleanup_(buf_done) Buf body = buf_make(API_REPLY_MAX_BYTES);
+        const Api *api = call->api;
         int r = doctor_check_alone(api->options.machine, report, !!api->why_closed,
                                    api_obstacle(api), &outcome);
 
         if (r == 0)
-                r = doctor_outcome_encode(&outcome, &body);
-        if (r == 0)
-                api_reply_bytes(api, exchange, 200, "application/json", &body);
+                api_call_reply_value(call, &doctor_outcome_schema, &outcome);
         else
-                api_reply_failure(api, exchange, r);
+                api_call_give_up(call, r);
 }
 
 /* The store does not answer: reply with what this machine knows by itself. */
 static void doctor_reply_alone(DoctorCall *doctor) {
         Api *api = doctor->call.api;
-        HttpExchange *exchange = TAKE(doctor->call.exchange);
         ReportRecord report = { 0 };
 
         if (api->options.report)
                 api->options.report(&report, api->options.report_userdata);
         if (!report.why)
                 report.why = store_outcome_to_string(doctor->view.store_outcome);
-        if (exchange)
-                reply_alone(api, exchange, &report);
-        api_call_end(&doctor->call);
+        reply_alone(&doctor->call, &report);
 }
 
 static void on_status(ApiCall *call, int status, const StoreStatus *reply) {
@@ -329,43 +316,40 @@ static void on_status(ApiCall *call, int status, const StoreStatus *reply) {
                 doctor_ask(doctor_of(call));
 }
 
-void *api_doctor_call_new(size_t size, Api *api, HttpExchange *exchange,
-                          const ApiCallVtable *vtable) {
-        void *call;
-
-        if (api->has_doctor) {
-                (void)http_exchange_add_header(exchange, "Retry-After", "1");
-                api_reply_error(api, exchange, 503,
-                                "another doctor run is in progress here: try again");
-                return NULL;
+bool api_call_claim_doctor(ApiCall *call) {
+        if (!call->api->doctor) {
+                call->api->doctor = call;
+                return true;
         }
-
-        call = api_call_new(size, api, exchange, vtable);
-        api->has_doctor = call;
-        return call;
+        (void)http_exchange_add_header(call->exchange, "Retry-After", "1");
+        api_call_error(call, 503, "another doctor run is in progress here: try again");
+        return false;
 }
 
-void api_doctor(Api *api, HttpExchange *exchange, const char *name) {
+static void doctor_start(ApiCall *call) {
+        const HttpPeer *peer = http_exchange_peer(call->exchange);
+        DoctorCall *doctor = doctor_of(call);
+        const Api *api = call->api;
         ReportRecord report = { 0 };
-        DoctorCall *doctor;
         uint64_t seed;
 
-        (void)name;
         if (api->options.report)
                 api->options.report(&report, api->options.report_userdata);
         if (!api->is_available) {
-                reply_alone(api, exchange, &report);
+                reply_alone(call, &report);
                 return;
         }
-
-        doctor = api_doctor_call_new(sizeof(*doctor), api, exchange, &doctor_vtable);
-        if (!doctor)
+        if (!api_call_claim_doctor(call))
                 return;
-        env_random_bytes(loop_env(registry_loop(api->registry)), &seed, sizeof(seed));
+
+        env_random_bytes(loop_env(api_call_loop(call)), &seed, sizeof(seed));
         doctor_view_init(&doctor->view, api->options.machine, seed);
-        if (!is_login(api, http_exchange_peer(exchange)))
-                doctor->view.client_expires_s = http_exchange_peer(exchange)->expires_s;
+        if (!is_login(api, peer))
+                doctor->view.client_expires_s = peer->expires_s;
         doctor->timer.fn = on_timer;
         doctor->view.endpoint = report.store ? strdup(report.store) : NULL;
-        api_call_status(&doctor->call, on_status);
+        api_call_status(call, on_status);
 }
+
+const ApiHandler api_doctor = { doctor_start,        sizeof(DoctorCall),  .cancel = doctor_cancel,
+                                .done = doctor_done, .fail = doctor_fail, .is_slow = true };

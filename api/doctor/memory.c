@@ -38,15 +38,10 @@ static void memory_cancel(ApiCall *call) {
 static void memory_done(ApiCall *call) {
         MemoryCall *memory = memory_of(call);
 
-        call->api->has_doctor = false;
         timer_clear(&memory->timer);
         usages_done(&memory->usages);
         free(memory->leases);
 }
-
-static const ApiCallVtable memory_vtable = { .cancel = memory_cancel,
-                                             .done = memory_done,
-                                             .is_slow = true };
 
 static int compare_leases(const void *a, const void *b) {
         const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
@@ -129,14 +124,14 @@ static int take_machine(ApiCall *call, const Record *record) {
         return 0;
 }
 
-void api_memory(Api *api, HttpExchange *exchange, const char *name) {
+static void memory_start(ApiCall *call) {
         /* Leases come only with the values. */
         const RegistryRange machines = { .key.kind = RECORD_MACHINE, .limit = STORE_PAGE_KEYS };
-        MemoryCall *memory = api_doctor_call_new(sizeof(*memory), api, exchange, &memory_vtable);
 
-        (void)name;
-        if (!memory)
-                return;
-        memory->timer.fn = on_timer;
-        api_call_scan(&memory->call, (ApiScan){ machines, take_machine, ask_daemons });
+        memory_of(call)->timer.fn = on_timer;
+        if (api_call_claim_doctor(call))
+                api_call_scan(call, (ApiScan){ machines, take_machine, ask_daemons });
 }
+
+const ApiHandler api_memory = { memory_start, sizeof(MemoryCall), .cancel = memory_cancel,
+                                .done = memory_done, .is_slow = true };

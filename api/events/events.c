@@ -391,32 +391,24 @@ static void events_done(ApiCall *call) {
         call->api->n_event_streams--;
 }
 
-void api_events(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { events_stop, events_done, events_fail };
+static void events_start(ApiCall *call) {
+        EventsCall *events = container_of(call, EventsCall, call);
+        const unsigned n_others = call->api->n_event_streams++; /* until events_done() */
         Diag diag = { 0 };
-        EventsCall *events;
-        EventsQuery query;
 
-        (void)name;
-        if (events_query_parse(http_exchange_query(exchange), &query, &diag) < 0) {
-                api_reply_error(api, exchange, 400, "%s", diag.message);
-                return;
-        }
-        if (api->n_event_streams >= api_share(exchange, API_EVENT_STREAMS_MAX)) {
-                api_reply_error(api, exchange, 503,
-                                "%d clients read events here already: ask another machine",
-                                API_EVENT_STREAMS_MAX);
-                return;
-        }
-
-        events = api_call_new(sizeof(*events), api, exchange, &vtable);
-        if (!events)
-                return;
-        api->n_event_streams++;
-        events->query = query;
         events->lines = buf_make(EVENTS_LINES_MAX_BYTES);
         events->turn.fn = on_turn;
         events->taken.fn = on_taken;
         events->heartbeat.fn = on_heartbeat;
-        events_probe(events, 0, on_now);
+        if (events_query_parse(http_exchange_query(call->exchange), &events->query, &diag) < 0)
+                api_call_error(call, 400, "%s", diag.message);
+        else if (n_others >= api_share(call->exchange, API_EVENT_STREAMS_MAX))
+                api_call_error(call, 503,
+                               "%d clients read events here already: ask another machine",
+                               API_EVENT_STREAMS_MAX);
+        else
+                events_probe(events, 0, on_now);
 }
+
+const ApiHandler api_events = { events_start, sizeof(EventsCall), .cancel = events_stop,
+                                .done = events_done, .fail = events_fail };

@@ -280,23 +280,21 @@ static void on_head(ApiCall *call, const RegistryPage *page) {
         api_call_read(call, &(RegistryRange){ .key.kind = RECORD_LEADER }, on_leader);
 }
 
-void api_history(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = history_done, .is_consistent = true };
-        HistoryCall *history = api_call_new(sizeof(*history), api, exchange, &vtable);
+static void history_start(ApiCall *call) {
+        HistoryRequest *request = &history_of(call)->request;
         Diag diag = { 0 };
-        int r;
+        int r = history_request_parse(http_exchange_query(call->exchange), request, &diag);
 
-        (void)name;
-        if (!history)
-                return;
-        r = history_request_parse(http_exchange_query(exchange), &history->request, &diag);
-        history->call.revision = history->request.revision;
+        call->revision = request->revision;
         if (r == -EINVAL)
-                api_call_error(&history->call, 400, "%s", diag.message);
+                api_call_error(call, 400, "%s", diag.message);
         else if (r < 0)
-                api_call_fail(&history->call, r);
-        else if (history->call.revision > 0)
-                read_indexes(&history->call);
+                api_call_fail(call, r);
+        else if (call->revision > 0)
+                read_indexes(call);
         else
-                api_call_read(&history->call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);
+                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_HEAD }, on_head);
 }
+
+const ApiHandler api_history = { history_start, sizeof(HistoryCall), .done = history_done,
+                                 .is_consistent = true };

@@ -38,4 +38,4 @@ const char *history_request_needle(const HistoryRequest *request,
                                    char text[static HISTORY_NEEDLE_BYTES]);
 
 /* The handler. */
-void api_history(Api *api, HttpExchange *exchange, const char *name);
+extern const ApiHandler api_history;

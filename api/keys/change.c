@@ -279,66 +279,47 @@ static void change_start(ApiCall *call) {
         api_call_attempt(call, change_attempt);
 }
 
-/* Makes the call, and decodes the body into its member at `offset`. Answers and returns NULL if that
- * fails. */
-static ChangeCall *change_new(Api *api, HttpExchange *exchange, ChangeVerb verb,
-                              const Schema *schema, size_t offset) {
-        static const ApiCallVtable vtable = { .done = change_done, .audit = change_audit };
-        Diag diag = { 0 };
-        ChangeCall *change;
-        const char *body;
-        size_t n_bytes;
-        int r;
+static void revoke_start(ApiCall *call) {
+        ChangeCall *change = change_of(call);
 
-        if (!api_check_content_type(api, exchange))
-                return NULL;
-        change = api_call_new(sizeof(*change), api, exchange, &vtable);
-        if (!change)
-                return NULL;
-
-        change->verb = verb;
-        body = http_exchange_body(exchange, &n_bytes);
-        r = schema_decode(schema, body, n_bytes, (char *)change + offset, &diag);
-        if (r == -EBADMSG)
-                api_call_error(&change->call, 400, "unable to decode body: %s", diag.message);
-        else if (r < 0)
-                api_call_fail(&change->call, r);
-        return r == 0 ? change : NULL;
-}
-
-void api_revoke(Api *api, HttpExchange *exchange, const char *name) {
-        ChangeCall *change = change_new(api, exchange, CHANGE_REVOKE, &revocation_request_schema,
-                                        offsetof(ChangeCall, whom));
-
-        (void)name;
-        if (!change)
+        change->verb = CHANGE_REVOKE;
+        if (!api_call_check_type(call) ||
+            !api_call_decode(call, &revocation_request_schema, &change->whom))
                 return;
         /* An older daemon would go on admitting a key that its access.conf names. */
         api_call_require_level(
-                &change->call,
+                call,
                 (LevelNeed){ change->whom.fingerprint ? FEATURE_ACCESS : FEATURE_NONE,
                              LEVEL_OF_ALL },
                 change_start);
 }
 
-void api_user_put(Api *api, HttpExchange *exchange, const char *name) {
-        ChangeCall *change = change_new(api, exchange, CHANGE_ROLE, &role_request_schema,
-                                        offsetof(ChangeCall, role));
+const ApiHandler api_revoke = { revoke_start, sizeof(ChangeCall), .done = change_done,
+                                .audit = change_audit };
 
-        if (!change)
-                return;
-        change->whom.person = strdup(name);
-        if (change->whom.person)
-                change_start(&change->call);
-        else
-                api_call_fail(&change->call, -ENOMEM);
+static void role_start(ApiCall *call) {
+        ChangeCall *change = change_of(call);
+
+        change->verb = CHANGE_ROLE;
+        change->whom.person = strdup(call->name);
+        if (!change->whom.person)
+                api_call_fail(call, -ENOMEM);
+        else if (api_call_check_type(call) &&
+                 api_call_decode(call, &role_request_schema, &change->role))
+                change_start(call);
 }
 
-void api_discard(Api *api, HttpExchange *exchange, const char *name) {
-        ChangeCall *change = change_new(api, exchange, CHANGE_DISCARD, &discard_request_schema,
-                                        offsetof(ChangeCall, discard));
+const ApiHandler api_user_put = { role_start, sizeof(ChangeCall), .done = change_done,
+                                  .audit = change_audit };
 
-        (void)name;
-        if (change)
-                change_start(&change->call);
+static void discard_start(ApiCall *call) {
+        ChangeCall *change = change_of(call);
+
+        change->verb = CHANGE_DISCARD;
+        if (api_call_check_type(call) &&
+            api_call_decode(call, &discard_request_schema, &change->discard))
+                change_start(call);
 }
+
+const ApiHandler api_discard = { discard_start, sizeof(ChangeCall), .done = change_done,
+                                 .audit = change_audit };

@@ -200,37 +200,24 @@ static void issue_attempt(ApiCall *call) {
                 read_key(call, NULL);
 }
 
-static void issue_start(Api *api, HttpExchange *exchange, bool is_renewal) {
-        static const ApiCallVtable vtable = { .done = issue_done, .audit = issue_audit };
-        KeyRequest request;
-        IssueCall *issue;
+static void issue_start(ApiCall *call) {
+        const bool is_renewal = call->handler == &api_renew;
+        KeyRequest *request = &issue_of(call)->request;
 
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &key_request_schema, &request))
+        if (!api_call_check_type(call) || !api_call_decode(call, &key_request_schema, request))
                 return;
-        issue = api_call_new(sizeof(*issue), api, exchange, &vtable);
-        if (!issue) {
-                key_request_done(&request);
-                return;
-        }
 
-        issue->request = request;
-        if (is_renewal && (request.token || !request.name))
-                api_call_error(&issue->call, 400, "a renewal needs \"name\", and has no \"token\"");
-        else if (is_renewal && request.is_for_store)
-                api_call_error(&issue->call, 400, "a renewal has no \"store\"");
-        else if (!is_renewal && (!request.token || !request.hash))
-                api_call_error(&issue->call, 400, "a redemption needs \"token\" and \"hash\"");
+        if (is_renewal && (request->token || !request->name))
+                api_call_error(call, 400, "a renewal needs \"name\", and has no \"token\"");
+        else if (is_renewal && request->is_for_store)
+                api_call_error(call, 400, "a renewal has no \"store\"");
+        else if (!is_renewal && (!request->token || !request->hash))
+                api_call_error(call, 400, "a redemption needs \"token\" and \"hash\"");
         else
-                api_call_attempt(&issue->call, issue_attempt);
+                api_call_attempt(call, issue_attempt);
 }
 
-void api_redeem(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        issue_start(api, exchange, false);
-}
-
-void api_renew(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        issue_start(api, exchange, true);
-}
+const ApiHandler api_redeem = { issue_start, sizeof(IssueCall), .done = issue_done,
+                                .audit = issue_audit };
+const ApiHandler api_renew = { issue_start, sizeof(IssueCall), .done = issue_done,
+                               .audit = issue_audit };

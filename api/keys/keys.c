@@ -21,21 +21,18 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
                 api_call_reply_value(call, &key_list_schema, &list);
 }
 
-void api_keys_list(Api *api, HttpExchange *exchange, const char *name) {
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        (void)name;
-        if (call)
-                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
+static void read_keys(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_KEY }, on_keys);
 }
 
-void api_whoami(Api *api, HttpExchange *exchange, const char *name) {
-        const HttpPeer *peer = http_exchange_peer(exchange);
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
+const ApiHandler api_keys_list = { read_keys };
 
-        (void)name;
-        if (call)
-                api_call_reply_value(call, &whoami_schema,
-                                     &(Whoami){ call->user, api_role(api, exchange),
-                                                peer->fingerprint, peer->expires_s });
+static void reply_whoami(ApiCall *call) {
+        const HttpPeer *peer = http_exchange_peer(call->exchange);
+
+        api_call_reply_value(call, &whoami_schema,
+                             &(Whoami){ call->user, api_role(call->api, call->exchange),
+                                        peer->fingerprint, peer->expires_s });
 }
+
+const ApiHandler api_whoami = { reply_whoami };

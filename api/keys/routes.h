@@ -9,16 +9,16 @@
 enum { API_KEYS_WRITE_MAX = 32 /* records that one transaction changes */ };
 
 /* Handlers */
-void api_tokens_list(Api *api, HttpExchange *exchange, const char *name);
-void api_token_put(Api *api, HttpExchange *exchange, const char *name);
-void api_token_delete(Api *api, HttpExchange *exchange, const char *name);
-void api_redeem(Api *api, HttpExchange *exchange, const char *name);
-void api_renew(Api *api, HttpExchange *exchange, const char *name);
-void api_keys_list(Api *api, HttpExchange *exchange, const char *name);
-void api_revoke(Api *api, HttpExchange *exchange, const char *name);
-void api_user_put(Api *api, HttpExchange *exchange, const char *name);
-void api_discard(Api *api, HttpExchange *exchange, const char *name);
-void api_whoami(Api *api, HttpExchange *exchange, const char *name);
+extern const ApiHandler api_tokens_list;
+extern const ApiHandler api_token_put;
+extern const ApiHandler api_token_delete;
+extern const ApiHandler api_redeem;
+extern const ApiHandler api_renew;
+extern const ApiHandler api_keys_list;
+extern const ApiHandler api_revoke;
+extern const ApiHandler api_user_put;
+extern const ApiHandler api_discard;
+extern const ApiHandler api_whoami;
 
 /* The time, in seconds since the epoch. */
 static inline uint64_t api_call_wall_s(const ApiCall *call) {

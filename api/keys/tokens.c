@@ -13,10 +13,10 @@
 
 enum { EXPIRED_KEPT_S = 24 * 60 * 60 };
 
+/* A PUT. */
 typedef struct TokenCall {
         ApiCall call;
-        TokenRequest request; /* of a PUT */
-        char id[TOKEN_ID_MAX_BYTES + 1];
+        TokenRequest request;
 } TokenCall;
 
 static const RegistryRange all_tokens = { .key.kind = RECORD_TOKEN };
@@ -38,24 +38,16 @@ static TokenCall *token_of(ApiCall *call) {
 }
 
 static RecordKey key_of(ApiCall *call) {
-        return (RecordKey){ .kind = RECORD_TOKEN, .unit = token_of(call)->id };
+        return (RecordKey){ .kind = RECORD_TOKEN, .unit = call->name };
 }
 
-static TokenCall *token_call_new(Api *api, HttpExchange *exchange, const char *id,
-                                 const ApiCallVtable *vtable) {
-        TokenCall *token;
-
-        /* The name is not repeated: it may be a whole token, with its secret. */
-        if (!token_id_is_valid(id)) {
-                api_reply_error(api, exchange, 400,
-                                "the ID of a token has at most %d lower-case letters and digits",
-                                TOKEN_ID_MAX_BYTES);
-                return NULL;
-        }
-        token = api_call_new(sizeof(*token), api, exchange, vtable);
-        if (token)
-                memcpy(token->id, id, strlen(id) + 1);
-        return token;
+/* The name is not repeated in the refusal: it may be a whole token, with its secret. */
+static bool check_id(ApiCall *call) {
+        if (token_id_is_valid(call->name))
+                return true;
+        api_call_error(call, 400, "the ID of a token has at most %d lower-case letters and digits",
+                       TOKEN_ID_MAX_BYTES);
+        return false;
 }
 
 /* GET */
@@ -77,13 +69,11 @@ static void on_list(ApiCall *call, const RegistryPage *page) {
                 api_call_reply_value(call, &token_list_schema, &list);
 }
 
-void api_tokens_list(Api *api, HttpExchange *exchange, const char *name) {
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        (void)name;
-        if (call)
-                api_call_read(call, &all_tokens, on_list);
+static void list_start(ApiCall *call) {
+        api_call_read(call, &all_tokens, on_list);
 }
+
+const ApiHandler api_tokens_list = { list_start };
 
 /* PUT */
 
@@ -92,16 +82,15 @@ static void put_done(ApiCall *call) {
 }
 
 static void put_audit(ApiCall *call) {
-        const TokenCall *put = token_of(call);
-        const TokenRecord *token = &put->request.token;
+        const TokenRecord *token = &token_of(call)->request.token;
         char what[160];
 
         if (token->kind == HOLDER_MACHINE) {
-                api_call_log(call, (LogSubject){ .action = "token-create" }, put->id);
+                api_call_log(call, (LogSubject){ .action = "token-create" }, call->name);
                 return;
         }
         (void)snprintf(what, sizeof(what), "%s as %s, with the token %s", token->name,
-                       role_to_string(token->role), put->id);
+                       role_to_string(token->role), call->name);
         api_call_log(call, (LogSubject){ .action = "invite" }, what);
 }
 
@@ -116,7 +105,7 @@ static void put_reply(ApiCall *call, const TokenRecord *token) {
                 api_call_fail(call, r);
         else
                 api_call_reply_value(call, &token_entry_schema,
-                                     &(TokenEntry){ token_of(call)->id, *token, pin, authorities });
+                                     &(TokenEntry){ call->name, *token, pin, authorities });
 }
 
 static TokenRecord put_record(ApiCall *call) {
@@ -167,7 +156,7 @@ static void put_again(ApiCall *call, const Record *stored) {
 
 static void put_on_tokens(ApiCall *call, const RegistryPage *page) {
         for (size_t i = 0; i < page->n_records; i++)
-                if (streq(page->records[i].key.unit, token_of(call)->id)) {
+                if (streq(page->records[i].key.unit, call->name)) {
                         put_again(call, &page->records[i]);
                         return;
                 }
@@ -189,7 +178,7 @@ static void put_read(ApiCall *call) {
         api_call_read(call, &all_tokens, put_on_tokens);
 }
 
-static void put_start(ApiCall *call) {
+static void put_on_level(ApiCall *call) {
         TokenRequest *request = &token_of(call)->request;
 
         request->token.created_s = api_call_wall_s(call);
@@ -198,35 +187,24 @@ static void put_start(ApiCall *call) {
         api_call_attempt(call, put_read);
 }
 
-void api_token_put(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = put_done, .audit = put_audit };
-        TokenRequest request;
-        TokenCall *token;
-
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &token_request_schema, &request))
-                return;
-        token = token_call_new(api, exchange, name, &vtable);
-        if (!token) {
-                token_request_done(&request);
-                return;
-        }
-        token->request = request;
-        api_call_require_level(&token->call, (LevelNeed){ FEATURE_ACCESS, LEVEL_OF_ALL },
-                               put_start);
+static void put_start(ApiCall *call) {
+        if (api_call_check_type(call) &&
+            api_call_decode(call, &token_request_schema, &token_of(call)->request) &&
+            check_id(call))
+                api_call_require_level(call, (LevelNeed){ FEATURE_ACCESS, LEVEL_OF_ALL },
+                                       put_on_level);
 }
+
+const ApiHandler api_token_put = { put_start, sizeof(TokenCall), .done = put_done,
+                                   .audit = put_audit };
 
 /* DELETE */
-
-static void delete_audit(ApiCall *call) {
-        api_call_log(call, (LogSubject){ .action = "token-revoke" }, token_of(call)->id);
-}
 
 static void delete_on_token(ApiCall *call, const RegistryPage *page) {
         Record record;
 
         if (page->n_records == 0) {
-                api_call_error(call, 404, "there is no token with the ID %s", token_of(call)->id);
+                api_call_error(call, 404, "there is no token with the ID %s", call->name);
                 return;
         }
 
@@ -246,10 +224,10 @@ static void delete_read(ApiCall *call) {
         api_call_read(call, &(RegistryRange){ .key = key_of(call) }, delete_on_token);
 }
 
-void api_token_delete(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .audit = delete_audit };
-        TokenCall *token = token_call_new(api, exchange, name, &vtable);
-
-        if (token)
-                api_call_attempt(&token->call, delete_read);
+static void delete_start(ApiCall *call) {
+        call->logged.action = "token-revoke";
+        if (check_id(call))
+                api_call_attempt(call, delete_read);
 }
+
+const ApiHandler api_token_delete = { delete_start };

@@ -52,8 +52,6 @@ static void logs_done(ApiCall *call) {
         logs_query_done(&logs->query);
 }
 
-static const ApiCallVtable logs_vtable = { .done = logs_done };
-
 /* The reply */
 
 /* If no exit code was sent before, the client knows that the output is incomplete. */
@@ -232,17 +230,16 @@ static void ask_agent(LogsCall *logs) {
                 on_assignments(&logs->base.call);
 }
 
-static void handle(Api *api, HttpExchange *exchange, LogsKind kind) {
-        LogsCall *logs = api_call_new(sizeof(*logs), api, exchange, &logs_vtable);
+static void logs_start(ApiCall *call) {
+        const LogsKind kind = call->handler == &api_journal ? LOGS_JOURNAL : LOGS_STATUS;
+        LogsCall *logs = container_of(call, LogsCall, base.call);
+        const HttpExchange *exchange = call->exchange;
+        const Api *api = call->api;
         const char *here = api->options.machine;
-        LogsQuery *query;
+        LogsQuery *query = &logs->query;
         Diag diag = { 0 };
         int r;
 
-        if (!logs)
-                return;
-
-        query = &logs->query;
         r = logs_query_parse(query, http_exchange_query(exchange), &diag);
         if (r == 0 && query->is_previous && (kind != LOGS_JOURNAL || api_local_is_asked(exchange)))
                 r = diag_set(&diag, -EINVAL, "previous=true is for journals, and needs the store");
@@ -252,24 +249,17 @@ static void handle(Api *api, HttpExchange *exchange, LogsKind kind) {
         query->logs.any_boot_of = query->logs.follows ? here : NULL;
         query->logs.is_of_user = api->options.has_user_manager;
         if (r == -EINVAL)
-                api_call_error(&logs->base.call, 400, "%s", diag.message);
+                api_call_error(call, 400, "%s", diag.message);
         else if (r < 0)
-                api_call_fail(&logs->base.call, r);
+                api_call_fail(call, r);
         else if (!here || (query->machine && !streq(query->machine, here)))
-                api_call_error(&logs->base.call, 421, "another machine answers at this address");
+                api_call_error(call, 421, "another machine answers at this address");
         else if (api_local_is_asked(exchange))
                 ask_agent(logs);
         else
-                api_call_fetch(&logs->base.call, query->units.n_items, assignment_range,
-                               assignment_take, on_assignments);
+                api_call_fetch(call, query->units.n_items, assignment_range, assignment_take,
+                               on_assignments);
 }
 
-void api_journal(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        handle(api, exchange, LOGS_JOURNAL);
-}
-
-void api_status(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        handle(api, exchange, LOGS_STATUS);
-}
+const ApiHandler api_journal = { logs_start, sizeof(LogsCall), .done = logs_done };
+const ApiHandler api_status = { logs_start, sizeof(LogsCall), .done = logs_done };

@@ -109,9 +109,7 @@ static void on_records(ApiCall *call, const RegistryPage *page) {
         }
         if (backup->kind == _RECORD_KIND_MAX && call->api->options.on_backup)
                 call->api->options.on_backup(call->api->options.report_userdata);
-        api_reply_bytes(call->api, TAKE(call->exchange), 200, "application/octet-stream",
-                        &backup->page);
-        api_call_end(call);
+        api_call_reply_as(call, 200, "application/octet-stream", &backup->page);
 }
 
 static void read_next(BackupCall *backup) {
@@ -154,21 +152,19 @@ static void on_origin(ApiCall *call, const RegistryPage *page) {
         read_next(backup);
 }
 
-void api_backup(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = backup_done, .is_consistent = true };
-        _cleanup_(freep) char *token = http_exchange_parameter(exchange, "nextPageToken", 0);
-        BackupCall *backup = api_call_new(sizeof(*backup), api, exchange, &vtable);
+static void backup_start(ApiCall *call) {
+        _cleanup_(freep) char *token = http_exchange_parameter(call->exchange, "nextPageToken", 0);
+        BackupCall *backup = backup_of(call);
 
-        (void)name;
-        if (!backup)
-                return;
         backup->page = buf_make(PAGE_MAX_BYTES);
-        if (!token && !http_exchange_query(exchange))
-                api_call_read(&backup->call, &(RegistryRange){ .key.kind = RECORD_ORIGIN },
-                              on_origin);
+        if (!token && !http_exchange_query(call->exchange))
+                api_call_read(call, &(RegistryRange){ .key.kind = RECORD_ORIGIN }, on_origin);
         else if (token && read_token(backup, token))
                 read_next(backup);
         else
-                api_call_error(&backup->call, 400,
+                api_call_error(call, 400,
                                "the only parameter is nextPageToken, as the last page has it");
 }
+
+const ApiHandler api_backup = { backup_start, sizeof(BackupCall), .done = backup_done,
+                                .is_consistent = true };

@@ -16,13 +16,11 @@ static void on_read(ApiCall *call, const RegistryPage *page) {
                 api_call_reply_value(call, &cluster_record_schema, &shown);
 }
 
-void api_cluster_get(Api *api, HttpExchange *exchange, const char *name) {
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        (void)name;
-        if (call)
-                api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_read);
+static void get_start(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_read);
 }
+
+const ApiHandler api_cluster_get = { get_start };
 
 static void on_written(ApiCall *call, int status) {
         if (status == 0)
@@ -32,26 +30,22 @@ static void on_written(ApiCall *call, int status) {
                                status == REGISTRY_E_CONFLICT ? "has" : "may have");
 }
 
-void api_cluster_put(Api *api, HttpExchange *exchange, const char *name) {
+static void put_start(ApiCall *call) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
         const RecordKey key = { RECORD_CLUSTER };
+        const char *name = call->name;
         size_t n_bytes;
-        ApiCall *call;
 
-        (void)http_exchange_body(exchange, &n_bytes);
+        (void)http_exchange_body(call->exchange, &n_bytes);
         if (strlen(name) > 18 || name[strspn(name, "0123456789")]) {
-                api_reply_error(api, exchange, 400, "%s", "this is not a revision");
+                api_call_error(call, 400, "this is not a revision");
                 return;
         }
         if (n_bytes > CLUSTER_MAX_BYTES) {
-                api_reply_error(api, exchange, 413, "the record is longer than %d bytes",
-                                CLUSTER_MAX_BYTES);
+                api_call_error(call, 413, "the record is longer than %d bytes", CLUSTER_MAX_BYTES);
                 return;
         }
-        if (!api_decode_body(api, exchange, &cluster_record_schema, &cluster))
-                return;
-        call = api_call_new(sizeof(*call), api, exchange, NULL);
-        if (!call)
+        if (!api_call_decode(call, &cluster_record_schema, &cluster))
                 return;
 
         cluster.revision = 0;
@@ -60,3 +54,5 @@ void api_cluster_put(Api *api, HttpExchange *exchange, const char *name) {
         registry_write_put(&call->write, &(Record){ key, .cluster = cluster });
         api_call_write(call, on_written);
 }
+
+const ApiHandler api_cluster_put = { put_start };

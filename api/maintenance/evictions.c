@@ -8,7 +8,6 @@
  */
 
 #include "api/api-private.h"
-#include "api/gate.h"
 #include "lib/model/machine-name.h"
 
 /* GET evictions */
@@ -25,32 +24,16 @@ static void on_pause(ApiCall *call, const RegistryPage *page) {
                 api_call_reply_json(call, record->text, record->n_text_bytes);
 }
 
-void api_evictions_list(Api *api, HttpExchange *exchange, const char *name) {
-        const RegistryRange range = { .key = { .kind = RECORD_PAUSE } };
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        (void)name;
-        if (call)
-                api_call_read(call, &range, on_pause);
+static void read_pause(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_PAUSE }, on_pause);
 }
+
+const ApiHandler api_evictions_list = { read_pause };
 
 /* PUT evictions/MACHINE */
 
-typedef struct EvictCall {
-        ApiCall call;
-        char machine[];
-} EvictCall;
-
-static void evict_audit(ApiCall *call) {
-        const char *machine = container_of(call, EvictCall, call)->machine;
-
-        api_call_log(call, (LogSubject){ .action = "evict", .machine = machine }, machine);
-}
-
-static const ApiCallVtable evict_vtable = { .audit = evict_audit };
-
 static void evict_write(ApiCall *call) {
-        const char *machine = container_of(call, EvictCall, call)->machine;
+        const char *machine = call->name;
         const EvictRecord record = { .asked_s = api_call_wall_us(call) / US_PER_S };
 
         api_call_begin_write(call);
@@ -62,7 +45,7 @@ static void evict_write(ApiCall *call) {
 
 /* A missing machine without units keeps the eviction pause on like any other. */
 static void on_missing(ApiCall *call, const RegistryPage *page) {
-        const char *machine = container_of(call, EvictCall, call)->machine;
+        const char *machine = call->name;
         const Record *record = page->n_records > 0 && !page->records->is_bad ? page->records : NULL;
         bool is_missing = false;
 
@@ -84,9 +67,8 @@ static void on_assignments(ApiCall *call, const RegistryPage *page) {
 }
 
 static void on_earlier(ApiCall *call, const RegistryPage *page) {
-        EvictCall *evict = container_of(call, EvictCall, call);
         const RegistryRange assignments = {
-                .key = { .kind = RECORD_SCHEDULE, .machine = evict->machine },
+                .key = { .kind = RECORD_SCHEDULE, .machine = call->name },
                 .limit = 1,
                 .keys_only = true,
         };
@@ -99,9 +81,8 @@ static void on_earlier(ApiCall *call, const RegistryPage *page) {
 }
 
 static void on_machine(ApiCall *call, const RegistryPage *page) {
-        EvictCall *evict = container_of(call, EvictCall, call);
         const RegistryRange range = {
-                .key = { .kind = RECORD_EVICT, .machine = evict->machine },
+                .key = { .kind = RECORD_EVICT, .machine = call->name },
         };
 
         if (page->n_records > 0)
@@ -109,27 +90,22 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
                         call, 409,
                         "machine %s is in the cluster, and not given up: stop fleet there, "
                         "and its units move",
-                        machine_name(evict->machine, page->records->machine.hostname, false).text);
+                        machine_name(call->name, page->records->machine.hostname, false).text);
         else
                 api_call_read(call, &range, on_earlier);
 }
 
 static void evict_read(ApiCall *call) {
-        const EvictCall *evict = container_of(call, EvictCall, call);
         const RegistryRange range = {
-                .key = { .kind = RECORD_MACHINE, .machine = evict->machine },
+                .key = { .kind = RECORD_MACHINE, .machine = call->name },
         };
 
         api_call_read(call, &range, on_machine);
 }
 
-void api_eviction_put(Api *api, HttpExchange *exchange, const char *name) {
-        EvictCall *evict = api_call_new(sizeof(*evict) + strlen(name) + 1, api, exchange,
-                                        &evict_vtable);
-
-        if (!evict)
-                return;
-
-        memcpy(evict->machine, name, strlen(name) + 1);
-        api_call_attempt(&evict->call, evict_read);
+static void evict_start(ApiCall *call) {
+        call->logged = (LogSubject){ .action = "evict", .machine = call->name };
+        api_call_attempt(call, evict_read);
 }
+
+const ApiHandler api_eviction_put = { evict_start };

@@ -207,10 +207,8 @@ static void show(ApiCall *call) {
         api_call_reply_value(call, &quorum_schema, api_call_quorum(call));
 }
 
-void api_members(Api *api, HttpExchange *exchange, const char *name) {
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        (void)name;
-        if (call)
-                api_call_read_members(call, show);
+static void members_start(ApiCall *call) {
+        api_call_read_members(call, show);
 }
+
+const ApiHandler api_members = { members_start };

@@ -28,7 +28,7 @@ void api_call_compare_members(ApiCall *call);
 void members_check_free(MembersCheck *check);
 
 /* Handler of GET members. */
-void api_members(Api *api, HttpExchange *exchange, const char *name);
+extern const ApiHandler api_members;
 
 /* Handler of DELETE members/MACHINE, in take-out.c. */
-void api_member_delete(Api *api, HttpExchange *exchange, const char *name);
+extern const ApiHandler api_member_delete;

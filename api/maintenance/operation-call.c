@@ -10,7 +10,7 @@ static OperationCall *call_of(ApiCall *base) {
         return container_of(base, OperationCall, call);
 }
 
-static void call_done(ApiCall *base) {
+void operation_call_done(ApiCall *base) {
         OperationCall *call = call_of(base);
 
         operation_record_done(&call->operation);
@@ -18,7 +18,7 @@ static void call_done(ApiCall *base) {
         machine_record_done(&call->member);
 }
 
-static void call_audit(ApiCall *base) {
+void operation_call_audit(ApiCall *base) {
         const OperationCall *call = call_of(base);
         const char *machine = streq(call->key.machine, OPERATION_CLUSTER) ? NULL
                                                                           : call->key.machine;
@@ -28,24 +28,17 @@ static void call_audit(ApiCall *base) {
                              call->key.machine);
 }
 
-OperationCall *operation_call_new(Api *api, HttpExchange *exchange, RecordKey key) {
-        static const ApiCallVtable vtable = { .done = call_done, .audit = call_audit };
-        OperationCall *call;
+OperationCall *operation_call_admit(ApiCall *base, RecordKey key) {
         size_t n_bytes;
 
-        (void)http_exchange_body(exchange, &n_bytes);
+        (void)http_exchange_body(base->exchange, &n_bytes);
         if (n_bytes > OPERATION_BODY_MAX_BYTES) {
-                api_reply_error(api, exchange, 413, "the body may have %d bytes at most",
-                                OPERATION_BODY_MAX_BYTES);
+                api_call_error(base, 413, "the body may have %d bytes at most",
+                               OPERATION_BODY_MAX_BYTES);
                 return NULL;
         }
-        call = api_call_new(sizeof(*call) + strlen(key.machine) + 1, api, exchange, &vtable);
-        if (!call)
-                return NULL;
-
-        call->key = key;
-        call->key.machine = memcpy(call->machine, key.machine, strlen(key.machine) + 1);
-        return call;
+        call_of(base)->key = key;
+        return call_of(base);
 }
 
 static void on_operation(ApiCall *base, const RegistryPage *page) {
@@ -74,16 +67,6 @@ static void read_machine(ApiCall *base) {
 void operation_call_run(OperationCall *call, OperationStep decide) {
         call->decide = decide;
         api_call_attempt(&call->call, read_machine);
-}
-
-void operation_call_run_decoded(OperationCall *call, OperationStep decide, int result,
-                                const Diag *diag) {
-        if (result == -EBADMSG)
-                api_call_error(&call->call, 400, "unable to decode body: %s", diag->message);
-        else if (result < 0)
-                api_call_fail(&call->call, result);
-        else
-                operation_call_run(call, decide);
 }
 
 RegistryWrite *operation_call_begin(OperationCall *call, const Record *operation) {

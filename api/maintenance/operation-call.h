@@ -29,19 +29,18 @@ struct OperationCall {
         int64_t revision; /* at which both were read */
         /* For steps after the deciding one; 0 = there is no operation. */
         int64_t operation_revision;
-        char machine[]; /* of the key */
 };
 
-/* As api_call_new(). The key's machine is copied, its last part must be static. Also answers and
- * returns NULL if the body is too long. */
-OperationCall *operation_call_new(Api *api, HttpExchange *exchange, RecordKey key);
+/* For the ApiHandler. */
+void operation_call_done(ApiCall *base);
+void operation_call_audit(ApiCall *base);
+
+/* Set the key, whose parts must outlive the call. If the body is too long, answers, ends the call and
+ * returns NULL. */
+OperationCall *operation_call_admit(ApiCall *base, RecordKey key);
 
 /* A step: read, then decide. */
 void operation_call_run(OperationCall *call, OperationStep decide);
-
-/* The same after the body was decoded with this result; if that is an error, answer it instead. */
-void operation_call_run_decoded(OperationCall *call, OperationStep decide, int result,
-                                const Diag *diag);
 
 /* Begin the transaction for a decision about this operation; api_call_commit() ends it. Borrowed. */
 RegistryWrite *operation_call_begin(OperationCall *call, const Record *operation);
@@ -53,12 +52,12 @@ const char *operation_call_user(const OperationCall *call);
 bool operation_key_is_drain(const RecordKey *key);
 
 /* Handlers, in backup.c, cluster.c, operations.c, operation-list.c, reboots.c and removals.c */
-void api_backup(Api *api, HttpExchange *exchange, const char *name);
-void api_cluster_get(Api *api, HttpExchange *exchange, const char *name);
-void api_cluster_put(Api *api, HttpExchange *exchange, const char *name);
-void api_drain(Api *api, HttpExchange *exchange, const char *name);
-void api_drains_list(Api *api, HttpExchange *exchange, const char *name);
-void api_rebalance(Api *api, HttpExchange *exchange, const char *name);
-void api_reboot(Api *api, HttpExchange *exchange, const char *name);
-void api_reboots_list(Api *api, HttpExchange *exchange, const char *name);
-void api_removal(Api *api, HttpExchange *exchange, const char *name);
+extern const ApiHandler api_backup;
+extern const ApiHandler api_cluster_get;
+extern const ApiHandler api_cluster_put;
+extern const ApiHandler api_drain;
+extern const ApiHandler api_drains_list;
+extern const ApiHandler api_rebalance;
+extern const ApiHandler api_reboot;
+extern const ApiHandler api_reboots_list;
+extern const ApiHandler api_removal;

@@ -35,19 +35,14 @@ static void on_operations(ApiCall *call, const RegistryPage *page) {
                 api_call_fail(call, r);
 }
 
-static void list_operations(Api *api, HttpExchange *exchange, RecordKind kind) {
-        ApiCall *call = api_call_new(sizeof(*call), api, exchange, NULL);
-
-        if (call)
-                api_call_read(call, &(RegistryRange){ .key = { .kind = kind } }, on_operations);
+static void read_drains(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_OPERATION }, on_operations);
 }
 
-void api_drains_list(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        list_operations(api, exchange, RECORD_OPERATION);
+const ApiHandler api_drains_list = { read_drains };
+
+static void read_reboots(ApiCall *call) {
+        api_call_read(call, &(RegistryRange){ .key.kind = RECORD_REBOOT }, on_operations);
 }
 
-void api_reboots_list(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        list_operations(api, exchange, RECORD_REBOOT);
-}
+const ApiHandler api_reboots_list = { read_reboots };

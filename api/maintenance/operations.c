@@ -3,8 +3,6 @@
 /* GET, PUT and DELETE of drains/MACHINE and rebalance/WHAT (docs/api.md): operations for the leader,
  * and its progress with them. */
 
-#include <errno.h>
-
 #include "api/list.h"
 #include "api/maintenance/operation-call.h"
 
@@ -59,11 +57,12 @@ static void request(OperationCall *call, const Record *operation) {
         };
 
         if (operation_key_is_drain(&call->key) && !call->is_member && !operation) {
-                api_call_error(&call->call, 409, "machine %s is not in the cluster", call->machine);
+                api_call_error(&call->call, 409, "machine %s is not in the cluster",
+                               call->key.machine);
                 return;
         }
         registry_write_put(operation_call_begin(call, operation),
-                           &(Record){ { RECORD_OPERATION, call->machine, call->key.unit },
+                           &(Record){ { RECORD_OPERATION, call->key.machine, call->key.unit },
                                       .operation = outlasts(call, operation) ? operation->operation
                                                                              : record });
         api_call_commit(&call->call);
@@ -83,32 +82,35 @@ static void withdraw(OperationCall *call, const Record *operation) {
 }
 
 static void decode_and_request(OperationCall *call) {
-        Diag diag = { 0 };
         size_t n_bytes;
-        const char *body = http_exchange_body(call->call.exchange, &n_bytes);
-        int r = n_bytes > 0 ? operation_record_decode(body, n_bytes, &call->operation, &diag) : 0;
 
-        if (r == 0 && call->operation.n_parallel > OPERATION_PARALLEL_MAX)
-                r = diag_set(&diag, -EBADMSG, "\"parallel\" may be %d at most",
-                             OPERATION_PARALLEL_MAX);
-        operation_call_run_decoded(call, request, r, &diag);
+        (void)http_exchange_body(call->call.exchange, &n_bytes);
+        if (n_bytes > 0 &&
+            !api_call_decode(&call->call, &operation_record_schema, &call->operation))
+                return;
+        if (call->operation.n_parallel > OPERATION_PARALLEL_MAX)
+                api_call_error(&call->call, 400,
+                               "unable to decode body: \"parallel\" may be %d at most",
+                               OPERATION_PARALLEL_MAX);
+        else
+                operation_call_run(call, request);
 }
 
-static void handle(Api *api, HttpExchange *exchange, const char *machine, OperationVerb verb) {
+static void handle(ApiCall *base, const char *machine, OperationVerb verb) {
         const RecordKey key = { RECORD_OPERATION, machine, operation_verb_to_string(verb) };
-        OperationCall *call = operation_call_new(api, exchange, key);
+        OperationCall *call = operation_call_admit(base, key);
 
         if (!call)
                 return;
 
-        switch (http_exchange_method(exchange)) {
+        switch (http_exchange_method(base->exchange)) {
         case HTTP_PUT:
                 call->action = verbs[verb].given;
                 decode_and_request(call);
                 break;
         case HTTP_DELETE:
                 call->action = verbs[verb].withdrawn;
-                call->operation.is_for_reboot = list_parameter_is(exchange, "reboot", "true");
+                call->operation.is_for_reboot = list_parameter_is(base->exchange, "reboot", "true");
                 operation_call_run(call, withdraw);
                 break;
         default:
@@ -116,16 +118,21 @@ static void handle(Api *api, HttpExchange *exchange, const char *machine, Operat
         }
 }
 
-void api_drain(Api *api, HttpExchange *exchange, const char *name) {
-        handle(api, exchange, name, OPERATION_DRAIN);
+static void drain_start(ApiCall *call) {
+        handle(call, call->name, OPERATION_DRAIN);
 }
 
-void api_rebalance(Api *api, HttpExchange *exchange, const char *name) {
+const ApiHandler api_drain = { drain_start, sizeof(OperationCall), .done = operation_call_done,
+                               .audit = operation_call_audit };
+
+static void rebalance_start(ApiCall *call) {
         for (OperationVerb verb = 0; verb < _OPERATION_VERB_MAX; verb++)
-                if (streq(verbs[verb].name, name)) {
-                        handle(api, exchange, OPERATION_CLUSTER, verb);
+                if (streq(verbs[verb].name, call->name)) {
+                        handle(call, OPERATION_CLUSTER, verb);
                         return;
                 }
-        api_reply_error(api, exchange, 404,
-                        "there are rebalance/run, rebalance/preview and rebalance/auto");
+        api_call_error(call, 404, "there are rebalance/run, rebalance/preview and rebalance/auto");
 }
+
+const ApiHandler api_rebalance = { rebalance_start, sizeof(OperationCall),
+                                   .done = operation_call_done, .audit = operation_call_audit };

@@ -3,8 +3,6 @@
 /* GET, PUT and DELETE of reboots/MACHINE (docs/api.md). The record names one boot until it is deleted,
  * so a repeated request can never end a later boot. */
 
-#include <errno.h>
-
 #include "api/maintenance/members.h"
 #include "api/maintenance/operation-call.h"
 #include "lib/model/machine-name.h"
@@ -28,20 +26,20 @@ static void show(OperationCall *call, const Record *operation) {
 /* Stores `next`, if given, and tells the machine to read its reboot record again. */
 static void notify(OperationCall *call, const Record *operation, const RebootRecord *next) {
         const DoctorRecord notification = { .machine = call->call.api->options.machine,
-                                            .notify = call->machine };
+                                            .notify = call->key.machine };
         RegistryWrite *write = operation_call_begin(call, operation);
 
         if (next && next->stage == REBOOT_DUE)
                 api_call_compare_members(&call->call);
         if (next)
-                registry_write_put(write,
-                                   &(Record){ { RECORD_REBOOT, call->machine }, .reboot = *next });
+                registry_write_put(
+                        write, &(Record){ { RECORD_REBOOT, call->key.machine }, .reboot = *next });
         registry_write_put(write, &(Record){ { RECORD_DOCTOR }, .doctor = notification });
         api_call_commit(&call->call);
 }
 
 static MachineName name_of(const OperationCall *call) {
-        return machine_name(call->machine, call->member.hostname, false);
+        return machine_name(call->key.machine, call->member.hostname, false);
 }
 
 static void ask(OperationCall *call, const Record *operation) {
@@ -82,7 +80,7 @@ static void on_record_to_end(ApiCall *base, const RegistryPage *page) {
 static void on_members(ApiCall *base) {
         OperationCall *call = container_of(base, OperationCall, call);
 
-        if (api_call_require_quorum(base, call->machine, QUORUM_RESTART))
+        if (api_call_require_quorum(base, call->key.machine, QUORUM_RESTART))
                 api_call_read(base, &(RegistryRange){ .key = call->key }, on_record_to_end);
 }
 
@@ -112,23 +110,26 @@ static void withdraw(OperationCall *call, const Record *operation) {
 }
 
 static void decode_and_advance(OperationCall *call) {
-        Diag diag = { 0 };
-        size_t n_bytes;
-        const char *body = http_exchange_body(call->call.exchange, &n_bytes);
-        int r = reboot_record_decode(body, n_bytes, &call->reboot, &diag);
-
-        if (r == 0 && call->reboot.stage != REBOOT_ASKED && call->reboot.stage != REBOOT_DUE)
-                r = diag_set(&diag, -EBADMSG, "\"stage\" must be \"asked\" or \"due\"");
-        operation_call_run_decoded(call, call->reboot.stage == REBOOT_DUE ? make_due : ask, r,
-                                   &diag);
+        if (!api_call_decode(&call->call, &reboot_record_schema, &call->reboot))
+                return;
+        if (call->reboot.stage == REBOOT_ASKED)
+                operation_call_run(call, ask);
+        else if (call->reboot.stage == REBOOT_DUE)
+                operation_call_run(call, make_due);
+        else
+                api_call_error(&call->call, 400,
+                               "unable to decode body: \"stage\" must be \"asked\" or \"due\"");
 }
 
-void api_reboot(Api *api, HttpExchange *exchange, const char *name) {
-        HttpMethod method = http_exchange_method(exchange);
-        OperationCall *call = operation_call_new(api, exchange, (RecordKey){ RECORD_REBOOT, name });
+static void reboot_start(ApiCall *base) {
+        HttpMethod method = http_exchange_method(base->exchange);
+        OperationCall *call = operation_call_admit(base, (RecordKey){ RECORD_REBOOT, base->name });
 
         if (call && method == HTTP_PUT)
                 decode_and_advance(call);
         else if (call)
                 operation_call_run(call, method == HTTP_DELETE ? withdraw : show);
 }
+
+const ApiHandler api_reboot = { reboot_start, sizeof(OperationCall), .done = operation_call_done,
+                                .audit = operation_call_audit };

@@ -5,7 +5,6 @@
  *
  * Its locks and assignments are left to the leader: an Exclusive unit waits as for any lost machine. */
 
-#include "api/gate.h"
 #include "api/maintenance/operation-call.h"
 #include "lib/model/entity/removal.h"
 #include "lib/model/machine-name.h"
@@ -17,7 +16,6 @@ typedef struct RemovalCall {
         Removal removal;
         MachineName name; /* if it is a member */
         bool is_too_old;  /* its record would not say that it has the store */
-        char machine[];
 } RemovalCall;
 
 static void removal_call_done(ApiCall *call) {
@@ -34,7 +32,7 @@ static void reply(ApiCall *call) {
 static int take_awaited(ApiCall *call, const Record *record) {
         RemovalCall *self = container_of(call, RemovalCall, call);
 
-        self->removal.n_awaited += !streq(record->key.machine, self->machine);
+        self->removal.n_awaited += !streq(record->key.machine, call->name);
         return 0;
 }
 
@@ -47,7 +45,7 @@ static void read_awaited(ApiCall *call) {
 static int take_placement(ApiCall *call, const Record *record) {
         RemovalCall *self = container_of(call, RemovalCall, call);
 
-        if (record->is_bad || !streq_optional(record->placement.home, self->machine) ||
+        if (record->is_bad || !streq_optional(record->placement.home, call->name) ||
             self->removal.n_data++ >= REMOVAL_UNITS_MAX)
                 return 0;
         return strlist_add(&self->removal.data, record->key.unit);
@@ -73,10 +71,10 @@ static int take_machine(ApiCall *call, const Record *record) {
         Removal *removal = &self->removal;
 
         removal->is_store_built_in |= machine->has_store;
-        if (!streq(record->key.machine, self->machine))
+        if (!streq(record->key.machine, call->name))
                 return 0;
         removal->is_member = true;
-        self->name = machine_name(self->machine, machine->hostname, false);
+        self->name = machine_name(call->name, machine->hostname, false);
         removal->has_store = machine->has_store;
         removal->has_authority = machine->has_authority;
         self->is_too_old = machine->level < feature_level(FEATURE_ACCESS);
@@ -94,14 +92,8 @@ static void on_cluster(ApiCall *call, const RegistryPage *page) {
 
 /* DELETE */
 
-static void removal_audit(ApiCall *call) {
-        const char *machine = container_of(call, RemovalCall, call)->machine;
-
-        api_call_log(call, (LogSubject){ .action = "remove", .machine = machine }, machine);
-}
-
 static void on_member(ApiCall *call, const RegistryPage *page) {
-        const char *machine = container_of(call, RemovalCall, call)->machine;
+        const char *machine = call->name;
         const char *drain = operation_verb_to_string(OPERATION_DRAIN);
         RegistryWrite *write = &call->write;
 
@@ -121,31 +113,21 @@ static void on_member(ApiCall *call, const RegistryPage *page) {
 }
 
 static void read_member(ApiCall *call) {
-        const char *machine = container_of(call, RemovalCall, call)->machine;
-
-        api_call_read(call, &(RegistryRange){ .key = { RECORD_MACHINE, machine } }, on_member);
+        api_call_read(call, &(RegistryRange){ .key = { RECORD_MACHINE, call->name } }, on_member);
 }
 
-void api_removal(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable reads = { .done = removal_call_done },
-                                   deletes = { .done = removal_call_done, .audit = removal_audit };
-        bool is_read = http_exchange_method(exchange) == HTTP_GET;
-        RemovalCall *self;
+static void removal_start(ApiCall *call) {
+        Removal *removal = &container_of(call, RemovalCall, call)->removal;
 
-        if (!record_machine_id_is_valid(name)) {
-                api_reply_error(api, exchange, 400, "%s", "this is not the ID of a machine");
-                return;
-        }
-        self = api_call_new(sizeof(*self) + strlen(name) + 1, api, exchange,
-                            is_read ? &reads : &deletes);
-        if (!self)
+        if (!api_call_check_machine(call))
                 return;
 
-        memcpy(self->machine, name, strlen(name) + 1);
-        self->removal.is_server = streq_optional(api->options.machine, name);
-        if (is_read)
-                api_call_read(&self->call, &(RegistryRange){ .key = { RECORD_CLUSTER } },
-                              on_cluster);
+        call->logged = (LogSubject){ .action = "remove", .machine = call->name };
+        removal->is_server = streq_optional(call->api->options.machine, call->name);
+        if (http_exchange_method(call->exchange) == HTTP_GET)
+                api_call_read(call, &(RegistryRange){ .key = { RECORD_CLUSTER } }, on_cluster);
         else
-                api_call_attempt(&self->call, read_member);
+                api_call_attempt(call, read_member);
 }
+
+const ApiHandler api_removal = { removal_start, sizeof(RemovalCall), .done = removal_call_done };

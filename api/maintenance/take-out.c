@@ -3,23 +3,7 @@
 /* DELETE members/MACHINE asks for a member to be taken out of the replicated store (docs/api.md). It only
  * marks it in the record `cluster`; fleet-members.service on the others does the rest. */
 
-#include "api/gate.h"
 #include "api/maintenance/members.h"
-
-typedef struct TakeOutCall {
-        ApiCall call;
-        char machine[];
-} TakeOutCall;
-
-static const char *machine_of(ApiCall *call) {
-        return container_of(call, TakeOutCall, call)->machine;
-}
-
-static void take_out_audit(ApiCall *call) {
-        const char *machine = machine_of(call);
-
-        api_call_log(call, (LogSubject){ .action = "remove-member", .machine = machine }, machine);
-}
 
 /* After an interrupted `fleetd join --store`, only etcd may know the member. */
 static int mark(ClusterRecord *cluster, const char *machine, const QuorumMember *listed) {
@@ -40,7 +24,7 @@ static void on_cluster(ApiCall *call, const RegistryPage *page) {
         const ClusterRecord *stored = page->n_records > 0 ? &page->records->cluster
                                                           : &(ClusterRecord){ 0 };
         _cleanup_(cluster_record_done) ClusterRecord next = { 0 };
-        const char *machine = machine_of(call);
+        const char *machine = call->name;
         int r = cluster_record_copy(stored, &next);
 
         r = r ?: mark(&next, machine, quorum_find(api_call_quorum(call), machine));
@@ -64,17 +48,10 @@ static void attempt(ApiCall *call) {
         api_call_read_members(call, read_cluster);
 }
 
-void api_member_delete(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .audit = take_out_audit };
-        TakeOutCall *self;
-
-        if (!record_machine_id_is_valid(name)) {
-                api_reply_error(api, exchange, 400, "%s", "this is not the ID of a machine");
-                return;
-        }
-        self = api_call_new(sizeof(*self) + strlen(name) + 1, api, exchange, &vtable);
-        if (!self)
-                return;
-        memcpy(self->machine, name, strlen(name) + 1);
-        api_call_attempt(&self->call, attempt);
+static void take_out_start(ApiCall *call) {
+        call->logged = (LogSubject){ .action = "remove-member", .machine = call->name };
+        if (api_call_check_machine(call))
+                api_call_attempt(call, attempt);
 }
+
+const ApiHandler api_member_delete = { take_out_start };

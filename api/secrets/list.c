@@ -70,12 +70,11 @@ static void read_versions(ApiCall *call) {
         api_call_scan(call, (ApiScan){ range, take_version, reply });
 }
 
-void api_secrets_list(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = secrets_done, .is_consistent = true };
+static void read_current(ApiCall *call) {
         const RegistryRange range = { .key.kind = RECORD_CURRENT, .limit = STORE_PAGE_KEYS };
-        ApiCall *call = api_call_new(sizeof(SecretsCall), api, exchange, &vtable);
 
-        (void)name;
-        if (call)
-                api_call_scan(call, (ApiScan){ range, take_current, read_versions });
+        api_call_scan(call, (ApiScan){ range, take_current, read_versions });
 }
+
+const ApiHandler api_secrets_list = { read_current, sizeof(SecretsCall), .done = secrets_done,
+                                      .is_consistent = true };

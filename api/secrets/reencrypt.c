@@ -46,7 +46,7 @@ static void on_encrypted(const CipherResult *result, void *userdata) {
         if (result->status < 0) {
                 api_call_error(call, result->status == -ENOKEY ? 409 : 500,
                                "cannot encrypt version %s of the secret %s again: %s",
-                               self->version, self->secret.name, result->why.message);
+                               self->version, call->name, result->why.message);
                 return;
         }
         if (streq(result->key, self->record.key)) {
@@ -96,14 +96,10 @@ static void read_next(ApiCall *call) {
         api_call_read(call, &range, on_version);
 }
 
-void api_secret_reencrypt(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .cancel = secret_call_cancel,
-                                              .done = reencrypt_done,
-                                              .audit = secret_call_audit };
-        ReencryptCall *self = secret_call_new(sizeof(*self), api, exchange, name, &vtable);
-
-        if (!self)
-                return;
-        self->secret.action = "secret-reencrypt";
-        api_call_attempt(&self->secret.call, read_next);
+static void reencrypt_start(ApiCall *call) {
+        if (secret_call_admit(call, "secret-reencrypt"))
+                api_call_attempt(call, read_next);
 }
+
+const ApiHandler api_secret_reencrypt = { reencrypt_start, sizeof(ReencryptCall),
+                                          .cancel = secret_call_cancel, .done = reencrypt_done };

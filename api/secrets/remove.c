@@ -47,8 +47,8 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
         api_call_begin_write(call);
         registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_FILE }, "0", "g",
                                           page->revision);
-        registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT },
-                                          self->secret.name, self->secret.name, page->revision);
+        registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT }, call->name,
+                                          call->name, page->revision);
         registry_write_delete(txn, secret_call_current(&self->secret));
         for (size_t i = 0; i < page->n_records; i++)
                 registry_write_delete(txn, page->records[i].key);
@@ -64,7 +64,7 @@ static void read_versions(ApiCall *call) {
 
         if (self->user)
                 api_call_error(call, 409, "%s uses the secret %s: change or destroy the unit first",
-                               self->user, self->secret.name);
+                               self->user, call->name);
         else
                 api_call_read(call, &range, on_versions);
 }
@@ -91,9 +91,8 @@ static int take_file(ApiCall *call, const Record *record) {
         r = unit_file_parse(record->text, record->n_text_bytes, &file, NULL);
         if (r < 0)
                 return r == -ENOMEM ? r : 0;
-        return secret_pinned(file, self->secret.name) > 0
-                       ? strlist_add(&self->files, record->key.unit)
-                       : 0;
+        return secret_pinned(file, call->name) > 0 ? strlist_add(&self->files, record->key.unit)
+                                                   : 0;
 }
 
 static void read_units(ApiCall *call) {
@@ -112,15 +111,10 @@ static void remove_read(ApiCall *call) {
         api_call_scan(call, (ApiScan){ range, take_file, read_units });
 }
 
-void api_secret_delete(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = remove_done,
-                                              .fail = api_call_retry_if_compacted,
-                                              .audit = secret_call_audit,
-                                              .is_consistent = true };
-        RemoveCall *self = secret_call_new(sizeof(*self), api, exchange, name, &vtable);
-
-        if (!self)
-                return;
-        self->secret.action = "secret-remove";
-        api_call_attempt(&self->secret.call, remove_read);
+static void remove_start(ApiCall *call) {
+        if (secret_call_admit(call, "secret-remove"))
+                api_call_attempt(call, remove_read);
 }
+
+const ApiHandler api_secret_delete = { remove_start, sizeof(RemoveCall), .done = remove_done,
+                                       .fail = api_call_retry_if_compacted, .is_consistent = true };

@@ -22,8 +22,8 @@ typedef struct ValueCall {
         CurrentRecord wanted;
         uint64_t replaces; /* of a PATCH */
         const char *by;    /* owned, or NULL */
+        uint8_t *value;    /* of a PUT; owned */
         size_t n_bytes;
-        uint8_t value[];
 } ValueCall;
 
 static ValueCall *value_of(ApiCall *call) {
@@ -33,13 +33,11 @@ static ValueCall *value_of(ApiCall *call) {
 static void value_done(ApiCall *call) {
         ValueCall *set = value_of(call);
 
-        explicit_bzero(set->value, set->n_bytes);
+        if (set->value)
+                explicit_bzero(set->value, set->n_bytes);
+        free(set->value);
         free_text(set->by);
 }
-
-static const ApiCallVtable vtable = { .cancel = secret_call_cancel,
-                                      .done = value_done,
-                                      .audit = secret_call_audit };
 
 static void take_current(ValueCall *set, const RegistryPage *page) {
         set->mod_revision = page->n_records > 0 ? page->records->mod_revision : 0;
@@ -70,7 +68,7 @@ static void begin_write(ValueCall *set) {
 /* PUT */
 
 static void reply(ValueCall *set, CurrentRecord current) {
-        const SecretEntry entry = { .name = set->secret.name,
+        const SecretEntry entry = { .name = set->secret.call.name,
                                     .current = current,
                                     .is_unchanged = current.version != set->wanted.version };
 
@@ -96,8 +94,7 @@ static void on_encrypted(const CipherResult *result, void *userdata) {
         set->secret.cipher = NULL;
         if (result->status < 0) {
                 api_call_error(call, result->status == -ENOKEY ? 409 : 500,
-                               "cannot encrypt the secret %s: %s", set->secret.name,
-                               result->why.message);
+                               "cannot encrypt the secret %s: %s", call->name, result->why.message);
                 return;
         }
         set->wanted.former = set->stored.version;
@@ -172,14 +169,13 @@ static void put_read(ApiCall *call) {
         api_call_read(call, &range, put_on_current);
 }
 
-static void put_start(ApiCall *call) {
+static void put_on_level(ApiCall *call) {
         api_call_attempt(call, put_read);
 }
 
 static void put_begin(ValueCall *set) {
         ApiCall *call = &set->secret.call;
 
-        set->secret.action = "secret-set";
         set->wanted.version = version_min +
                               env_random_below(loop_env(api_call_loop(call)), 9 * version_min);
         set->by = http_exchange_parameter(call->exchange, "by", 0);
@@ -189,28 +185,33 @@ static void put_begin(ValueCall *set) {
                 api_call_fail(call, -ENOMEM);
         else
                 api_call_require_level(call, (LevelNeed){ FEATURE_SECRETS, LEVEL_OF_ALL },
-                                       put_start);
+                                       put_on_level);
 }
 
-void api_secret_put(Api *api, HttpExchange *exchange, const char *name) {
-        size_t n_bytes;
-        const char *body = http_exchange_body(exchange, &n_bytes);
-        ValueCall *set;
+static void put_start(ApiCall *call) {
+        ValueCall *set = value_of(call);
+        const char *body = http_exchange_body(call->exchange, &set->n_bytes);
 
-        if (n_bytes == 0 || n_bytes > CIPHER_VALUE_MAX_BYTES) {
-                api_reply_error(api, exchange, n_bytes == 0 ? 400 : 413,
-                                "the value of a secret must have from 1 to %d bytes",
-                                CIPHER_VALUE_MAX_BYTES);
+        if (set->n_bytes == 0 || set->n_bytes > CIPHER_VALUE_MAX_BYTES) {
+                api_call_error(call, set->n_bytes == 0 ? 400 : 413,
+                               "the value of a secret must have from 1 to %d bytes",
+                               CIPHER_VALUE_MAX_BYTES);
                 return;
         }
-        set = secret_call_new(sizeof(*set) + n_bytes, api, exchange, name, &vtable);
-        if (!set)
+        if (!secret_call_admit(call, "secret-set"))
                 return;
-        set->n_bytes = n_bytes;
-        memcpy(set->value, body, n_bytes);
-        explicit_bzero((char *)body, n_bytes);
+        set->value = malloc(set->n_bytes);
+        if (!set->value) {
+                api_call_fail(call, -ENOMEM);
+                return;
+        }
+        memcpy(set->value, body, set->n_bytes);
+        explicit_bzero((char *)body, set->n_bytes);
         put_begin(set);
 }
+
+const ApiHandler api_secret_put = { put_start, sizeof(ValueCall), .cancel = secret_call_cancel,
+                                    .done = value_done };
 
 /* PATCH */
 
@@ -219,7 +220,7 @@ static void revert_on_version(ApiCall *call, const RegistryPage *page) {
 
         if (page->n_records == 0 || page->records->is_bad) {
                 api_call_error(call, 409, "the store no longer has that version of the secret %s",
-                               set->secret.name);
+                               call->name);
                 return;
         }
         begin_write(set);
@@ -232,12 +233,12 @@ static void revert_on_current(ApiCall *call, const RegistryPage *page) {
 
         take_current(set, page);
         if (set->stored.version == 0)
-                api_call_error(call, 404, "the cluster has no secret %s", set->secret.name);
+                api_call_error(call, 404, "the cluster has no secret %s", call->name);
         else if (set->stored.version == set->wanted.version)
                 api_call_reply(call, 204, NULL);
         else if (set->stored.version != set->replaces)
                 api_call_error(call, 409, "somebody else has set the secret %s meanwhile",
-                               set->secret.name);
+                               call->name);
         else
                 read_version(set, set->wanted.version, revert_on_version);
 }
@@ -248,22 +249,18 @@ static void revert_read(ApiCall *call) {
         api_call_read(call, &range, revert_on_current);
 }
 
-void api_secret_revert(Api *api, HttpExchange *exchange, const char *name) {
+static void revert_start(ApiCall *call) {
+        ValueCall *set = value_of(call);
         SecretRevert asked = { 0 };
-        ValueCall *set;
 
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &secret_revert_schema, &asked))
+        if (!api_call_check_type(call) || !api_call_decode(call, &secret_revert_schema, &asked))
                 return;
-        if (asked.version == 0 || asked.replaces == 0) {
-                api_reply_error(api, exchange, 400, "\"version\" and \"replaces\" must be given");
-                return;
-        }
-        set = secret_call_new(sizeof(*set), api, exchange, name, &vtable);
-        if (!set)
-                return;
-        set->secret.action = "secret-revert";
         set->wanted.version = asked.version;
         set->replaces = asked.replaces;
-        api_call_attempt(&set->secret.call, revert_read);
+        if (asked.version == 0 || asked.replaces == 0)
+                api_call_error(call, 400, "\"version\" and \"replaces\" must be given");
+        else if (secret_call_admit(call, "secret-revert"))
+                api_call_attempt(call, revert_read);
 }
+
+const ApiHandler api_secret_revert = { revert_start, sizeof(ValueCall) };

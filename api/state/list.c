@@ -90,8 +90,6 @@ static void states_done(ApiCall *call) {
         list_call_done(&states->list);
 }
 
-static const ApiCallVtable states_vtable = { .done = states_done, .is_consistent = true };
-
 static size_t states_limit(const StatesCall *states) {
         return states->list.call.token_limit;
 }
@@ -406,16 +404,12 @@ static int states_set_place(StatesCall *states, PageToken *token) {
         return unit_name_check(states->from_unit, NULL) < 0 || !*states->from_machine ? -EINVAL : 0;
 }
 
-static void list_states_by_unit(Api *api, HttpExchange *exchange) {
-        StatesCall *states = list_call_new(sizeof(*states), api, exchange, &states_vtable);
+static void list_states_by_unit(StatesCall *states) {
         int r;
 
-        if (!states)
-                return;
-
-        states->machine = list_parameter(exchange, "machineID");
-        states->unit = list_parameter(exchange, "unitName");
-        states->chunk = api->options.token_limit + 1;
+        states->machine = list_parameter(states->list.call.exchange, "machineID");
+        states->unit = list_parameter(states->list.call.exchange, "unitName");
+        states->chunk = states->list.call.token_limit + 1;
         r = states_set_place(states, &states->list.token);
         if (r == -EINVAL)
                 api_call_error(&states->list.call, 400, "invalid page token");
@@ -430,10 +424,16 @@ static void list_states_by_unit(Api *api, HttpExchange *exchange) {
                 states_read_chunk(states);
 }
 
-void api_states_list(Api *api, HttpExchange *exchange, const char *name) {
-        (void)name;
-        if (list_parameter_is(exchange, "order", "machine"))
-                list_states_by_machine(api, exchange);
+static void states_start(ApiCall *call) {
+        StatesCall *states = container_of(call, StatesCall, list.call);
+
+        if (!list_call_begin(&states->list))
+                return;
+        if (list_parameter_is(call->exchange, "order", "machine"))
+                list_states_by_machine(&states->list);
         else
-                list_states_by_unit(api, exchange);
+                list_states_by_unit(states);
 }
+
+const ApiHandler api_states_list = { states_start, sizeof(StatesCall), .done = states_done,
+                                     .is_consistent = true };

@@ -95,22 +95,20 @@ static int reply_memory(ApiCall *call) {
         return r;
 }
 
-void api_local(Api *api, HttpExchange *exchange, const char *name) {
+static void local_start(ApiCall *call) {
         _cleanup_(local_done) ApiLocal local = { 0 };
-        ApiCall *call;
         int r;
 
-        if (!streq(name, "units") && !streq(name, "memory")) {
-                api_reply_error(api, exchange, 404, "%s", "");
+        if (!streq(call->name, "units") && !streq(call->name, "memory")) {
+                api_call_error(call, 404, "%s", "");
                 return;
         }
-        call = api_call_new(sizeof(*call), api, exchange, NULL);
-        if (!call)
-                return;
 
-        r = read_local(api, &local);
+        r = read_local(call->api, &local);
         if (r == 0)
-                r = streq(name, "units") ? reply_units(call, &local) : reply_memory(call);
+                r = streq(call->name, "units") ? reply_units(call, &local) : reply_memory(call);
         if (r < 0)
                 api_local_fail(call, r);
 }
+
+const ApiHandler api_local = { local_start };

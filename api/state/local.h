@@ -5,8 +5,8 @@
 
 #include "api/api-private.h"
 
-/* GET local/units and GET local/memory (an ApiHandler). */
-void api_local(Api *api, HttpExchange *exchange, const char *name);
+/* Handler of GET local/units and GET local/memory. */
+extern const ApiHandler api_local;
 
 /* Does the request have local=true? */
 bool api_local_is_asked(const HttpExchange *exchange);

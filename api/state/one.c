@@ -13,7 +13,6 @@
 
 typedef struct StateCall {
         ApiCall call;
-        char *name;       /* owned */
         StrList machines; /* to read its state on, for a global unit */
         Buf body;         /* the encoded first state found */
         bool wants_facts;
@@ -23,11 +22,8 @@ static void state_done(ApiCall *call) {
         StateCall *state = container_of(call, StateCall, call);
 
         strlist_done(&state->machines);
-        free(state->name);
         buf_done(&state->body);
 }
-
-static const ApiCallVtable state_vtable = { .done = state_done };
 
 static void state_reply(ApiCall *call) {
         StateCall *state = container_of(call, StateCall, call);
@@ -66,7 +62,7 @@ static void machine_range(ApiCall *call, size_t i, RegistryRange *range) {
 
         range->key = (RecordKey){ .kind = RECORD_STATE,
                                   .machine = state->machines.items[i],
-                                  .unit = state->name };
+                                  .unit = call->name };
 }
 
 static int machine_take(ApiCall *call, size_t i, const RegistryPage *page) {
@@ -99,8 +95,7 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
 }
 
 static void on_placement(ApiCall *call, const RegistryPage *page) {
-        StateCall *state = container_of(call, StateCall, call);
-        RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = state->name } };
+        RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
 
         if (page->n_records == 0) {
                 api_call_read(call, &range, on_unit);
@@ -113,30 +108,20 @@ static void on_placement(ApiCall *call, const RegistryPage *page) {
 
         range.key = (RecordKey){ .kind = RECORD_STATE,
                                  .machine = page->records->placement.machine,
-                                 .unit = state->name };
+                                 .unit = call->name };
         api_call_read(call, &range, on_state);
 }
 
-void api_state_get(Api *api, HttpExchange *exchange, const char *name) {
-        RegistryRange range = { .key = { .kind = RECORD_PLACEMENT } };
-        StateCall *state;
-
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit state does not exist");
-                return;
-        }
-
-        state = api_call_new(sizeof(*state), api, exchange, &state_vtable);
-        if (!state)
-                return;
+static void state_start(ApiCall *call) {
+        const RegistryRange range = { .key = { .kind = RECORD_PLACEMENT, .unit = call->name } };
+        StateCall *state = container_of(call, StateCall, call);
 
         state->body = buf_make(API_REPLY_MAX_BYTES);
-        state->wants_facts = list_parameter_is(exchange, "facts", "true");
-        state->name = strdup(name);
-        if (!state->name) {
-                api_call_fail(&state->call, -ENOMEM);
-                return;
-        }
-        range.key.unit = state->name;
-        api_call_read(&state->call, &range, on_placement);
+        state->wants_facts = list_parameter_is(call->exchange, "facts", "true");
+        if (unit_name_check(call->name, NULL) < 0)
+                state_reply(call);
+        else
+                api_call_read(call, &range, on_placement);
 }
+
+const ApiHandler api_state_get = { state_start, sizeof(StateCall), .done = state_done };

@@ -9,12 +9,6 @@
 #include "api/list.h"
 #include "lib/base/collections/foreach.h"
 
-static void scan_done(ApiCall *call) {
-        list_call_done(container_of(call, ListCall, call));
-}
-
-static const ApiCallVtable scan_vtable = { .done = scan_done, .is_consistent = true };
-
 static void on_states(ApiCall *call, const RegistryPage *page) {
         ListCall *list = container_of(call, ListCall, call);
         size_t n_records = list_cut(list, page), n_states = 0;
@@ -48,13 +42,9 @@ void list_bound_states(const char *after, char ret_until[static 3]) {
         }
 }
 
-void list_states_by_machine(Api *api, HttpExchange *exchange) {
-        _cleanup_(freep) char *unit = list_parameter(exchange, "unitName");
-        _cleanup_(freep) char *machine = list_parameter(exchange, "machineID");
-        ListCall *list = list_call_new(sizeof(*list), api, exchange, &scan_vtable);
-
-        if (!list)
-                return;
+void list_states_by_machine(ListCall *list) {
+        _cleanup_(freep) char *unit = list_parameter(list->call.exchange, "unitName");
+        _cleanup_(freep) char *machine = list_parameter(list->call.exchange, "machineID");
 
         list->is_large = true;
         list_bound_states(list->machine_prefix ? NULL : list->token.after, list->until);

@@ -374,11 +374,9 @@ static void on_states(ApiCall *call, const RegistryPage *page) {
                 fetch(call, is_large_and_steady, count_range, count_take, on_counted);
 }
 
-void api_services(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = services_done, .is_slow = true };
-        ServicesCall *services = api_call_new(sizeof(*services), api, exchange, &vtable);
-
-        (void)name;
-        if (services)
-                read_states(&services->call, NULL);
+static void services_start(ApiCall *call) {
+        read_states(call, NULL);
 }
+
+const ApiHandler api_services = { services_start, sizeof(ServicesCall), .done = services_done,
+                                  .is_slow = true };

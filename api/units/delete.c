@@ -13,29 +13,16 @@
 
 #include "api/api-private.h"
 #include "api/gate.h"
-#include "lib/unit/unit-name.h"
 
 typedef struct DeleteCall {
         ApiCall call;
-        char *name;     /* owned */
         char *replaces; /* owned; or NULL: whatever its content is */
         char author[ACCESS_USER_BYTES];
 } DeleteCall;
 
 static void delete_done(ApiCall *call) {
-        DeleteCall *delete = container_of(call, DeleteCall, call);
-
-        free(delete->name);
-        free(delete->replaces);
+        free(container_of(call, DeleteCall, call)->replaces);
 }
-
-static void delete_audit(ApiCall *call) {
-        const char *name = container_of(call, DeleteCall, call)->name;
-
-        api_call_log(call, (LogSubject){ .action = "destroy", .unit = name }, name);
-}
-
-static const ApiCallVtable delete_vtable = { .done = delete_done, .audit = delete_audit };
 
 /* An entry that is left behind in the index of sets only costs its readers some time. */
 static void on_versions(ApiCall *call, const RegistryPage *page) {
@@ -49,7 +36,7 @@ static void on_versions(ApiCall *call, const RegistryPage *page) {
 
 static void on_unit(ApiCall *call, const RegistryPage *page) {
         DeleteCall *delete = container_of(call, DeleteCall, call);
-        RecordKey key = { .kind = RECORD_UNIT, .unit = delete->name };
+        RecordKey key = { .kind = RECORD_UNIT, .unit = call->name };
 
         if (page->n_records == 0) {
                 if (call->n_retries > 0)
@@ -67,41 +54,33 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
 
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write, key, page->records->mod_revision);
-        registry_write_delete_unit(&call->write, delete->name,
+        registry_write_delete_unit(&call->write, call->name,
                                    &(RemovedRecord){ .by = delete->author,
                                                      .at_s = api_call_wall_us(call) / US_PER_S });
         if (call->api->has_set_index)
-                api_call_read(call, &(RegistryRange){ { RECORD_VERSIONS, .unit = delete->name } },
+                api_call_read(call, &(RegistryRange){ { RECORD_VERSIONS, .unit = call->name } },
                               on_versions);
         else
                 api_call_commit(call);
 }
 
 static void delete_read(ApiCall *call) {
-        const DeleteCall *delete = container_of(call, DeleteCall, call);
-        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = delete->name } };
+        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
 
         api_call_read(call, &range, on_unit);
 }
 
-void api_unit_delete(Api *api, HttpExchange *exchange, const char *name) {
-        DeleteCall *delete;
+static void delete_start(ApiCall *call) {
+        DeleteCall *delete = container_of(call, DeleteCall, call);
 
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit does not exist");
-                return;
-        }
-
-        delete = api_call_new(sizeof(*delete), api, exchange, &delete_vtable);
-        if (!delete)
-                return;
-
-        delete->replaces = http_exchange_parameter(exchange, "replaces", 0);
-        api_call_author(&delete->call, delete->author);
-        delete->name = strdup(name);
-        if (delete->name && (delete->replaces ||
-                             !http_query_has(http_exchange_query(exchange), "replaces", 0, NULL)))
-                api_call_attempt(&delete->call, delete_read);
-        else
-                api_call_fail(&delete->call, -ENOMEM);
+        call->logged = (LogSubject){ .action = "destroy", .unit = call->name };
+        api_call_author(call, delete->author);
+        delete->replaces = http_exchange_parameter(call->exchange, "replaces", 0);
+        if (!delete->replaces &&
+            http_query_has(http_exchange_query(call->exchange), "replaces", 0, NULL))
+                api_call_fail(call, -ENOMEM);
+        else if (api_call_check_unit(call))
+                api_call_attempt(call, delete_read);
 }
+
+const ApiHandler api_unit_delete = { delete_start, sizeof(DeleteCall), .done = delete_done };

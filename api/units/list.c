@@ -6,7 +6,6 @@
 #include <errno.h>
 
 #include "api/units/read.h"
-#include "lib/unit/unit-name.h"
 
 static int add_item(UnitsCall *units, const Record *record) {
         UnitsItem *item = &units->items[units->n_items++];
@@ -67,51 +66,33 @@ static void on_names(ApiCall *call, const RegistryPage *page) {
                 units_complete(call);
 }
 
-void api_units_list(Api *api, HttpExchange *exchange, const char *name) {
-        UnitsCall *units = list_call_new(sizeof(*units), api, exchange, &units_vtable);
-
-        (void)name;
-        if (!units)
-                return;
-        units->wants_sets = list_parameter_is(exchange, "sets", "true");
-        units->wants_generations = list_parameter_is(exchange, "generations", "true");
-        /* Assignments do not show how many different files their units have. */
-        units->list.is_large &= !units->list.machine_prefix;
-        list_read(&units->list, units->list.machine_prefix ? RECORD_SCHEDULE : RECORD_UNIT,
-                  on_names);
-}
-
 static void on_unit(ApiCall *call, const RegistryPage *page) {
-        UnitsCall *units = container_of(call, UnitsCall, list.call);
-
         if (page->n_records == 0)
                 api_call_error(call, 404, "unit does not exist");
         else if (page->records->is_bad)
                 api_call_error(call, 500,
                                "the record of unit %s is damaged (%s): submit or destroy the unit",
-                               units->name, page->records->why_bad);
+                               call->name, page->records->why_bad);
         else
                 on_names(call, page);
 }
 
-void api_unit_get(Api *api, HttpExchange *exchange, const char *name) {
-        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = name } };
-        UnitsCall *units;
+static void units_start(ApiCall *call) {
+        const RegistryRange one = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
+        UnitsCall *units = container_of(call, UnitsCall, list.call);
 
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit does not exist");
-                return;
+        units->wants_sets = list_parameter_is(call->exchange, "sets", "true");
+        units->wants_generations = list_parameter_is(call->exchange, "generations", "true");
+        if (call->name) {
+                if (api_call_check_unit(call))
+                        api_call_read(call, &one, on_unit);
+        } else if (list_call_begin(&units->list)) {
+                /* Assignments do not show how many different files their units have. */
+                units->list.is_large &= !units->list.machine_prefix;
+                list_read(&units->list, units->list.machine_prefix ? RECORD_SCHEDULE : RECORD_UNIT,
+                          on_names);
         }
-
-        units = api_call_new(sizeof(*units), api, exchange, &units_vtable);
-        if (!units)
-                return;
-
-        units->wants_sets = list_parameter_is(exchange, "sets", "true");
-        units->wants_generations = list_parameter_is(exchange, "generations", "true");
-        units->name = strdup(name);
-        if (units->name)
-                api_call_read(&units->list.call, &range, on_unit);
-        else
-                api_call_fail(&units->list.call, -ENOMEM);
 }
+
+const ApiHandler api_units_get = { units_start, sizeof(UnitsCall), .done = units_call_done,
+                                   .is_consistent = true };

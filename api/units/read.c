@@ -18,7 +18,7 @@
 
 #include "lib/unit/options/requirements.h"
 
-static void units_call_done(ApiCall *call) {
+void units_call_done(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
         for (size_t i = 0; i < units->n_items; i++) {
@@ -43,10 +43,7 @@ static void units_call_done(ApiCall *call) {
         free(units->placed);
         free(units->items);
         free(units->last);
-        free(units->name);
 }
-
-const ApiCallVtable units_vtable = { .done = units_call_done, .is_consistent = true };
 
 /* The answer */
 
@@ -126,7 +123,7 @@ static void units_reply_page(UnitsCall *units) {
 static void units_reply(ApiCall *call) {
         UnitsCall *units = container_of(call, UnitsCall, list.call);
 
-        if (units->name)
+        if (call->name)
                 units_reply_one(units);
         else
                 units_reply_page(units);

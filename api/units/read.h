@@ -37,7 +37,6 @@ typedef struct UnitsItem {
 /* GET units, GET units/NAME */
 typedef struct UnitsCall {
         ListCall list;
-        char *name; /* owned: the requested unit; NULL for a list */
         bool wants_sets, wants_generations;
         UnitsItem *items; /* owned */
         size_t n_items;
@@ -57,8 +56,8 @@ typedef struct UnitsCall {
 
 enum { SELECTION_MAX_BYTES = 16 * 1024 * 1024 /* of unit files, in a call with `then` */ };
 
-/* Frees a UnitsCall. */
-extern const ApiCallVtable units_vtable;
+/* Free the members of a UnitsCall, for its ApiHandler. */
+void units_call_done(ApiCall *call);
 
 /* Fill in an item, which has its name, from its unit's valid record. Returns 0 or -ENOMEM. */
 int units_take_record(UnitsCall *units, UnitsItem *item, const Record *record);

@@ -22,7 +22,6 @@ typedef struct ReleasesCall {
         int64_t mod_revision;  /* of that */
         size_t n_texts;        /* how many are stored */
         uint64_t wanted;       /* contents=, or 0 */
-        char set[UNIT_SET_MAX_BYTES + 1];
 } ReleasesCall;
 
 static ReleasesCall *releases_of(ApiCall *call) {
@@ -34,19 +33,13 @@ static void releases_done(ApiCall *call) {
         releases_record_done(&releases_of(call)->stored);
 }
 
-/* The other writes only say how far an update has come. */
-static void releases_audit(ApiCall *call) {
-        if (releases_of(call)->record.of_one.n_contents > 0)
-                api_call_log(call, (LogSubject){ .action = "release" }, releases_of(call)->set);
-}
-
 static RecordKey list_key(const ReleasesCall *self) {
-        return (RecordKey){ RECORD_RELEASES, .unit = self->set };
+        return (RecordKey){ RECORD_RELEASES, .unit = self->call.name };
 }
 
 static RecordKey release_key(const ReleasesCall *self, uint64_t number,
                              char room[SECRET_VERSION_BYTES]) {
-        return (RecordKey){ RECORD_RELEASE, self->set, secret_version_format(number, room) };
+        return (RecordKey){ RECORD_RELEASE, self->call.name, secret_version_format(number, room) };
 }
 
 /* A damaged list counts as none, so that the next apply replaces it. doctor reports it. */
@@ -56,17 +49,6 @@ static int take_list(const RegistryPage *page, ReleasesRecord *ret_record) {
         return page->n_records == 0 || page->records->is_bad
                        ? 0
                        : releases_record_copy(&page->records->releases, ret_record);
-}
-
-static ReleasesCall *releases_new(Api *api, HttpExchange *exchange, const char *set) {
-        static const ApiCallVtable vtable = { .done = releases_done, .audit = releases_audit };
-        ReleasesCall *self = api_check_set_name(api, exchange, set)
-                                     ? api_call_new(sizeof(*self), api, exchange, &vtable)
-                                     : NULL;
-
-        if (self)
-                memcpy(self->set, set, strlen(set) + 1);
-        return self;
 }
 
 /* --- GET --- */
@@ -118,18 +100,20 @@ static void on_list(ApiCall *call, const RegistryPage *page) {
                 reply(call);
 }
 
-void api_releases_get(Api *api, HttpExchange *exchange, const char *name) {
-        _cleanup_(freep) char *wanted = list_parameter(exchange, "contents");
-        ReleasesCall *self = releases_new(api, exchange, name);
+static void get_start(ApiCall *call) {
+        _cleanup_(freep) char *wanted = list_parameter(call->exchange, "contents");
+        ReleasesCall *self = releases_of(call);
 
-        if (!self)
+        if (!api_call_check_set(call))
                 return;
         self->wanted = wanted ? secret_version_parse(wanted) : 0;
         if (wanted && self->wanted == 0)
-                api_call_error(&self->call, 400, "contents must be the number of a release");
+                api_call_error(call, 400, "contents must be the number of a release");
         else
-                api_call_read(&self->call, &(RegistryRange){ list_key(self) }, on_list);
+                api_call_read(call, &(RegistryRange){ list_key(self) }, on_list);
 }
+
+const ApiHandler api_releases_get = { get_start, sizeof(ReleasesCall), .done = releases_done };
 
 /* --- PUT --- */
 
@@ -230,7 +214,7 @@ static void on_stored(ApiCall *call, const RegistryPage *page) {
                 api_call_reply(call, 204, NULL); /* as after a write whose answer was lost */
         else if (list.serial != self->stored.serial + 1)
                 api_call_error(call, 412, "the releases of set %s have changed: read them again",
-                               self->set);
+                               self->call.name);
         else if (self->record.of_one.n_contents == 0)
                 write_list(call);
         else
@@ -252,28 +236,31 @@ static bool has_whole_contents(const ReleasesRecord *record) {
         return true;
 }
 
-void api_releases_put(Api *api, HttpExchange *exchange, const char *name) {
-        _cleanup_(releases_record_done) ReleasesRecord record = { 0 };
-        ReleasesCall *self;
+static void put_start(ApiCall *call) {
+        ReleasesCall *self = releases_of(call);
         Release *newest;
 
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &releases_record_schema, &record) ||
-            !(self = releases_new(api, exchange, name)))
+        if (!api_call_check_type(call) ||
+            !api_call_decode(call, &releases_record_schema, &self->record) ||
+            !api_call_check_set(call))
                 return;
-        self->record = record;
-        record = (ReleasesRecord){ 0 };
 
-        self->record.at_s = api_call_wall_us(&self->call) / US_PER_S;
+        /* The other writes only say how far an update has come. */
+        if (self->record.of_one.n_contents > 0)
+                call->logged.action = "release";
+
+        self->record.at_s = api_call_wall_us(call) / US_PER_S;
         newest = self->record.n_releases > 0 && self->record.releases->at_s == 0
                          ? self->record.releases
                          : NULL;
         if (newest)
                 newest->at_s = self->record.at_s;
         if (!has_whole_contents(&self->record))
-                api_call_error(&self->call, 400, "contents need options, and a release");
-        else if (newest && api_call_name_author(&self->call, &newest->by) < 0)
-                api_call_fail(&self->call, -ENOMEM);
+                api_call_error(call, 400, "contents need options, and a release");
+        else if (newest && api_call_name_author(call, &newest->by) < 0)
+                api_call_fail(call, -ENOMEM);
         else
-                api_call_attempt(&self->call, read_stored);
+                api_call_attempt(call, read_stored);
 }
+
+const ApiHandler api_releases_put = { put_start, sizeof(ReleasesCall), .done = releases_done };

@@ -41,76 +41,65 @@ static int check_batch(UnitWrite *changes, size_t n_changes, Diag *diag) {
         return 0;
 }
 
-static void write_one(Api *api, HttpExchange *exchange, Unit *unit) {
-        UnitWrite *change = calloc(1, sizeof(*change));
-
-        if (!change) {
-                api_reply_failure(api, exchange, -ENOMEM);
-                return;
-        }
-        change->asked = *unit;
-        *unit = (Unit){ 0 };
-        api_units_write(api, exchange, change, 1, false);
-}
-
-void api_unit_put(Api *api, HttpExchange *exchange, const char *name) {
-        _cleanup_(unit_done) Unit unit = { 0 };
+static bool decode_one(ApiCall *call, Unit *unit) {
         Diag diag = { 0 };
 
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &unit_schema, &unit))
-                return;
-        if (unit.name && !streq(unit.name, name)) {
-                api_reply_error(api, exchange, 400,
-                                "name in URL \"%s\" differs from unit name in request body \"%s\"",
-                                name, unit.name);
-                return;
-        }
-        free_text(unit.name);
-        if (text_copy(name, &unit.name) < 0)
-                api_reply_failure(api, exchange, -ENOMEM);
-        else if (unit_name_check(name, &diag) < 0)
-                api_reply_error(api, exchange, 400, "%s", diag.message);
+        if (!api_call_decode(call, &unit_schema, unit))
+                return false;
+
+        if (unit->name && !streq(unit->name, call->name))
+                api_call_error(call, 400,
+                               "name in URL \"%s\" differs from unit name in request body \"%s\"",
+                               call->name, unit->name);
+        else if (unit_name_check(call->name, &diag) < 0)
+                api_call_error(call, 400, "%s", diag.message);
+        else if (!unit->name && text_copy(call->name, &unit->name) < 0)
+                api_call_fail(call, -ENOMEM);
         else
-                write_one(api, exchange, &unit);
+                return true;
+        return false;
 }
 
-static void write_batch(Api *api, HttpExchange *exchange, Page *page) {
-        UnitWrite *changes = calloc(page->n_units, sizeof(*changes));
+static bool decode_batch(ApiCall *call, Page *page) {
+        if (!api_call_decode(call, &page_schema, page))
+                return false;
+
+        if (page->n_units == 0)
+                api_call_reply(call, 204, NULL);
+        else if (page->n_units > API_BATCH_MAX)
+                api_call_error(call, 413, "more than %d units in one request", API_BATCH_MAX);
+        else
+                return true;
+        return false;
+}
+
+bool unit_writes_decode(ApiCall *call, UnitWrite **ret_changes, size_t *ret_n_changes) {
+        _cleanup_(page_done) Page page = { 0 };
+        _cleanup_(unit_done) Unit one = { 0 };
         Diag diag = { 0 };
+        Unit *units;
+        size_t n;
         int status;
 
-        if (!changes) {
-                api_reply_failure(api, exchange, -ENOMEM);
-                return;
+        if (!api_call_check_type(call) ||
+            !(call->name ? decode_one(call, &one) : decode_batch(call, &page)))
+                return false;
+
+        units = call->name ? &one : page.units;
+        n = call->name ? 1 : page.n_units;
+        *ret_changes = calloc(n, sizeof(UnitWrite));
+        if (!*ret_changes) {
+                api_call_fail(call, -ENOMEM);
+                return false;
         }
-        for (size_t i = 0; i < page->n_units; i++) {
-                changes[i].asked = page->units[i];
-                page->units[i] = (Unit){ 0 };
+        *ret_n_changes = n;
+        for (size_t i = 0; i < n; i++) {
+                (*ret_changes)[i].asked = units[i];
+                units[i] = (Unit){ 0 };
         }
 
-        status = check_batch(changes, page->n_units, &diag);
-        if (status == 0) {
-                api_units_write(api, exchange, changes, page->n_units, true);
-                return;
-        }
-        unit_writes_free(changes, page->n_units);
-        api_reply_error(api, exchange, status, "%s", diag.message);
-}
-
-void api_units_post(Api *api, HttpExchange *exchange, const char *name) {
-        _cleanup_(page_done) Page page = { 0 };
-
-        (void)name;
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &page_schema, &page))
-                return;
-
-        if (page.n_units == 0)
-                api_reply_empty(api, exchange, 204);
-        else if (page.n_units > API_BATCH_MAX)
-                api_reply_error(api, exchange, 413, "more than %d units in one request",
-                                API_BATCH_MAX);
-        else
-                write_batch(api, exchange, &page);
+        status = check_batch(*ret_changes, n, &diag);
+        if (status != 0)
+                api_call_error(call, status, "%s", diag.message);
+        return status == 0;
 }

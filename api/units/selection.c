@@ -51,7 +51,7 @@ static void selection_done(ApiCall *call) {
         strlist_done(&selection->sets);
         strlist_done(&selection->members);
         strlist_done(&selection->all_machines);
-        units_vtable.done(call);
+        units_call_done(call);
 }
 
 static void selection_fail(ApiCall *call, int status) {
@@ -348,17 +348,11 @@ static int read_terms(const HttpExchange *exchange, const char *name,
         return 0;
 }
 
-void api_selection(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = selection_done,
-                                              .fail = selection_fail,
-                                              .is_consistent = true };
-        SelectionCall *selection = api_call_new(sizeof(*selection), api, exchange, &vtable);
-        UnitsCall *units;
+static void selection_start(ApiCall *call) {
+        SelectionCall *selection = selection_of(call);
+        const HttpExchange *exchange = call->exchange;
+        UnitsCall *units = &selection->units;
         int r;
-
-        (void)name;
-        if (!selection)
-                return;
 
         r = read_terms(exchange, "unitPrefix", is_prefix, &selection->prefixes);
         if (r == 0)
@@ -366,7 +360,6 @@ void api_selection(Api *api, HttpExchange *exchange, const char *name) {
         if (r == 0)
                 r = read_terms(exchange, "machineID", record_machine_id_is_valid,
                                &selection->machines);
-        units = &selection->units;
         units->is_files_only = units->list.is_stateless = selection->machines.n_items > 0;
         units->wants_sets = units->wants_generations = !units->is_files_only;
         units->then = units->is_files_only                             ? reply
@@ -374,13 +367,15 @@ void api_selection(Api *api, HttpExchange *exchange, const char *name) {
                                                                        : read_states;
         if (r == -EINVAL || selection->sets.n_items > 1 ||
             (units->is_files_only && selection->prefixes.n_items + selection->sets.n_items > 0))
-                api_call_error(&units->list.call, 400,
+                api_call_error(call, 400,
                                "a selection takes up to %d valid values of either machineID, or "
                                "unitPrefix and one set",
                                TERMS_MAX);
         else if (r < 0)
-                api_call_fail(&units->list.call, r);
+                api_call_fail(call, r);
         else
-                api_call_read(&units->list.call, &(RegistryRange){ { RECORD_SET_INDEX } },
-                              on_index);
+                api_call_read(call, &(RegistryRange){ { RECORD_SET_INDEX } }, on_index);
 }
+
+const ApiHandler api_selection = { selection_start, sizeof(SelectionCall), .done = selection_done,
+                                   .fail = selection_fail, .is_consistent = true };

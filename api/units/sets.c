@@ -16,7 +16,6 @@ typedef struct SetCall {
         ApiCall call;
         HttpMethod method;
         SetRecord record; /* of a PUT */
-        char name[UNIT_SET_MAX_BYTES + 1];
 } SetCall;
 
 static const LevelNeed sets_need = { FEATURE_SET_RECORDS, LEVEL_OF_ALL };
@@ -32,20 +31,11 @@ static SetCall *set_of(ApiCall *call) {
 }
 
 static RecordKey key_of(const SetCall *set) {
-        return (RecordKey){ .kind = RECORD_SET, .unit = set->name };
+        return (RecordKey){ .kind = RECORD_SET, .unit = set->call.name };
 }
 
 static void set_done(ApiCall *call) {
         set_record_done(&set_of(call)->record);
-}
-
-static void set_audit(ApiCall *call) {
-        const SetCall *set = set_of(call);
-
-        api_call_log(
-                call,
-                (LogSubject){ .action = set->method == HTTP_PUT ? "set-record" : "set-delete" },
-                set->name);
 }
 
 static void set_write(SetCall *set, const Record *stored) {
@@ -54,8 +44,7 @@ static void set_write(SetCall *set, const Record *stored) {
         api_call_begin_write(&set->call);
         registry_write_if_modified_at(txn, key_of(set), stored ? stored->mod_revision : 0);
         if (set->method == HTTP_PUT)
-                registry_write_put(
-                        txn, &(Record){ { RECORD_SET, .unit = set->name }, .set = set->record });
+                registry_write_put(txn, &(Record){ key_of(set), .set = set->record });
         else if (stored)
                 registry_write_delete(txn, key_of(set));
 
@@ -63,7 +52,7 @@ static void set_write(SetCall *set, const Record *stored) {
 }
 
 static void reply_missing(ApiCall *call) {
-        api_call_error(call, 404, "no apply of set %s is recorded", set_of(call)->name);
+        api_call_error(call, 404, "no apply of set %s is recorded", call->name);
 }
 
 static void on_record(ApiCall *call, const RegistryPage *page) {
@@ -78,7 +67,7 @@ static void on_record(ApiCall *call, const RegistryPage *page) {
                 api_call_error(call, 500,
                                "the record of set %s is damaged (%s): the next apply that changes "
                                "the set replaces it",
-                               set->name, stored->why_bad);
+                               call->name, stored->why_bad);
         else
                 api_call_reply_json(call, stored->text, stored->n_text_bytes);
 }
@@ -95,56 +84,36 @@ static void set_start(ApiCall *call) {
 
 static void set_put(SetCall *set) {
         ApiCall *call = &set->call;
-        Diag diag = { 0 };
         size_t n_bytes;
-        const char *body = http_exchange_body(call->exchange, &n_bytes);
-        int r;
 
+        (void)http_exchange_body(call->exchange, &n_bytes);
         if (n_bytes > SET_RECORD_MAX_BYTES) {
                 api_call_error(call, 413, "the record of a set may have %d bytes at most",
                                SET_RECORD_MAX_BYTES);
                 return;
         }
-        r = set_record_decode(body, n_bytes, &set->record, &diag);
-        if (r == 0)
-                r = api_call_name_author(call, &set->record.by);
-        set->record.at_s = api_call_wall_us(call) / US_PER_S;
+        if (!api_call_decode(call, &set_record_schema, &set->record))
+                return;
 
-        if (r == -EBADMSG)
-                api_call_error(call, 400, "unable to decode body: %s", diag.message);
-        else if (r < 0)
-                api_call_fail(call, r);
+        set->record.at_s = api_call_wall_us(call) / US_PER_S;
+        if (api_call_name_author(call, &set->record.by) < 0)
+                api_call_fail(call, -ENOMEM);
         else
                 require_level(call, set_start);
 }
 
-bool api_check_set_name(Api *api, HttpExchange *exchange, const char *name) {
-        if (unit_set_is_valid(name))
-                return true;
-        api_reply_error(
-                api, exchange, 400,
-                "invalid name of a set: it must have at most %d letters, digits and \"-_.\"",
-                UNIT_SET_MAX_BYTES);
-        return false;
-}
+static void set_on_request(ApiCall *call) {
+        SetCall *set = set_of(call);
 
-void api_set(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = set_done, .audit = set_audit };
-        HttpMethod method = http_exchange_method(exchange);
-        SetCall *set;
-
-        if (method == HTTP_PUT && !api_check_content_type(api, exchange))
-                return;
-        if (!api_check_set_name(api, exchange, name))
+        set->method = http_exchange_method(call->exchange);
+        if ((set->method == HTTP_PUT && !api_call_check_type(call)) || !api_call_check_set(call))
                 return;
 
-        set = api_call_new(sizeof(*set), api, exchange, &vtable);
-        if (!set)
-                return;
-        set->method = method;
-        memcpy(set->name, name, strlen(name) + 1);
-        if (method == HTTP_PUT)
+        call->logged.action = set->method == HTTP_PUT ? "set-record" : "set-delete";
+        if (set->method == HTTP_PUT)
                 set_put(set);
         else
-                set_start(&set->call);
+                set_start(call);
 }
+
+const ApiHandler api_set = { set_on_request, sizeof(SetCall), .done = set_done };

@@ -12,14 +12,12 @@
 
 #include "api/api-private.h"
 #include "lib/model/entity/versions.h"
-#include "lib/unit/unit-name.h"
 
 typedef struct VerdictCall {
         ApiCall call;
         VersionVerdict verdict;
         VersionsRecord versions;   /* as read; empty if they are missing or damaged */
         int64_t versions_revision; /* of their last change; 0 = they are missing */
-        char name[];
 } VerdictCall;
 
 static VerdictCall *verdict_of(ApiCall *call) {
@@ -27,7 +25,7 @@ static VerdictCall *verdict_of(ApiCall *call) {
 }
 
 static RecordKey key_of(const VerdictCall *verdict, RecordKind kind) {
-        return (RecordKey){ .kind = kind, .unit = verdict->name };
+        return (RecordKey){ .kind = kind, .unit = verdict->call.name };
 }
 
 static void verdict_done(ApiCall *call) {
@@ -48,7 +46,7 @@ static void mark_version(VerdictCall *verdict, RegistryWrite *txn) {
         }
         memcpy(verdict->versions.judged, verdict->verdict.hash, UNIT_HASH_BYTES);
         if (is_news)
-                registry_write_put(txn, &(Record){ { RECORD_VERSIONS, .unit = verdict->name },
+                registry_write_put(txn, &(Record){ key_of(verdict, RECORD_VERSIONS),
                                                    .versions = verdict->versions });
 }
 
@@ -61,8 +59,7 @@ static void end_watch(const VerdictCall *verdict, const UnitRecord *stored, Regi
         record.healthy_ms = 0;
         record.starts_once = false;
         record.is_judged = true;
-        registry_write_put(txn,
-                           &(Record){ { RECORD_UNIT, .unit = verdict->name }, .unit = record });
+        registry_write_put(txn, &(Record){ key_of(verdict, RECORD_UNIT), .unit = record });
 }
 
 static void on_unit(ApiCall *call, const RegistryPage *page) {
@@ -116,26 +113,11 @@ static void verdict_read(ApiCall *call) {
         api_call_read(call, &range, on_versions);
 }
 
-void api_versions_put(Api *api, HttpExchange *exchange, const char *name) {
-        static const ApiCallVtable vtable = { .done = verdict_done,
-                                              .fail = api_call_retry_if_compacted,
-                                              .is_consistent = true };
-        VersionVerdict asked;
-        VerdictCall *verdict;
-
-        if (!api_check_content_type(api, exchange))
-                return;
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit does not exist");
-                return;
-        }
-
-        if (!api_decode_body(api, exchange, &version_verdict_schema, &asked))
-                return;
-        verdict = api_call_new(sizeof(*verdict) + strlen(name) + 1, api, exchange, &vtable);
-        if (!verdict)
-                return;
-        memcpy(verdict->name, name, strlen(name) + 1);
-        verdict->verdict = asked;
-        api_call_attempt(&verdict->call, verdict_read);
+static void verdict_start(ApiCall *call) {
+        if (api_call_check_type(call) && api_call_check_unit(call) &&
+            api_call_decode(call, &version_verdict_schema, &verdict_of(call)->verdict))
+                api_call_attempt(call, verdict_read);
 }
+
+const ApiHandler api_versions_put = { verdict_start, sizeof(VerdictCall), .done = verdict_done,
+                                      .fail = api_call_retry_if_compacted, .is_consistent = true };

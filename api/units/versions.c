@@ -13,7 +13,6 @@
 #include <errno.h>
 
 #include "api/api-private.h"
-#include "lib/unit/unit-name.h"
 
 typedef struct VersionsCall {
         ApiCall call;
@@ -27,8 +26,6 @@ static void versions_call_done(ApiCall *call) {
 
         unit_versions_done(&versions->answer);
 }
-
-static const ApiCallVtable versions_vtable = { .done = versions_call_done, .is_consistent = true };
 
 static void versions_reply(ApiCall *call) {
         api_call_reply_value(call, &unit_versions_schema,
@@ -125,23 +122,14 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
                 api_call_read(call, &range, on_versions);
 }
 
-void api_versions_get(Api *api, HttpExchange *exchange, const char *name) {
-        RegistryRange range = { .key = { .kind = RECORD_UNIT } };
-        VersionsCall *versions;
+static void versions_start(ApiCall *call) {
+        const RegistryRange range = { .key = { .kind = RECORD_UNIT, .unit = call->name } };
 
-        if (unit_name_check(name, NULL) < 0) {
-                api_reply_error(api, exchange, 404, "unit does not exist");
-                return;
-        }
-
-        versions = api_call_new(sizeof(*versions), api, exchange, &versions_vtable);
-        if (!versions)
-                return;
-        versions->answer.name = strdup(name);
-        if (!versions->answer.name) {
-                api_call_fail(&versions->call, -ENOMEM);
-                return;
-        }
-        range.key.unit = versions->answer.name;
-        api_call_read(&versions->call, &range, on_unit);
+        if (text_copy(call->name, &container_of(call, VersionsCall, call)->answer.name) < 0)
+                api_call_fail(call, -ENOMEM);
+        else if (api_call_check_unit(call))
+                api_call_read(call, &range, on_unit);
 }
+
+const ApiHandler api_versions_get = { versions_start, sizeof(VersionsCall),
+                                      .done = versions_call_done, .is_consistent = true };

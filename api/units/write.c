@@ -15,7 +15,6 @@
 
 #include "api/units/write.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -76,11 +75,6 @@ static void write_audit(ApiCall *call) {
 
         unit_writes_log(call, write->changes, write->n_changes);
 }
-
-static const ApiCallVtable write_vtable = { .done = write_done,
-                                            .fail = api_call_retry_if_compacted,
-                                            .audit = write_audit,
-                                            .is_consistent = true };
 
 static void write_refuse(WriteCall *write, int status, const char *name, const char *message) {
         if (write->is_batch)
@@ -616,34 +610,32 @@ static void write_read(ApiCall *call) {
                 api_call_read(&write->call, &range, write_fetch_all);
 }
 
-void api_units_write(Api *api, HttpExchange *exchange, UnitWrite *changes, size_t n_changes,
-                     bool is_batch) {
-        WriteCall *write = api_call_new(sizeof(*write), api, exchange, &write_vtable);
+static void write_start(ApiCall *call) {
+        WriteCall *write = container_of(call, WriteCall, call);
 
-        assert(n_changes > 0 && (is_batch || n_changes == 1));
-
-        if (!write) {
-                unit_writes_free(changes, n_changes);
+        if (!unit_writes_decode(call, &write->changes, &write->n_changes))
                 return;
-        }
-        write->changes = changes;
-        write->n_changes = n_changes;
-        write->reads_names = n_changes > NAME_CONFLICTS_COMPARED_MAX;
-        write->is_batch = is_batch;
-        write->is_admin = api_role(api, exchange) == ROLE_ADMIN;
-        write->is_signed = api_names_author(api, exchange);
-        api_call_author(&write->call, write->author);
-        write->at_s = (uint32_t)(api_call_wall_us(&write->call) / US_PER_S);
-        write->deadline_us = loop_now_us(registry_loop(api->registry)) + BATCH_TIMEOUT_US;
-        for (size_t i = 0; i < n_changes; i++) {
-                int r = unit_write_prepare(&changes[i]);
+
+        write->reads_names = write->n_changes > NAME_CONFLICTS_COMPARED_MAX;
+        write->is_batch = !call->name;
+        write->is_admin = api_role(call->api, call->exchange) == ROLE_ADMIN;
+        write->is_signed = api_names_author(call->api, call->exchange);
+        api_call_author(call, write->author);
+        write->at_s = (uint32_t)(api_call_wall_us(call) / US_PER_S);
+        write->deadline_us = loop_now_us(api_call_loop(call)) + BATCH_TIMEOUT_US;
+        for (size_t i = 0; i < write->n_changes; i++) {
+                int r = unit_write_prepare(&write->changes[i]);
 
                 if (r == 0)
-                        r = api_call_name_author(&write->call, &changes[i].asked.by);
+                        r = api_call_name_author(call, &write->changes[i].asked.by);
                 if (r < 0) {
-                        api_call_fail(&write->call, r);
+                        api_call_fail(call, r);
                         return;
                 }
         }
-        api_call_attempt(&write->call, write_read);
+        api_call_attempt(call, write_read);
 }
+
+const ApiHandler api_units_write = { write_start,          sizeof(WriteCall),
+                                     .done = write_done,   .fail = api_call_retry_if_compacted,
+                                     .audit = write_audit, .is_consistent = true };

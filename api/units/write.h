@@ -75,7 +75,7 @@ const char *unit_write_action(const UnitWrite *change);
 /* Log the changes that were sent to the store. */
 void unit_writes_log(const ApiCall *call, const UnitWrite *changes, size_t n_changes);
 
-/* Carry out the changes, all or none, and answer. Takes the array, which is sorted by name; the
- * names are valid, and each is there once. */
-void api_units_write(Api *api, HttpExchange *exchange, UnitWrite *changes, size_t n_changes,
-                     bool is_batch);
+/* Decode the request into at least one change, sorted by name; the names are valid, and each is there
+ * once. Otherwise answers, ends the call and returns false. The outputs are members of the call, which
+ * frees the array in either case. */
+bool unit_writes_decode(ApiCall *call, UnitWrite **ret_changes, size_t *ret_n_changes);

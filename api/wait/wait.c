@@ -82,10 +82,6 @@ static void wait_fail(ApiCall *call, int status) {
                 wait_start(wait);
 }
 
-static const ApiCallVtable wait_vtable = { .cancel = wait_stop,
-                                           .done = wait_done,
-                                           .fail = wait_fail };
-
 static void wait_finish(WaitCall *wait) {
         HttpExchange *exchange = TAKE(wait->call.exchange);
 
@@ -275,38 +271,32 @@ static int wait_take_units(WaitCall *wait, WaitRequest *request, Diag *diag) {
         return 0;
 }
 
-/* Decode the body. If it is invalid or over a limit, answers and returns false. */
-static bool wait_decode(Api *api, HttpExchange *exchange, WaitRequest *ret_request) {
-        if (!api_check_content_type(api, exchange) ||
-            !api_decode_body(api, exchange, &wait_request_schema, ret_request))
+/* Decode the body. If it is invalid or over a limit, answers, ends the call and returns false. */
+static bool wait_admit(ApiCall *call, WaitRequest *ret_request) {
+        const unsigned n_others = call->api->n_waits++; /* until wait_done() */
+
+        if (!api_call_check_type(call) || !api_call_decode(call, &wait_request_schema, ret_request))
                 return false;
 
         if (ret_request->n_units > API_WAIT_UNITS_MAX)
-                api_reply_error(api, exchange, 413, "more than %d units in one request",
-                                API_WAIT_UNITS_MAX);
-        else if (api->n_waits >= api_share(exchange, API_WAITS_MAX))
-                api_reply_error(api, exchange, 503,
-                                "%u clients are waiting already: try again later", api->n_waits);
+                api_call_error(call, 413, "more than %d units in one request", API_WAIT_UNITS_MAX);
+        else if (n_others >= api_share(call->exchange, API_WAITS_MAX))
+                api_call_error(call, 503, "%u clients are waiting already: try again later",
+                               n_others);
         else
                 return true;
         return false;
 }
 
-void api_wait(Api *api, HttpExchange *exchange, const char *name) {
+static void wait_on_request(ApiCall *call) {
         _cleanup_(wait_request_done) WaitRequest request = { 0 };
+        WaitCall *wait = container_of(call, WaitCall, call);
         Diag diag = { 0 };
-        WaitCall *wait;
         int r;
 
-        (void)name;
-        if (!wait_decode(api, exchange, &request))
+        if (!wait_admit(call, &request))
                 return;
 
-        wait = api_call_new(sizeof(*wait), api, exchange, &wait_vtable);
-        if (!wait)
-                return;
-
-        api->n_waits++;
         wait->target = target_from_string(request.state);
         wait->wants_machines = request.wants_machines;
         wait->evaluate.fn = on_evaluate;
@@ -315,9 +305,12 @@ void api_wait(Api *api, HttpExchange *exchange, const char *name) {
         wait->retry.fn = on_retry;
         r = wait_take_units(wait, &request, &diag);
         if (r == -EINVAL)
-                api_call_error(&wait->call, 400, "%s", diag.message);
+                api_call_error(call, 400, "%s", diag.message);
         else if (r < 0)
-                api_call_error(&wait->call, 500, "out of memory");
+                api_call_error(call, 500, "out of memory");
         else
                 wait_begin(wait, request.timeout_ms);
 }
+
+const ApiHandler api_wait = { wait_on_request, sizeof(WaitCall), .cancel = wait_stop,
+                              .done = wait_done, .fail = wait_fail };

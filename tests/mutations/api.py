@@ -132,7 +132,7 @@ MUTATIONS = [
      "at_us < wait->healthy.deadline_us", "at_us > wait->healthy.deadline_us",
      "tests/unit/api/test-wait-outcomes", "a unit is reported when its own time is over"),
     ("file-goes-into-a-closed-store", "api/units/files.c",
-     "        api_call_begin_write(call);\n", "        registry_write_begin(&call->write, api->registry);\n",
+     "        api_call_begin_write(call);\n", "        registry_write_begin(&call->write, call->api->registry);\n",
      "tests/unit/api/test-troubles", "nothing changes in a store whose records have moved"),
     ("cancelled-call-reads-on", "api/call.c",
      "        registry_read_cancel(&call->read);\n", "",
