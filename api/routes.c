@@ -4,8 +4,8 @@
  *
  * The path is decoded first and matched as a whole. So an encoded slash in a name counts as a slash,
  * and no unit name has one. A path that is not in its shortest form is redirected to that form, whether
- * or not that exists. A known path with the wrong method is refused with 405, unless its row says
- * otherwise.
+ * or not that exists. A known path with the wrong method is refused with 405, and a list of its
+ * methods in the order of their rows.
  */
 
 #include "api/routes.h"
@@ -24,134 +24,93 @@
 
 static const char *const prefixes[] = { "/fleet/v1", "/v1-alpha" };
 
-static const char *const verbs[_HTTP_METHOD_MAX] = {
+static const char verbs[_HTTP_METHOD_MAX][sizeof("a request for")] = {
         [HTTP_GET] = "GET",         [HTTP_HEAD] = "HEAD",           [HTTP_POST] = "POST",
         [HTTP_PUT] = "PUT",         [HTTP_DELETE] = "DELETE",       [HTTP_PATCH] = "PATCH",
         [HTTP_OPTIONS] = "OPTIONS", [HTTP_OTHER] = "a request for",
 };
 
-/* A method of a route. */
-typedef struct ApiMethod {
-        const ApiHandler *handler;
-        Role role; /* the least that a client needs; left out = ROLE_ADMIN */
-} ApiMethod;
-
-/* A route. Methods without a handler are refused with 405, and a list of the others. */
+/* A method of a path. The rows of one path have the same class and flags. */
 typedef struct ApiRoute {
         const char *path; /* below a prefix; with a '/' at the end a name follows */
+        HttpMethod method;
+        Role role; /* the least that a client needs */
+        const ApiHandler *handler;
         ApiClass class;
-        unsigned n_methods;
-        const ApiMethod *methods; /* by HttpMethod */
-        const char *refusal;
-        int refusal_status; /* with `refusal`, where fleet 1.0 refused differently; else 0 */
-        bool is_local;      /* can be answered without a store */
-        bool is_for_root;   /* on the socket; no role is enough */
+        bool is_local;    /* can be answered without a store */
+        bool is_for_root; /* on the socket; no role is enough */
 } ApiRoute;
 
-/* The two members for methods. Each array ends with its last handler, since a table with pointers is
- * private memory of every daemon. */
-#define METHODS(...)                                                                    \
-        sizeof((ApiMethod[]){ __VA_ARGS__ }) / sizeof(ApiMethod), (const ApiMethod[]) { \
-                __VA_ARGS__                                                             \
-        }
-
 static const ApiRoute routes[] = {
-        { "/backup", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { &api_backup, ROLE_ADMIN }) },
-        { "/cluster", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { &api_cluster_get, ROLE_VIEW }) },
-        { "/cluster/", API_CLASS_OPERATIONS, METHODS([HTTP_PUT] = { &api_cluster_put }),
+        { "/backup", HTTP_GET, ROLE_ADMIN, &api_backup, API_CLASS_OPERATIONS },
+        { "/cluster", HTTP_GET, ROLE_VIEW, &api_cluster_get, API_CLASS_OPERATIONS },
+        { "/cluster/", HTTP_PUT, ROLE_ADMIN, &api_cluster_put, API_CLASS_OPERATIONS,
           .is_for_root = true },
-        { "/discard", API_CLASS_ACCESS, METHODS([HTTP_POST] = { &api_discard }),
+        { "/discard", HTTP_POST, ROLE_ADMIN, &api_discard, API_CLASS_ACCESS, .is_for_root = true },
+        { "/discovery", HTTP_GET, ROLE_VIEW, &api_discovery, API_CLASS_DISCOVERY },
+        { "/doctor", HTTP_GET, ROLE_VIEW, &api_doctor, API_CLASS_DOCTOR, .is_local = true },
+        { "/drains", HTTP_GET, ROLE_VIEW, &api_drains_list, API_CLASS_OPERATIONS },
+        { "/drains/", HTTP_GET, ROLE_VIEW, &api_drain, API_CLASS_OPERATIONS },
+        { "/drains/", HTTP_PUT, ROLE_OPERATE, &api_drain, API_CLASS_OPERATIONS },
+        { "/drains/", HTTP_DELETE, ROLE_OPERATE, &api_drain, API_CLASS_OPERATIONS },
+        { "/endpoints", HTTP_GET, ROLE_VIEW, &api_endpoints, API_CLASS_ENDPOINTS },
+        { "/events", HTTP_GET, ROLE_VIEW, &api_events, API_CLASS_EVENTS },
+        { "/evictions", HTTP_GET, ROLE_VIEW, &api_evictions_list, API_CLASS_EVICTIONS },
+        { "/evictions/", HTTP_PUT, ROLE_ADMIN, &api_eviction_put, API_CLASS_EVICTIONS },
+        { "/files/", HTTP_GET, ROLE_ADMIN, &api_file_get, API_CLASS_FILES },
+        { "/files/", HTTP_PUT, ROLE_ADMIN, &api_file_put, API_CLASS_FILES },
+        { "/history", HTTP_GET, ROLE_VIEW, &api_history, API_CLASS_EVENTS },
+        { "/journal", HTTP_GET, ROLE_VIEW, &api_journal, API_CLASS_LOGS },
+        { "/keys", HTTP_GET, ROLE_VIEW, &api_keys_list, API_CLASS_ACCESS },
+        { "/local/", HTTP_GET, ROLE_VIEW, &api_local, API_CLASS_STATES, .is_local = true },
+        { "/machines", HTTP_GET, ROLE_VIEW, &api_machines_list, API_CLASS_MACHINES },
+        { "/machines", HTTP_PATCH, ROLE_ADMIN, &api_machines_patch, API_CLASS_MACHINES },
+        { "/members", HTTP_GET, ROLE_VIEW, &api_members, API_CLASS_OPERATIONS },
+        { "/members/", HTTP_DELETE, ROLE_ADMIN, &api_member_delete, API_CLASS_OPERATIONS },
+        { "/memory", HTTP_GET, ROLE_VIEW, &api_memory, API_CLASS_DOCTOR },
+        { "/openapi", HTTP_GET, ROLE_VIEW, &api_openapi, API_CLASS_DISCOVERY, .is_local = true },
+        { "/rebalance/", HTTP_GET, ROLE_VIEW, &api_rebalance, API_CLASS_OPERATIONS },
+        { "/rebalance/", HTTP_PUT, ROLE_OPERATE, &api_rebalance, API_CLASS_OPERATIONS },
+        { "/rebalance/", HTTP_DELETE, ROLE_OPERATE, &api_rebalance, API_CLASS_OPERATIONS },
+        { "/reboots", HTTP_GET, ROLE_VIEW, &api_reboots_list, API_CLASS_OPERATIONS },
+        { "/reboots/", HTTP_GET, ROLE_VIEW, &api_reboot, API_CLASS_OPERATIONS },
+        { "/reboots/", HTTP_PUT, ROLE_OPERATE, &api_reboot, API_CLASS_OPERATIONS },
+        { "/reboots/", HTTP_DELETE, ROLE_OPERATE, &api_reboot, API_CLASS_OPERATIONS },
+        { "/redemptions", HTTP_POST, ROLE_ADMIN, &api_redeem, API_CLASS_ACCESS,
           .is_for_root = true },
-        { "/discovery", API_CLASS_DISCOVERY, METHODS([HTTP_GET] = { &api_discovery, ROLE_VIEW }),
-          "only HTTP GET supported against this resource", 400 },
-        { "/doctor", API_CLASS_DOCTOR, METHODS([HTTP_GET] = { &api_doctor, ROLE_VIEW }),
-          .is_local = true },
-        { "/drains", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { &api_drains_list, ROLE_VIEW }) },
-        { "/drains/", API_CLASS_OPERATIONS,
-          METHODS([HTTP_GET] = { &api_drain, ROLE_VIEW }, [HTTP_PUT] = { &api_drain, ROLE_OPERATE },
-                  [HTTP_DELETE] = { &api_drain, ROLE_OPERATE }) },
-        { "/endpoints", API_CLASS_ENDPOINTS, METHODS([HTTP_GET] = { &api_endpoints, ROLE_VIEW }) },
-        { "/events", API_CLASS_EVENTS, METHODS([HTTP_GET] = { &api_events, ROLE_VIEW }) },
-        { "/evictions", API_CLASS_EVICTIONS,
-          METHODS([HTTP_GET] = { &api_evictions_list, ROLE_VIEW }) },
-        { "/evictions/", API_CLASS_EVICTIONS,
-          METHODS([HTTP_PUT] = { &api_eviction_put, ROLE_ADMIN }) },
-        { "/files/", API_CLASS_FILES,
-          METHODS([HTTP_GET] = { &api_file_get, ROLE_ADMIN }, [HTTP_PUT] = { &api_file_put,
-                                                                             ROLE_ADMIN }) },
-        { "/history", API_CLASS_EVENTS, METHODS([HTTP_GET] = { &api_history, ROLE_VIEW }) },
-        { "/journal", API_CLASS_LOGS, METHODS([HTTP_GET] = { &api_journal, ROLE_VIEW }) },
-        { "/keys", API_CLASS_ACCESS, METHODS([HTTP_GET] = { &api_keys_list, ROLE_VIEW }) },
-        { "/local/", API_CLASS_STATES, METHODS([HTTP_GET] = { &api_local, ROLE_VIEW }),
-          .is_local = true },
-        { "/machines", API_CLASS_MACHINES,
-          METHODS([HTTP_GET] = { &api_machines_list, ROLE_VIEW },
-                  [HTTP_PATCH] = { &api_machines_patch, ROLE_ADMIN }) },
-        { "/members/", API_CLASS_OPERATIONS,
-          METHODS([HTTP_DELETE] = { &api_member_delete, ROLE_ADMIN }) },
-        { "/memory", API_CLASS_DOCTOR, METHODS([HTTP_GET] = { &api_memory, ROLE_VIEW }) },
-        { "/openapi", API_CLASS_DISCOVERY, METHODS([HTTP_GET] = { &api_openapi, ROLE_VIEW }),
-          .is_local = true },
-        { "/rebalance/", API_CLASS_OPERATIONS,
-          METHODS([HTTP_GET] = { &api_rebalance, ROLE_VIEW },
-                  [HTTP_PUT] = { &api_rebalance, ROLE_OPERATE },
-                  [HTTP_DELETE] = { &api_rebalance, ROLE_OPERATE }) },
-        { "/members", API_CLASS_OPERATIONS, METHODS([HTTP_GET] = { &api_members, ROLE_VIEW }) },
-        { "/reboots", API_CLASS_OPERATIONS,
-          METHODS([HTTP_GET] = { &api_reboots_list, ROLE_VIEW }) },
-        { "/reboots/", API_CLASS_OPERATIONS,
-          METHODS([HTTP_GET] = { &api_reboot, ROLE_VIEW },
-                  [HTTP_PUT] = { &api_reboot, ROLE_OPERATE },
-                  [HTTP_DELETE] = { &api_reboot, ROLE_OPERATE }) },
-        { "/releases/", API_CLASS_SETS,
-          METHODS([HTTP_GET] = { &api_releases_get, ROLE_VIEW }, [HTTP_PUT] = { &api_releases_put,
-                                                                                ROLE_ADMIN }) },
-        { "/removals/", API_CLASS_OPERATIONS,
-          METHODS([HTTP_GET] = { &api_removal, ROLE_ADMIN }, [HTTP_DELETE] = { &api_removal,
-                                                                               ROLE_ADMIN }) },
-        { "/redemptions", API_CLASS_ACCESS, METHODS([HTTP_POST] = { &api_redeem }),
-          .is_for_root = true },
-        { "/renewals", API_CLASS_ACCESS, METHODS([HTTP_POST] = { &api_renew }),
-          .is_for_root = true },
-        { "/revocations", API_CLASS_ACCESS, METHODS([HTTP_POST] = { &api_revoke, ROLE_ADMIN }) },
-        { "/secrets", API_CLASS_SECRETS, METHODS([HTTP_GET] = { &api_secrets_list, ROLE_VIEW }) },
-        { "/secrets/", API_CLASS_SECRETS,
-          METHODS([HTTP_POST] = { &api_secret_reencrypt, ROLE_ADMIN },
-                  [HTTP_PUT] = { &api_secret_put, ROLE_ADMIN },
-                  [HTTP_DELETE] = { &api_secret_delete, ROLE_ADMIN },
-                  [HTTP_PATCH] = { &api_secret_revert, ROLE_ADMIN }) },
-        { "/selection", API_CLASS_UNITS, METHODS([HTTP_GET] = { &api_selection, ROLE_VIEW }) },
-        { "/services", API_CLASS_STATES, METHODS([HTTP_GET] = { &api_services, ROLE_VIEW }) },
-        { "/sets/", API_CLASS_SETS,
-          METHODS([HTTP_GET] = { &api_set, ROLE_VIEW }, [HTTP_PUT] = { &api_set, ROLE_ADMIN },
-                  [HTTP_DELETE] = { &api_set, ROLE_ADMIN }) },
-        { "/units", API_CLASS_UNITS,
-          METHODS([HTTP_GET] = { &api_units_get, ROLE_VIEW }, [HTTP_POST] = { &api_units_write,
-                                                                              ROLE_OPERATE }),
-          "only GET supported against this resource", 405 },
-        { "/units/", API_CLASS_UNIT,
-          METHODS([HTTP_GET] = { &api_units_get, ROLE_VIEW },
-                  [HTTP_PUT] = { &api_units_write, ROLE_OPERATE },
-                  [HTTP_DELETE] = { &api_unit_delete, ROLE_ADMIN }) },
-        { "/state", API_CLASS_STATES, METHODS([HTTP_GET] = { &api_states_list, ROLE_VIEW }) },
-        { "/state/", API_CLASS_STATE, METHODS([HTTP_GET] = { &api_state_get, ROLE_VIEW }) },
-        { "/status", API_CLASS_LOGS, METHODS([HTTP_GET] = { &api_status, ROLE_VIEW }) },
-        { "/tokens", API_CLASS_ACCESS, METHODS([HTTP_GET] = { &api_tokens_list, ROLE_ADMIN }) },
-        { "/tokens/", API_CLASS_ACCESS,
-          METHODS([HTTP_PUT] = { &api_token_put, ROLE_ADMIN }, [HTTP_DELETE] = { &api_token_delete,
-                                                                                 ROLE_ADMIN }) },
-        { "/users/", API_CLASS_ACCESS, METHODS([HTTP_PUT] = { &api_user_put, ROLE_ADMIN }) },
-        { "/versions/", API_CLASS_VERSIONS,
-          METHODS([HTTP_GET] = { &api_versions_get, ROLE_VIEW }, [HTTP_PUT] = { &api_versions_put,
-                                                                                ROLE_OPERATE }) },
-        { "/wait", API_CLASS_WAIT, METHODS([HTTP_POST] = { &api_wait, ROLE_VIEW }) },
-        { "/whoami", API_CLASS_ACCESS, METHODS([HTTP_GET] = { &api_whoami, ROLE_VIEW }),
-          .is_local = true },
+        { "/releases/", HTTP_GET, ROLE_VIEW, &api_releases_get, API_CLASS_SETS },
+        { "/releases/", HTTP_PUT, ROLE_ADMIN, &api_releases_put, API_CLASS_SETS },
+        { "/removals/", HTTP_GET, ROLE_ADMIN, &api_removal, API_CLASS_OPERATIONS },
+        { "/removals/", HTTP_DELETE, ROLE_ADMIN, &api_removal, API_CLASS_OPERATIONS },
+        { "/renewals", HTTP_POST, ROLE_ADMIN, &api_renew, API_CLASS_ACCESS, .is_for_root = true },
+        { "/revocations", HTTP_POST, ROLE_ADMIN, &api_revoke, API_CLASS_ACCESS },
+        { "/secrets", HTTP_GET, ROLE_VIEW, &api_secrets_list, API_CLASS_SECRETS },
+        { "/secrets/", HTTP_POST, ROLE_ADMIN, &api_secret_reencrypt, API_CLASS_SECRETS },
+        { "/secrets/", HTTP_PUT, ROLE_ADMIN, &api_secret_put, API_CLASS_SECRETS },
+        { "/secrets/", HTTP_DELETE, ROLE_ADMIN, &api_secret_delete, API_CLASS_SECRETS },
+        { "/secrets/", HTTP_PATCH, ROLE_ADMIN, &api_secret_revert, API_CLASS_SECRETS },
+        { "/selection", HTTP_GET, ROLE_VIEW, &api_selection, API_CLASS_UNITS },
+        { "/services", HTTP_GET, ROLE_VIEW, &api_services, API_CLASS_STATES },
+        { "/sets/", HTTP_GET, ROLE_VIEW, &api_set, API_CLASS_SETS },
+        { "/sets/", HTTP_PUT, ROLE_ADMIN, &api_set, API_CLASS_SETS },
+        { "/sets/", HTTP_DELETE, ROLE_ADMIN, &api_set, API_CLASS_SETS },
+        { "/state", HTTP_GET, ROLE_VIEW, &api_states_list, API_CLASS_STATES },
+        { "/state/", HTTP_GET, ROLE_VIEW, &api_state_get, API_CLASS_STATE },
+        { "/status", HTTP_GET, ROLE_VIEW, &api_status, API_CLASS_LOGS },
+        { "/tokens", HTTP_GET, ROLE_ADMIN, &api_tokens_list, API_CLASS_ACCESS },
+        { "/tokens/", HTTP_PUT, ROLE_ADMIN, &api_token_put, API_CLASS_ACCESS },
+        { "/tokens/", HTTP_DELETE, ROLE_ADMIN, &api_token_delete, API_CLASS_ACCESS },
+        { "/units", HTTP_GET, ROLE_VIEW, &api_units_get, API_CLASS_UNITS },
+        { "/units", HTTP_POST, ROLE_OPERATE, &api_units_write, API_CLASS_UNITS },
+        { "/units/", HTTP_GET, ROLE_VIEW, &api_units_get, API_CLASS_UNIT },
+        { "/units/", HTTP_PUT, ROLE_OPERATE, &api_units_write, API_CLASS_UNIT },
+        { "/units/", HTTP_DELETE, ROLE_ADMIN, &api_unit_delete, API_CLASS_UNIT },
+        { "/users/", HTTP_PUT, ROLE_ADMIN, &api_user_put, API_CLASS_ACCESS },
+        { "/versions/", HTTP_GET, ROLE_VIEW, &api_versions_get, API_CLASS_VERSIONS },
+        { "/versions/", HTTP_PUT, ROLE_OPERATE, &api_versions_put, API_CLASS_VERSIONS },
+        { "/wait", HTTP_POST, ROLE_VIEW, &api_wait, API_CLASS_WAIT },
+        { "/whoami", HTTP_GET, ROLE_VIEW, &api_whoami, API_CLASS_ACCESS, .is_local = true },
 };
-
-static bool route_has(const ApiRoute *route, HttpMethod method) {
-        return (unsigned)method < route->n_methods && route->methods[method].handler;
-}
 
 char *api_path_clean(const char *path) {
         char *clean = malloc(strlen(path) + 2);
@@ -199,22 +158,24 @@ static void redirect(Api *api, HttpExchange *exchange, const char *path) {
         buf_done(&location);
 }
 
-static const ApiRoute *route_find(const char *rest, const char **ret_name) {
-        for (size_t i = 0; i < ELEMENTSOF(routes); i++) {
-                size_t n_bytes = strlen(routes[i].path);
-                bool takes_name = routes[i].path[n_bytes - 1] == '/';
+/* The row of this path and method, or else another one of the path, or NULL. */
+static const ApiRoute *route_find(const char *rest, HttpMethod method, const char **ret_name) {
+        const ApiRoute *found = NULL;
 
-                if (!takes_name && streq(rest, routes[i].path)) {
-                        *ret_name = NULL;
-                        return &routes[i];
-                }
-                if (takes_name && strncmp(rest, routes[i].path, n_bytes) == 0 && rest[n_bytes] &&
-                    !strchr(rest + n_bytes, '/')) {
-                        *ret_name = rest + n_bytes;
-                        return &routes[i];
-                }
+        for (const ApiRoute *route = routes; route < routes + ELEMENTSOF(routes); route++) {
+                const size_t n_bytes = strlen(route->path);
+                const bool takes_name = route->path[n_bytes - 1] == '/';
+
+                if (takes_name ? !begins_with(rest, route->path) || !rest[n_bytes] ||
+                                         strchr(rest + n_bytes, '/')
+                               : !streq(rest, route->path))
+                        continue;
+                *ret_name = takes_name ? rest + n_bytes : NULL;
+                if (route->method == method)
+                        return route;
+                found = route;
         }
-        return NULL;
+        return found;
 }
 
 /* The path without its prefix, or NULL if it has none. */
@@ -229,21 +190,29 @@ static const char *path_rest(const char *path) {
         return NULL;
 }
 
-static void refuse_method(Api *api, HttpExchange *exchange, const ApiRoute *route) {
+static void refuse_method(Api *api, HttpExchange *exchange, const char *path) {
         char others[64] = "";
         const char *last = NULL;
         size_t n = 0;
 
-        for (HttpMethod method = 0; method < _HTTP_METHOD_MAX; method++) {
-                if (!route_has(route, method))
+        for (size_t i = 0; i < ELEMENTSOF(routes); i++) {
+                if (!streq(routes[i].path, path))
                         continue;
                 if (last)
                         n += (size_t)snprintf(others + n, sizeof(others) - n, "%s%s",
                                               n > 0 ? ", " : "", last);
-                last = verbs[method];
+                last = verbs[routes[i].method];
         }
-        api_reply_error(api, exchange, 405, "only %s%s%s supported against this resource", others,
-                        n > 0 ? " and " : "", last ?: "");
+
+        /* These two are refused as fleet 1.0 did. */
+        if (streq(path, "/discovery"))
+                api_reply_error(api, exchange, 400,
+                                "only HTTP GET supported against this resource");
+        else if (streq(path, "/units"))
+                api_reply_error(api, exchange, 405, "only GET supported against this resource");
+        else
+                api_reply_error(api, exchange, 405, "only %s%s%s supported against this resource",
+                                others, n > 0 ? " and " : "", last ?: "");
 }
 
 static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
@@ -261,46 +230,39 @@ static void route_clean(Api *api, HttpExchange *exchange, const char *path) {
                 return;
         }
 
-        route = rest ? route_find(rest, &name) : NULL;
+        route = rest ? route_find(rest, method, &name) : NULL;
         if (route)
                 http_exchange_set_tag(exchange, route->class);
         if (!route)
                 api_reply_error(api, exchange, 404, "%s", "");
         else if (route->is_for_root && http_exchange_peer(exchange)->kind != HTTP_PEER_OWNER)
                 api_refuse_all_but_root(api, exchange, path);
-        else if (route_has(route, method))
-                api_call_start(api, exchange, route->methods[method].handler, name);
-        else if (route->refusal)
-                api_reply_error(api, exchange, route->refusal_status, "%s", route->refusal);
+        else if (route->method == method)
+                api_call_start(api, exchange, route->handler, name);
         else
-                refuse_method(api, exchange, route);
+                refuse_method(api, exchange, route->path);
 }
 
 /* What has no handler in the table changes nothing: metrics, redirections and errors. */
 static Role role_needed(const ApiRoute *route, HttpMethod method) {
-        if (!route || !route_has(route, method))
-                return ROLE_VIEW;
-        return route->methods[method].role == ROLE_NONE ? ROLE_ADMIN : route->methods[method].role;
+        return route && route->method == method ? route->role : ROLE_VIEW;
 }
 
 bool api_route_info(size_t index, ApiRouteInfo *ret_info) {
-        for (const ApiRoute *route = routes; route < routes + ELEMENTSOF(routes); route++)
-                for (HttpMethod method = 0; method < _HTTP_METHOD_MAX; method++)
-                        if (route_has(route, method) && index-- == 0) {
-                                *ret_info = (ApiRouteInfo){ verbs[method], route->path,
-                                                            role_needed(route, method),
-                                                            route->is_for_root };
-                                return true;
-                        }
-        return false;
+        const ApiRoute *route = index < ELEMENTSOF(routes) ? &routes[index] : NULL;
+
+        if (route)
+                *ret_info = (ApiRouteInfo){ verbs[route->method], route->path, route->role,
+                                            route->is_for_root };
+        return route;
 }
 
 bool api_route_admit(Api *api, HttpExchange *exchange) {
         const char *raw = http_exchange_path(exchange), *name = NULL;
         _cleanup_(freep) char *path = http_path_decode(raw, strlen(raw));
         const char *rest = path ? path_rest(path) : NULL;
-        const ApiRoute *route = rest ? route_find(rest, &name) : NULL;
         HttpMethod method = http_exchange_method(exchange);
+        const ApiRoute *route = rest ? route_find(rest, method, &name) : NULL;
         /* Decoding also fails for lack of memory, and might then succeed in api_route(). */
         Role needed = path ? role_needed(route, method) : ROLE_ADMIN;
         char what[400];
@@ -315,7 +277,8 @@ bool api_route_admit(Api *api, HttpExchange *exchange) {
 
 bool api_route_is_local(const HttpExchange *exchange) {
         const char *rest = path_rest(http_exchange_path(exchange)), *name;
-        const ApiRoute *route = rest ? route_find(rest, &name) : NULL;
+        const ApiRoute *route = rest ? route_find(rest, http_exchange_method(exchange), &name)
+                                     : NULL;
 
         return route && (route->is_local ||
                          (route->class == API_CLASS_LOGS && api_local_is_asked(exchange)));

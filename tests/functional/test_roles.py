@@ -199,7 +199,7 @@ class Roles(LockedTest):
 
     def test_the_tables_of_roles_are_complete(self):
         table = re.search(r"routes\[\] = \{(.*?)\n\};", (TOP / "api/routes.c").read_text(), re.S)[1]
-        routes = {(method, row.partition('"')[0]) for row in table.split('{ "')[1:] for method in re.findall(r"\[HTTP_(\w+)\]", row)}
+        routes = {(method, path) for path, method in re.findall(r'"(/\w+/?)", HTTP_(\w+)', table)}
         self.assertIn(("DELETE", "/units/"), routes)
         self.assertEqual(routes - {(row[1], re.match(r"/\w*/?", row[2])[0]) for row in ROUTES}, {("PUT", "/cluster/"), *(("POST", path) for path in FOR_ROOT)})
         commands = re.findall(r"(?m)^    (\S+)", re.search(r"COMMANDS:\n(.*?)\n\n", self.desk.fleetctl("help").ok(), re.S)[1])
