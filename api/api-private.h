@@ -228,6 +228,9 @@ static inline Loop *api_call_loop(const ApiCall *call) {
 static inline uint64_t api_call_wall_us(const ApiCall *call) {
         return env_wall_us(loop_env(api_call_loop(call)));
 }
+static inline uint64_t api_call_wall_s(const ApiCall *call) {
+        return api_call_wall_us(call) / US_PER_S;
+}
 
 /* End the call without answering. Frees it. */
 void api_call_end(ApiCall *call);

@@ -20,11 +20,6 @@ extern const ApiHandler api_user_put;
 extern const ApiHandler api_discard;
 extern const ApiHandler api_whoami;
 
-/* The time, in seconds since the epoch. */
-static inline uint64_t api_call_wall_s(const ApiCall *call) {
-        return api_call_wall_us(call) / US_PER_S;
-}
-
 /* Is this the token's hash? Takes the same time wherever they differ. `hash` must be valid. */
 bool token_has_hash(const TokenRecord *token, const char *hash);
 

@@ -135,7 +135,7 @@ static void on_origin(ApiCall *call, const RegistryPage *page) {
         int r;
 
         (void)snprintf(revision, sizeof(revision), "%" PRIu64, origin + (uint64_t)page->revision);
-        (void)snprintf(at, sizeof(at), "%" PRIu64, api_call_wall_us(call) / US_PER_S);
+        (void)snprintf(at, sizeof(at), "%" PRIu64, api_call_wall_s(call));
         r = add_fact(backup, "at", at);
         r = r ?: add_fact(backup, "revision", revision);
         r = r ?: add_fact(backup, "prefix", registry_prefix(call->api->registry));

@@ -34,7 +34,7 @@ const ApiHandler api_evictions_list = { read_pause };
 
 static void evict_write(ApiCall *call) {
         const char *machine = call->name;
-        const EvictRecord record = { .asked_s = api_call_wall_us(call) / US_PER_S };
+        const EvictRecord record = { .asked_s = api_call_wall_s(call) };
 
         api_call_begin_write(call);
         registry_write_if_absent(&call->write, (RecordKey){ RECORD_MACHINE, machine });

@@ -48,7 +48,7 @@ static bool outlasts(const OperationCall *call, const Record *operation) {
 
 static void request(OperationCall *call, const Record *operation) {
         const OperationRecord record = {
-                .asked_s = api_call_wall_us(&call->call) / US_PER_S,
+                .asked_s = api_call_wall_s(&call->call),
                 .by = operation_call_user(call),
                 .hostname = operation && !call->is_member ? operation->operation.hostname
                                                           : call->member.hostname,

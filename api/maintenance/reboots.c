@@ -48,7 +48,7 @@ static void ask(OperationCall *call, const Record *operation) {
                                     .boot_id = call->member.boot_id,
                                     .hostname = call->member.hostname,
                                     .by = operation_call_user(call),
-                                    .asked_s = api_call_wall_us(&call->call) / US_PER_S };
+                                    .asked_s = api_call_wall_s(&call->call) };
 
         if (stage >= REBOOT_DUE)
                 api_call_reply(&call->call, 204, NULL);

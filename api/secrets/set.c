@@ -99,12 +99,11 @@ static void on_encrypted(const CipherResult *result, void *userdata) {
         }
         set->wanted.former = set->stored.version;
         begin_write(set);
-        registry_write_put(
-                &call->write,
-                &(Record){ key, .secret = { .key = result->key,
-                                            .data = result->data,
-                                            .by = set->by,
-                                            .at_s = api_call_wall_us(call) / US_PER_S } });
+        registry_write_put(&call->write,
+                           &(Record){ key, .secret = { .key = result->key,
+                                                       .data = result->data,
+                                                       .by = set->by,
+                                                       .at_s = api_call_wall_s(call) } });
         api_call_write(call, on_written);
 }
 

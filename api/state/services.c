@@ -155,7 +155,7 @@ static void reply(ApiCall *call) {
 
 static int take_releases(ApiCall *call, const Record *record) {
         const ReleasesRecord *update = &record->releases;
-        const ReleaseOutcome outcome = releases_outcome(update, api_call_wall_us(call) / US_PER_S);
+        const ReleaseOutcome outcome = releases_outcome(update, api_call_wall_s(call));
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < update->services.n_items; i++) {

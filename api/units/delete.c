@@ -54,9 +54,9 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
 
         api_call_begin_write(call);
         registry_write_if_modified_at(&call->write, key, page->records->mod_revision);
-        registry_write_delete_unit(&call->write, call->name,
-                                   &(RemovedRecord){ .by = delete->author,
-                                                     .at_s = api_call_wall_us(call) / US_PER_S });
+        registry_write_delete_unit(
+                &call->write, call->name,
+                &(RemovedRecord){ .by = delete->author, .at_s = api_call_wall_s(call) });
         if (call->api->has_set_index)
                 api_call_read(call, &(RegistryRange){ { RECORD_VERSIONS, .unit = call->name } },
                               on_versions);

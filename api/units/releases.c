@@ -92,7 +92,7 @@ static void on_list(ApiCall *call, const RegistryPage *page) {
                 api_call_fail(call, -ENOMEM);
                 return;
         }
-        releases_settle(&self->record, api_call_wall_us(call) / US_PER_S);
+        releases_settle(&self->record, api_call_wall_s(call));
         if (releases_find(&self->record, self->wanted))
                 api_call_read(call, &(RegistryRange){ release_key(self, self->wanted, room) },
                               on_release);
@@ -249,7 +249,7 @@ static void put_start(ApiCall *call) {
         if (self->record.of_one.n_contents > 0)
                 call->logged.action = "release";
 
-        self->record.at_s = api_call_wall_us(call) / US_PER_S;
+        self->record.at_s = api_call_wall_s(call);
         newest = self->record.n_releases > 0 && self->record.releases->at_s == 0
                          ? self->record.releases
                          : NULL;

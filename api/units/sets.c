@@ -95,7 +95,7 @@ static void set_put(SetCall *set) {
         if (!api_call_decode(call, &set_record_schema, &set->record))
                 return;
 
-        set->record.at_s = api_call_wall_us(call) / US_PER_S;
+        set->record.at_s = api_call_wall_s(call);
         if (api_call_name_author(call, &set->record.by) < 0)
                 api_call_fail(call, -ENOMEM);
         else

@@ -365,7 +365,7 @@ static void on_versions(ApiCall *call) {
                 return;
         }
 
-        r = versions_decide(write->changes, write->n_changes, api_call_wall_us(call) / US_PER_S);
+        r = versions_decide(write->changes, write->n_changes, api_call_wall_s(call));
 
         if (r < 0)
                 api_call_fail(call, r);
@@ -621,7 +621,7 @@ static void write_start(ApiCall *call) {
         write->is_admin = api_role(call->api, call->exchange) == ROLE_ADMIN;
         write->is_signed = api_names_author(call->api, call->exchange);
         api_call_author(call, write->author);
-        write->at_s = (uint32_t)(api_call_wall_us(call) / US_PER_S);
+        write->at_s = (uint32_t)api_call_wall_s(call);
         write->deadline_us = loop_now_us(api_call_loop(call)) + BATCH_TIMEOUT_US;
         for (size_t i = 0; i < write->n_changes; i++) {
                 int r = unit_write_prepare(&write->changes[i]);
