@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The daemon's object, shared by its files: daemon.c (parts, start and end), daemon-access.c (access
- * control), daemon-member.c (connection to the store, membership), daemon-address.c (the machine's own
- * address), daemon-store.c (choice of the store), daemon-doctor.c (reports for doctor runs),
- * daemon-reload.c (reloading the configuration), daemon-leave.c (leaving the cluster), daemon-status.c
- * (status, metrics and dumps), daemon-monitor.c (the port for monitors),
- * daemon-keys.c (roles and revoked keys), daemon-answers.c (names for the resolver). */
+/* The daemon's object, shared by its files: daemon.c (parts, start and end), access/access.c (access
+ * control), member/member.c (connection to the store, membership), member/address.c (the machine's own
+ * address), store/backend.c (choice of the store), status/doctor.c (reports for doctor runs),
+ * daemon-reload.c (reloading the configuration), member/leave.c (leaving the cluster), status/status.c
+ * (status, metrics and dumps), status/monitor.c (the port for monitors),
+ * access/keys.c (roles and revoked keys), daemon-answers.c (names for the resolver). */
 
 #include "agent/agent.h"
 #include "agent/member/membership.h"
@@ -70,7 +70,7 @@ typedef enum DaemonPhase {
         PHASE_LEAVING,
 } DaemonPhase;
 
-/* The stages of a shutdown; see daemon-leave.c. */
+/* The stages of a shutdown; see member/leave.c. */
 typedef enum DaemonLeave {
         LEAVE_NOT,
         LEAVE_ASKS,

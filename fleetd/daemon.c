@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* The wiring: creates the parts, connects them, and shuts them down. Only this file names a concrete
- * host and knows agent, engine and API at once; daemon-store.c names the concrete stores.
+ * host and knows agent, engine and API at once; store/backend.c names the concrete stores.
  *
  *     membership --on_up/on_down--> agent, engine        (the lease to work on)
  *     membership, store connection --> API               (available or 503)
  *     all of them --> status hook --> service manager  (STATUS=)
  *
- * The shutdown, after daemon-leave.c has done its part: close the sockets, then API, agent and
+ * The shutdown, after member/leave.c has done its part: close the sockets, then API, agent and
  * engine in parallel (the engine gives up its leader record, so that another machine can lead at
  * once), then membership and store. Unless this machine has left the cluster, the lease is not
  * revoked and no unit is touched: a restarted daemon continues with both. All of this has

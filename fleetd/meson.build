@@ -9,10 +9,10 @@ answers = static_library('answers', 'answers/answers.c', 'answers/hosts.c', 'ans
   link_with: dns_answer, include_directories: root)
 
 fleetd_libraries = [fleetd_parts, answers, api, agent, engine, registry, host, http, serve, builtin, etcd, store, model, unit, loop, base]
-fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main.c', 'boot/wiring.c', 'daemon.c', 'daemon-access.c', 'daemon-address.c',
-  'daemon-answers.c', 'daemon-doctor.c', 'daemon-keys.c', 'daemon-leave.c', 'daemon-member.c', 'daemon-monitor.c', 'daemon-reload.c', 'daemon-renewal.c',
-  'daemon-status.c', 'daemon-store.c', 'daemon-store-members.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'listen.c', 'memory.c',
-  'metrics.c', 'metrics-units.c',
+fleetd = executable('fleetd', leak_check, openapi_document, notify_source, 'main.c', 'boot/wiring.c', 'daemon.c', 'access/access.c', 'member/address.c',
+  'daemon-answers.c', 'status/doctor.c', 'access/keys.c', 'member/leave.c', 'member/member.c', 'status/monitor.c', 'daemon-reload.c', 'access/own-certificate.c',
+  'status/status.c', 'store/backend.c', 'store/members.c', 'jobs/backups.c', 'jobs/check.c', 'jobs/locate.c', 'jobs/succession.c', 'listen.c', 'memory.c',
+  'status/metrics.c', 'status/metrics-units.c',
   include_directories: root,
   c_args: '-DFLEET_ADMIN="@0@"'.format(guard_dir / 'fleet-admin'),
   # The kernel maps code in runs of 64 kB, so what an idle daemon executes is kept together. The linker still drops unused functions.

@@ -3,7 +3,7 @@
 /* The metrics of this machine's units. Only units in trouble are named, and only so many: each name is
  * a series that the monitor has to keep. */
 
-#include "fleetd/metrics.h"
+#include "fleetd/status/metrics.h"
 #include "lib/base/metrics.h"
 #include "lib/model/health.h"
 

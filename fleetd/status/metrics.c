@@ -6,7 +6,7 @@
  * style.
  */
 
-#include "fleetd/metrics.h"
+#include "fleetd/status/metrics.h"
 
 #include <dirent.h>
 #include <stdio.h>

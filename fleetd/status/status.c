@@ -14,7 +14,7 @@
 #include "fleetd/daemon-private.h"
 #include "fleetd/log/target.h"
 #include "fleetd/memory.h"
-#include "fleetd/metrics.h"
+#include "fleetd/status/metrics.h"
 #include "lib/base/log.h"
 #include "lib/loop/stream-tls.h"
 #include "lib/model/dump.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The daemon's copy of the record `cluster`, and the servers that follow from it. daemon-keys.c watches
+/* The daemon's copy of the record `cluster`, and the servers that follow from it. access/keys.c watches
  * the record and saves the copy.
  *
  * Until the store has been read, the configured servers are tried beside the members that were last
