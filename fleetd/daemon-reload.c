@@ -2,7 +2,7 @@
 
 /* Reloading reads the whole configuration again and puts it in force; if it is invalid, the old one
  * stays in force and the log says why. Settings that can change while the daemon runs change in
- * place: no connection is dropped and no unit is touched. The others (marked in setup/config-keys.c)
+ * place: no connection is dropped and no unit is touched. The others (marked in machine/config-keys.c)
  * keep their value until a restart, and the log names them.
  *
  * The store comes first, because only it can refuse: a configuration applies as a whole or not at

@@ -79,7 +79,7 @@ static void on_part_closed(Daemon *daemon) {
                 doctor_stop(daemon->doctor);
         if (daemon->reboot)
                 reboot_stop(daemon->reboot);
-        if (daemon->membership && daemon->leave == LEAVE_DONE) {
+        if (daemon->membership && daemon->leave.stage == LEAVE_DONE) {
                 membership_leave(daemon->membership, on_membership_left, daemon);
                 return;
         }
@@ -106,7 +106,8 @@ static void on_deadline(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, Daemon, deadline);
 
         log_line(LOG_NOTICE, "Ending without the last answers from %s or systemd%s",
-                 daemon->store_name, daemon->leave == LEAVE_DONE ? "" : "; units keep running");
+                 daemon->backend.name,
+                 daemon->leave.stage == LEAVE_DONE ? "" : "; units keep running");
         loop_exit(daemon->loop, daemon->exit_code);
 }
 
@@ -118,12 +119,12 @@ void daemon_close(Daemon *daemon, int exit_code) {
         daemon_stop_state(daemon);
         daemon->is_closing = true;
         daemon->exit_code = exit_code;
-        notify_stopping(&daemon->notify, daemon->leave == LEAVE_DONE);
+        notify_stopping(&daemon->notify, daemon->leave.stage == LEAVE_DONE);
         daemon->reader = child_free(daemon->reader);
-        loop_hook_remove(&daemon->status);
-        timer_clear(&daemon->connect_deadline);
+        loop_hook_remove(&daemon->status.hook);
+        timer_clear(&daemon->connection.deadline);
         timer_clear(&daemon->health);
-        timer_clear(&daemon->settled);
+        idle_memory_stop(&daemon->memory);
         daemon_stop_address(daemon);
         daemon_stop_monitor(daemon);
         daemon_stop_keys(daemon);
@@ -233,7 +234,7 @@ static int make_http(Daemon *daemon) {
         return r < 0 ? r : 0;
 }
 
-/* Without memory for that, the agent reports the refusal as a failure. */
+/* Publishes the agent's refusal of a unit. If memory runs out, the agent reports it as a failure. */
 static void on_refused(void *userdata) {
         (void)daemon_update_member(userdata);
 }
@@ -278,7 +279,7 @@ static int daemon_make(Daemon *daemon) {
         };
         int r;
 
-        daemon->started_us = env_wall_us(env_system());
+        daemon->status.started_us = env_wall_us(env_system());
         daemon->heartbeat_us = env_now_us(env_system());
         r = loop_new(&daemon->loop, env_system());
         if (r < 0)
@@ -322,10 +323,10 @@ static int make_api(Daemon *daemon) {
                 .report_userdata = daemon,
                 .max_logs_requests = logs_requests_max(daemon),
                 .has_user_manager = daemon->config->systemd_user,
-                .access = &daemon->access,
+                .access = &daemon->access.rules,
                 .openapi = openapi_document,
                 .state_directory = getenv("STATE_DIRECTORY"),
-                .keys = &daemon->keys,
+                .keys = &daemon->access.keys,
                 .authority = daemon_read_authority,
                 .on_backup = daemon_on_backup,
         };
@@ -373,7 +374,7 @@ static int daemon_start(Daemon *daemon) {
 static void daemon_done(Daemon *daemon) {
         notify_stop(&daemon->notify);
         timer_clear(&daemon->deadline);
-        timer_clear(&daemon->leave_beat);
+        timer_clear(&daemon->leave.beat);
         for (size_t i = 0; i < ELEMENTSOF(daemon->signals); i++)
                 loop_signal_free(daemon->signals[i]);
         membership_free(daemon->membership);
@@ -384,13 +385,13 @@ static void daemon_done(Daemon *daemon) {
         schedule_disk_free(daemon->disk);
         engine_free(daemon->engine);
         host_free(daemon->host);
-        store_unlisten(&daemon->connection);
+        store_unlisten(&daemon->connection.listener);
         registry_free(daemon->registry);
         daemon_free_store(daemon);
-        output_done(&daemon->output);
+        output_done(&daemon->status.output);
         loop_free(daemon->loop);
-        strlist_done(&daemon->troubles);
-        access_done(&daemon->access);
+        strlist_done(&daemon->connection.unlogged);
+        access_done(&daemon->access.rules);
 }
 
 /* Starts the daemon and runs it to its end. */
@@ -434,7 +435,7 @@ int daemon_run(Config *config, const char *config_path, Identity *identity,
         code = daemon_serve(&daemon);
         daemon_stop_backups(&daemon);
         daemon_save_keys(&daemon);
-        if (daemon.leave == LEAVE_DONE && !daemon.is_shutdown)
+        if (daemon.leave.stage == LEAVE_DONE && !daemon.leave.is_shutdown)
                 daemon_delete_backups(&daemon);
         if (daemon.is_closed)
                 daemon_done(&daemon);

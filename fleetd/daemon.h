@@ -7,6 +7,8 @@
 #include "machine/identity.h"
 #include "machine/runtime.h"
 
+typedef struct Daemon Daemon;
+
 enum {
         /* EX_TEMPFAIL of sysexits.h: the error may be temporary, so fleet.service starts fleetd
          * again */

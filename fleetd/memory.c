@@ -30,6 +30,7 @@
 #include <unistd.h>
 
 #include "lib/base/collections/pool.h"
+#include "lib/loop/stream-tls.h"
 
 /* The sanitizer knows only the heap. */
 #if defined(__has_feature)
@@ -47,6 +48,17 @@ enum {
         STACK_MARGIN_BYTES = 1024,        /* for release_stack() itself, and its call */
         STACK_RELEASE_BYTES = 128 * 1024, /* less than the kernel keeps free below a stack */
         HEADERS_MAX = 16, /* of an object; those of its segments are among the first */
+};
+
+enum {
+        /* A window with fewer turns than this is idle; heartbeats at the shortest ttl take half of
+         * them. */
+        WINDOW_US = 10000 * US_PER_MS,
+        IDLE_TURNS = 200,
+        TRIM_TURNS = 40, /* of a window, at most, end with memory_trim() */
+
+        /* By then the work of starting is done, and its memory can be released. */
+        SETTLED_US = 1000 * US_PER_MS,
 };
 
 void memory_save(void) {
@@ -117,13 +129,55 @@ __attribute__((noinline)) static void release_stack(void) {
         (void)madvise(pointer_to(end - STACK_RELEASE_BYTES), STACK_RELEASE_BYTES, MADV_DONTNEED);
 }
 
-void memory_trim(void) {
+/* Releases only the free heap and stack, which costs less than memory_release(). */
+static void memory_trim(void) {
         (void)malloc_trim(0);
         release_stack();
 }
 
-void memory_release(void) {
+/* Releases what only the work just finished needed. Costs some page faults if it is needed again. */
+static void memory_release(void) {
         (void)malloc_trim(0);
         (void)dl_iterate_phdr(release_code, NULL);
         release_stack();
+}
+
+static void on_settled(LoopTimer *timer) {
+        (void)timer;
+        memory_release();
+}
+
+void idle_memory_start(IdleMemory *memory, Loop *loop) {
+        *memory = (IdleMemory){ .settled.fn = on_settled,
+                                .window_us = loop_now_us(loop),
+                                .was_busy = true };
+        timer_set_in(loop, &memory->settled, SETTLED_US);
+}
+
+void idle_memory_turn(IdleMemory *memory, uint64_t now_us, unsigned n_tls_clients) {
+        unsigned n_tls_uses = stream_tls_uses();
+        bool uses_tls = n_tls_clients != memory->n_tls_clients || n_tls_uses != memory->n_tls_uses;
+        bool is_busy;
+
+        /* A handshake takes few turns, but brings megabytes of OpenSSL's code into memory. */
+        memory->n_turns += uses_tls ? IDLE_TURNS + 1 : 1;
+        memory->n_tls_uses = n_tls_uses;
+        memory->n_tls_clients = n_tls_clients;
+        if (n_tls_uses > 0 && !memory->was_busy && memory->n_turns <= TRIM_TURNS)
+                memory_trim();
+        if (now_us - memory->window_us < WINDOW_US)
+                return;
+
+        is_busy = memory->n_turns > IDLE_TURNS;
+        if (memory->was_busy && !is_busy)
+                memory_release();
+        else if (!is_busy)
+                memory_trim();
+        memory->was_busy = is_busy;
+        memory->window_us = now_us;
+        memory->n_turns = 0;
+}
+
+void idle_memory_stop(IdleMemory *memory) {
+        timer_clear(&memory->settled);
 }

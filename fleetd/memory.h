@@ -3,11 +3,25 @@
 
 /* Keeps the daemon small while it is idle, which on most machines is nearly always. */
 
+#include "lib/loop/loop.h"
+
+/* Tells an idle daemon from a busy one, by the turns of its loop in a window of time. */
+typedef struct IdleMemory {
+        LoopTimer settled;      /* set until the work of starting is done */
+        uint64_t window_us;     /* start of the current window */
+        unsigned n_turns;       /* since then */
+        unsigned n_tls_clients; /* in the previous turn */
+        unsigned n_tls_uses;    /* stream_tls_uses(), in the previous turn */
+        bool was_busy;          /* in the previous window */
+} IdleMemory;
+
 /* Make freed memory return to the kernel early. Call it before the first allocation. */
 void memory_save(void);
 
-/* Release what only the work just finished needed. Costs some page faults if it is needed again. */
-void memory_release(void);
+/* Release the memory that starting has needed, in a moment; or cancel that. */
+void idle_memory_start(IdleMemory *memory, Loop *loop);
+void idle_memory_stop(IdleMemory *memory);
 
-/* Release only the free heap and stack, which costs less. */
-void memory_trim(void);
+/* Call it in each turn of the loop. Releases memory when an idle window follows a busy one, without
+ * ever waking the loop. */
+void idle_memory_turn(IdleMemory *memory, uint64_t now_us, unsigned n_tls_clients);

@@ -51,24 +51,27 @@ static bool is_demoted(const HttpPeer *peer, void *userdata) {
 }
 
 static int rules_renew(Daemon *daemon, Diag *diag) {
-        _cleanup_(access_done) Access before = daemon->access;
-        RulesChange change = { .before = &before, .after = &daemon->access, .keys = &daemon->keys };
+        _cleanup_(access_done) Access before = daemon->access.rules;
+        RulesChange change = { .before = &before,
+                               .after = &daemon->access.rules,
+                               .keys = &daemon->access.keys };
         const char *path = daemon->config->access_file;
         int r;
 
-        daemon->access = (Access){ 0 };
-        *daemon->access_hash = '\0';
-        r = rules_read(&daemon->access, path, diag);
-        daemon->access.is_broken = r < 0;
+        daemon->access.rules = (Access){ 0 };
+        *daemon->access.hash = '\0';
+        r = rules_read(&daemon->access.rules, path, diag);
+        daemon->access.rules.is_broken = r < 0;
         http_server_expel(daemon->http, is_demoted, &change);
         if (daemon->https)
                 http_server_expel(daemon->https, is_demoted, &change);
         if (r < 0)
                 return diag_wrap(diag, r, "only root on the socket is admitted");
 
-        if (!daemon->access.is_open) {
-                (void)access_hash(&daemon->access, daemon->access_hash);
-                log_line(LOG_INFO, "Rules in force from %s: %zu", path, daemon->access.n_rules);
+        if (!daemon->access.rules.is_open) {
+                (void)access_hash(&daemon->access.rules, daemon->access.hash);
+                log_line(LOG_INFO, "Rules in force from %s: %zu", path,
+                         daemon->access.rules.n_rules);
         } else if (*daemon->config->api_listen)
                 log_line(LOG_INFO,
                          "There is no %s: api_listen admits only people with a role in the cluster",
@@ -118,10 +121,10 @@ static int https_check_files(const Daemon *daemon, Diag *diag) {
 }
 
 void daemon_renew_access(Daemon *daemon) {
-        Diag *fault = &daemon->access_fault;
+        Diag *fault = &daemon->access.fault;
 
         *fault->message = '\0';
-        daemon->certificates_us = 0;
+        daemon->access.certificates_us = 0;
         if (https_open(daemon, fault) < 0 || https_check_files(daemon, fault) < 0)
                 log_line(LOG_ERR, "API: %s", fault->message);
         if (rules_renew(daemon, fault) < 0)
@@ -130,8 +133,8 @@ void daemon_renew_access(Daemon *daemon) {
 
 /* Certificates */
 
-/* Of a chain each certificate is needed; of several authorities, any. Returns 0 if the file cannot be
- * read: its users report why. */
+/* A chain expires with its first certificate to expire, a file of authorities with its last. Returns 0
+ * if the file cannot be read: its users report why. */
 static uint64_t read_expiry_s(const Certificate *file) {
         TlsExpiry expiry;
 
@@ -154,16 +157,17 @@ size_t daemon_certificates(Daemon *daemon, uint64_t max_age_us,
         uint64_t now_us = loop_now_us(daemon->loop);
         size_t n = 0;
 
-        if (daemon->certificates_us == 0 || now_us - daemon->certificates_us >= max_age_us) {
-                daemon->certificates_us = now_us;
+        if (daemon->access.certificates_us == 0 ||
+            now_us - daemon->access.certificates_us >= max_age_us) {
+                daemon->access.certificates_us = now_us;
                 for (size_t i = 0; i < CERTIFICATES_MAX; i++)
-                        daemon->expires_s[i] = read_expiry_s(&files[i]);
+                        daemon->access.expires_s[i] = read_expiry_s(&files[i]);
         }
         for (size_t i = 0; i < CERTIFICATES_MAX; i++) {
-                if (daemon->expires_s[i] == 0)
+                if (daemon->access.expires_s[i] == 0)
                         continue;
                 ret_certificates[n] = files[i];
-                ret_certificates[n++].expires_s = daemon->expires_s[i];
+                ret_certificates[n++].expires_s = daemon->access.expires_s[i];
         }
         return n;
 }
@@ -174,10 +178,10 @@ static bool admits_nobody(const Daemon *daemon) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
         char pin[FINGERPRINT_BYTES] = "";
 
-        if (!*daemon->config->api_listen || !daemon->access.is_open)
+        if (!*daemon->config->api_listen || !daemon->access.rules.is_open)
                 return false;
-        for (size_t i = 0; i < daemon->keys.n_items; i++)
-                if (daemon->keys.items[i].role != ROLE_NONE)
+        for (size_t i = 0; i < daemon->access.keys.n_items; i++)
+                if (daemon->access.keys.items[i].role != ROLE_NONE)
                         return false;
         return daemon_read_authority(pin, &addresses, NULL) == 0 && !*pin;
 }
@@ -186,11 +190,11 @@ void daemon_report_access(Daemon *daemon, ReportRecord *report) {
         Certificate certificates[CERTIFICATES_MAX];
         size_t n = daemon_certificates(daemon, 0, certificates);
 
-        if (*daemon->access_hash)
-                report->access = daemon->access_hash;
+        if (*daemon->access.hash)
+                report->access = daemon->access.hash;
         /* The files may have been replaced with broken ones since the last reload. */
-        if (*daemon->access_fault.message || https_check_files(daemon, &daemon->access_fault) < 0)
-                report->access_fault = daemon->access_fault.message;
+        if (*daemon->access.fault.message || https_check_files(daemon, &daemon->access.fault) < 0)
+                report->access_fault = daemon->access.fault.message;
         else if (admits_nobody(daemon))
                 report->access_fault =
                         "api_listen admits nobody, since there is no access.conf, and "
@@ -198,7 +202,7 @@ void daemon_report_access(Daemon *daemon, ReportRecord *report) {
         else
                 report->access_fault = daemon_keys_fault(daemon);
         for (size_t i = 0; i < n; i++) {
-                /* Its end may always be near: what matters is whether it gets renewed. */
+                /* A short-lived certificate always expires soon: report only a failed renewal. */
                 if (daemon_renews(daemon, certificates[i].path)) {
                         if (!report->access_fault)
                                 report->access_fault = renewal_fault(daemon->renewal,

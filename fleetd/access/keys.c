@@ -10,7 +10,8 @@
  * Every request is checked against the table, so a change is in force at once. Connections to the API
  * are closed a moment later, so that an admin who revokes or demotes their own key gets the answer.
  *
- * On a machine that has joined by token, the record `cluster` takes the same way (members/follow.c).
+ * On a machine that has joined by token, the record `cluster` is watched and saved in the same way
+ * (store/members.c).
  */
 
 #include <errno.h>
@@ -28,7 +29,6 @@
 enum {
         EXPEL_US = 500 * US_PER_MS,
         RETRY_US = 5 * US_PER_S,
-
 };
 
 typedef enum ListState {
@@ -65,12 +65,12 @@ static void work_in(KeyWatch *watch, uint64_t delay_us) {
 static int save(const Daemon *daemon) {
         _cleanup_(buf_done) Buf keys = buf_make(KEY_TABLE_TEXT_MAX_BYTES),
                                 cluster = buf_make(RECORD_MAX_BYTES);
-        int r = key_table_format(&daemon->keys, &keys);
+        int r = key_table_format(&daemon->access.keys, &keys);
 
         r = r ?: state_write(STATE_KEY_TABLE, keys.data, NULL);
-        if (r < 0 || !daemon->is_cluster_current)
+        if (r < 0 || !daemon->backend.is_cluster_current)
                 return r;
-        r = schema_append(&cluster_record_schema, &daemon->cluster, &cluster);
+        r = schema_append(&cluster_record_schema, &daemon->backend.cluster, &cluster);
         return r ?: state_write(STATE_CLUSTER, cluster.data, NULL);
 }
 
@@ -162,7 +162,7 @@ static void repair_on_read(RegistryRead *read, int status, const RegistryPage *p
 }
 
 static void repair(KeyWatch *watch) {
-        const KnownKey *key = key_table_unstored(&watch->daemon->keys);
+        const KnownKey *key = key_table_unstored(&watch->daemon->access.keys);
         const RegistryRange range = { .key = { RECORD_KEY, .unit = watch->repaired } };
 
         if (!key || registry_read_is_pending(&watch->read) ||
@@ -177,7 +177,7 @@ static void on_work(LoopTimer *timer) {
         KeyWatch *watch = container_of(timer, KeyWatch, work);
 
         /* A saved table would pass for complete at the next start. */
-        if (watch->is_unsaved && !watch->saver && !watch->daemon->keys.is_incomplete)
+        if (watch->is_unsaved && !watch->saver && !watch->daemon->access.keys.is_incomplete)
                 saver_start(watch);
         if (watch->list == LIST_COMPLETE)
                 repair(watch);
@@ -199,8 +199,8 @@ static void on_expel(LoopTimer *timer) {
         Daemon *daemon = container_of(timer, KeyWatch, expel)->daemon;
 
         if (daemon->https)
-                http_server_expel(daemon->https, is_lowered, &daemon->keys);
-        key_table_settle(&daemon->keys);
+                http_server_expel(daemon->https, is_lowered, &daemon->access.keys);
+        key_table_settle(&daemon->access.keys);
 }
 
 static void note_change(KeyWatch *watch) {
@@ -216,9 +216,9 @@ static void note_change(KeyWatch *watch) {
 
 const char *daemon_key_refusal(const char *fingerprint, void *userdata) {
         const Daemon *daemon = userdata;
-        const char *why = key_table_refusal(&daemon->keys, fingerprint);
+        const char *why = key_table_refusal(&daemon->access.keys, fingerprint);
 
-        if (!why || daemon->keys.is_incomplete)
+        if (!why || daemon->access.keys.is_incomplete)
                 return why;
         return REVOKED_MACHINE_WORDS
                 "it was removed from the cluster, and can return with 'fleetd join' and a token";
@@ -230,28 +230,28 @@ static void on_reset(RegistryFollow *follow) {
         KeyWatch *watch = container_of(follow, KeyWatch, follow);
 
         watch->list = LIST_RUNNING;
-        key_table_begin_list(&watch->daemon->keys);
+        key_table_begin_list(&watch->daemon->access.keys);
 }
 
 static void on_key(KeyWatch *watch, const Record *record) {
         Daemon *daemon = watch->daemon;
-        int r = key_table_apply(&daemon->keys, record->key.unit,
+        int r = key_table_apply(&daemon->access.keys, record->key.unit,
                                 record->is_deleted || record->is_bad ? NULL : &record->public_key,
                                 loop_now_us(daemon->loop));
 
-        if (r < 0 && !daemon->keys.is_incomplete)
+        if (r < 0 && !daemon->access.keys.is_incomplete)
                 log_line(LOG_ERR,
                          "Cannot keep all roles and revoked keys: %s; no certificate is "
                          "admitted",
                          r == -ENOBUFS ? "the store has too many" : strerror(-r));
         if (r < 0) {
-                daemon->keys.is_incomplete = true;
+                daemon->access.keys.is_incomplete = true;
                 watch->list = LIST_FAILED;
                 work_in(watch, RETRY_US);
         }
         if (r != 0)
                 note_change(watch);
-        if (watch->list == LIST_COMPLETE && (r > 0 || key_table_unstored(&daemon->keys)))
+        if (watch->list == LIST_COMPLETE && (r > 0 || key_table_unstored(&daemon->access.keys)))
                 work_in(watch, 0);
 }
 
@@ -270,7 +270,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
         KeyWatch *watch = container_of(follow, KeyWatch, follow);
-        KeyTable *table = &watch->daemon->keys;
+        KeyTable *table = &watch->daemon->access.keys;
 
         (void)revision;
         if (key_table_end_list(table, loop_now_us(watch->daemon->loop)))
@@ -299,17 +299,17 @@ int daemon_start_keys(Daemon *daemon) {
             !(daemon->serve && *daemon->config->store_cafile))
                 return 0;
 
-        watch = daemon->key_watch = calloc(1, sizeof(*watch));
+        watch = daemon->access.key_watch = calloc(1, sizeof(*watch));
         if (!watch)
                 return -ENOMEM;
         *watch = (KeyWatch){ .daemon = daemon, .expel.fn = on_expel, .work.fn = on_work };
-        load(&daemon->keys);
+        load(&daemon->access.keys);
         return registry_follow_start(daemon->registry, &watch->follow, keys, has_joined ? 2 : 1,
                                      &fns);
 }
 
 void daemon_stop_keys(Daemon *daemon) {
-        KeyWatch *watch = daemon->key_watch;
+        KeyWatch *watch = daemon->access.key_watch;
 
         if (!watch)
                 return;
@@ -321,9 +321,9 @@ void daemon_stop_keys(Daemon *daemon) {
 }
 
 void daemon_save_keys(Daemon *daemon) {
-        KeyWatch *watch = daemon->key_watch;
+        KeyWatch *watch = daemon->access.key_watch;
 
-        if (!watch || (!watch->is_unsaved && !watch->saver) || daemon->keys.is_incomplete)
+        if (!watch || (!watch->is_unsaved && !watch->saver) || daemon->access.keys.is_incomplete)
                 return;
         watch->saver = child_free(watch->saver);
         watch->is_unsaved = false;
@@ -331,19 +331,19 @@ void daemon_save_keys(Daemon *daemon) {
 }
 
 void daemon_free_keys(Daemon *daemon) {
-        if (daemon->key_watch) {
-                child_free(daemon->key_watch->saver);
-                registry_write_clear(&daemon->key_watch->write);
+        if (daemon->access.key_watch) {
+                child_free(daemon->access.key_watch->saver);
+                registry_write_clear(&daemon->access.key_watch->write);
         }
-        free(TAKE(daemon->key_watch));
-        key_table_done(&daemon->keys);
+        free(TAKE(daemon->access.key_watch));
+        key_table_done(&daemon->access.keys);
 }
 
 const char *daemon_keys_fault(const Daemon *daemon) {
-        if (daemon->keys.is_incomplete)
+        if (daemon->access.keys.is_incomplete)
                 return "it does not know all revoked keys, so it admits no certificate; its log "
                        "says why";
-        if (daemon->key_watch && daemon->key_watch->save_error < 0)
+        if (daemon->access.key_watch && daemon->access.key_watch->save_error < 0)
                 return "it cannot save the roles and revoked keys in its state directory; its log "
                        "says why";
         return NULL;
@@ -353,11 +353,11 @@ bool daemon_has_authority(const Daemon *daemon) {
         return *daemon->config->api_listen && state_has(STATE_AUTHORITY);
 }
 
-/* Any other member may be down. */
+/* Adds the authority of the store's member that we are connected to: only that one is known to be up. */
 static int add_connected_member(const Daemon *daemon, const ClusterRecord *cluster,
                                 StrList *addresses) {
         for (size_t i = 0; daemon && i < cluster->n_members; i++)
-                if (streq(cluster->members[i].url, daemon->endpoint))
+                if (streq(cluster->members[i].url, daemon->connection.endpoint))
                         return cluster_record_authorities(
                                 &(ClusterRecord){ .members = &cluster->members[i], .n_members = 1 },
                                 addresses);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Decides whether this machine renews its certificate (renewal.h). */
+/* Decides whether this machine renews its certificate (jobs/renewal.h). */
 
 #include "fleetd/daemon-private.h"
 #include "lib/base/log.h"

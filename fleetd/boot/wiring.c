@@ -20,7 +20,7 @@ static uint64_t boot_wait_us(const Daemon *daemon) {
 int daemon_make_disk(Daemon *daemon, AgentOptions *options) {
         _cleanup_(strlist_done) StrList addresses = { 0 };
 
-        /* It would be out of date when the key is set again. */
+        /* The file would be out of date if keep_schedule were set again later. */
         if (!daemon->config->keep_schedule) {
                 (void)state_remove(STATE_SCHEDULE, NULL);
                 return 0;

@@ -15,7 +15,7 @@
 
 enum {
         FIRST_S = 60,          /* so that the first backup has the units of a new cluster */
-        RUN_MAX_S = 60 * 60,   /* then it hangs */
+        RUN_MAX_S = 60 * 60,   /* a longer run counts as hung */
         FAILURES_REPORTED = 4, /* after about 15 s */
         FAILURES_PROMPT = 20, /* these are retried within RETRY_S, further ones after RETRY_MAX_S */
         RETRY_S = 16,
@@ -94,10 +94,11 @@ static Backups *backups_get(Daemon *daemon) {
 }
 
 void daemon_check_backups(Daemon *daemon) {
-        const ClusterBackup *backup = &daemon->cluster.backup;
+        const ClusterBackup *backup = &daemon->backend.cluster.backup;
         const char *machine = daemon->identity->machine;
         const bool may_make = daemon->config->backup_generations > 0 &&
-                              (daemon->sqlite || cluster_record_member(&daemon->cluster, machine));
+                              (daemon->sqlite ||
+                               cluster_record_member(&daemon->backend.cluster, machine));
         const bool is_prompt = strlist_has(&backup->copies, machine) || state_has(STATE_BACKUPS) ||
                                state_has(STATE_BACKUP_DUE);
         Backups *backups = may_make || is_prompt ? backups_get(daemon) : daemon->backups;
@@ -109,7 +110,7 @@ void daemon_check_backups(Daemon *daemon) {
 void daemon_note_backup_keys(Daemon *daemon) {
         Backups *backups = daemon->backups;
 
-        /* A machine has its key before it is in the cluster. */
+        /* Wait: a new machine's key appears before the machine has joined the cluster. */
         if (backups && backups->role == BACKUP_ROLE_SHARES)
                 run_in(backups, FIRST_S);
 }

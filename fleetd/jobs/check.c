@@ -27,7 +27,7 @@ typedef struct DiskState {
         StateFacts facts;    /* of the store */
         StateJudgement keys; /* the last answer of `check` */
         StateVerdict logged;
-        bool has_joined; /* daemon_has_joined(), whose stack an idle daemon is not to touch */
+        bool has_joined; /* caches daemon_has_joined(), which needs too much stack when idle */
         bool may_join;   /* it is known to be no clone, or the store would notice that */
         Periodic check;
         uint64_t stamp, polled_us; /* of the files that it judges */
@@ -70,7 +70,7 @@ static void saver_run(int fd, void *userdata) {
         (void)witness_write(&state->facts.witness, NULL);
 }
 
-/* After a failure the former witness stays, which proves less but nothing wrong. */
+/* A failure leaves the previous witness on disk. That one detects less, but is still correct. */
 static void saver_on_end(size_t n_bytes, void *userdata) {
         DiskState *state = userdata;
 
@@ -78,7 +78,7 @@ static void saver_on_end(size_t n_bytes, void *userdata) {
         state->saver = child_free(state->saver);
 }
 
-/* Returns whether there is a new one. */
+/* Updates the witness in memory. Returns whether it has changed, and is to be saved. */
 static bool take_witness(DiskState *state) {
         const Daemon *daemon = state->daemon;
         const RegistryWitness seen = registry_witness(daemon->registry);
@@ -132,7 +132,7 @@ int daemon_check_builtin(BuiltinPosition position, void *userdata, Diag *diag) {
         /* With the store to itself, this machine would take the units of all others. */
         if (has_failed_to_serve(state->daemon))
                 return diag_set(diag, -ENODATA, "it stays closed until it can be served");
-        /* `fleetd store restore` removes it while this daemon waits. */
+        /* `fleetd store restore` removes the witness while this daemon waits. */
         read_witness(state);
         state->facts.has_builtin = true;
         state->facts.has_backups = position.identity == 0 && has_backups();
@@ -180,12 +180,13 @@ static void check_on_end(Periodic *periodic, const PeriodicResult *result) {
         state->keys.has_authority = strtoul(rest, NULL, 10);
         if (!has_answer || verdict != VERDICT_SOUND)
                 periodic_run_in(periodic, result->code == 0 && !has_answer ? US_PER_S : AGAIN_US);
-        if (has_answer && verdict == VERDICT_SOUND && *state->daemon->access_fault.message)
+        if (has_answer && verdict == VERDICT_SOUND && *state->daemon->access.fault.message)
                 daemon_renew_access(state->daemon); /* its files may have been repaired */
         /* New keys make a backup due. */
         if (has_answer && state_has(STATE_BACKUPS))
                 daemon_check_backups(state->daemon);
-        /* The next fleetd stays out, as a clone whose network has come late; or serves, with repaired keys. */
+        /* Restart in two cases. A clone that was detected only after it joined, because its network came
+         * up late, must stay out. A store whose keys have been repaired can now be served. */
         if ((verdict == VERDICT_OTHER_MACHINE && state->daemon->membership &&
              state_has(STATE_CLONE)) ||
             (has_answer && verdict == VERDICT_SOUND && has_failed_to_serve(state->daemon)))
@@ -206,7 +207,7 @@ int daemon_make_state(Daemon *daemon) {
                 return -ENOMEM;
         *state = (DiskState){ daemon,
                               .facts = { daemon->identity->machine,
-                                         .epoch = daemon->cluster.epoch },
+                                         .epoch = daemon->backend.cluster.epoch },
                               .keys.verdict = VERDICT_SOUND,
                               .logged = VERDICT_SOUND,
                               .check = { daemon->loop, &kind },
@@ -219,7 +220,7 @@ int daemon_make_state(Daemon *daemon) {
  * several members that lacks the last changes. A boot never does. */
 static bool accepts_on_restart(const Daemon *daemon) {
         return !daemon_is_own_certificate(daemon->config->etcd_certfile) ||
-               daemon->cluster.n_members > 1;
+               daemon->backend.cluster.n_members > 1;
 }
 
 static bool keeps_witness(const Daemon *daemon) {
@@ -268,7 +269,8 @@ void daemon_check_state(Daemon *daemon, bool is_urgent) {
 
         if (daemon->is_closing)
                 return;
-        /* The built-in store writes to this disk anyway. A leader of thousands sees every change. */
+        /* Save promptly with the built-in store, which writes to this disk anyway. With etcd save less
+         * often, because the leader of a large cluster sees changes all the time. */
         if (keeps_witness(daemon) && daemon_is_available(daemon) && !timer_is_set(&state->save) &&
             state->saved_revision != current_revision(daemon))
                 timer_set_in(daemon->loop, &state->save,
@@ -277,14 +279,14 @@ void daemon_check_state(Daemon *daemon, bool is_urgent) {
                 state->polled_us = now_us;
                 poll_files(state, is_urgent);
         }
-        /* The membership has logged that one. */
+        /* The membership logs VERDICT_ETCD_LOST itself. */
         if (judgement.verdict != state->logged && judgement.verdict != VERDICT_SOUND &&
             judgement.verdict != VERDICT_ETCD_LOST) {
                 const char *remedy = state_explain(judgement, state->why);
 
                 log_line(LOG_ERR, "This machine needs attention: %s; %s", state->why, remedy);
         }
-        daemon->is_trouble_new |= judgement.verdict != state->logged;
+        daemon->status.is_outdated |= judgement.verdict != state->logged;
         state->logged = judgement.verdict;
 }
 

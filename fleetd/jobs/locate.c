@@ -32,9 +32,9 @@ typedef struct StoreSearch {
 /* In an outage of a replicated store all machines ask, so they spread over a part of the TTL, which grows
  * with the cluster. The first answer still comes before a boot from the schedule on disk. */
 static uint64_t pause_us(const Daemon *daemon, unsigned n_tries) {
-        const bool is_closed = daemon->membership && membership_why_closed(daemon->membership);
+        const bool is_closed = daemon_why_closed(daemon);
 
-        if (daemon->cluster.n_members > 0)
+        if (daemon->backend.cluster.n_members > 0)
                 return backoff_next_us(&n_tries, loop_env(daemon->loop), daemon_ttl_us(daemon) / 4,
                                        REPLICATED_PAUSE_MAX_US);
         return backoff_us(n_tries / TRIES_PER_STEP, is_closed ? CLOSED_FIRST_US : OPEN_FIRST_US,
@@ -45,7 +45,8 @@ static int add_words(Periodic *periodic, StrList *words) {
         const Daemon *daemon = container_of(periodic, StoreSearch, periodic)->daemon;
         int r = strlist_add(words, FLEET_ADMIN) ?: strlist_add(words, "locate");
 
-        return r < 0 || daemon->cluster.n_members == 0 ? r : strlist_add(words, "--replicated");
+        return r < 0 || daemon->backend.cluster.n_members == 0 ? r
+                                                               : strlist_add(words, "--replicated");
 }
 
 static void on_end(Periodic *periodic, const PeriodicResult *result) {
@@ -62,9 +63,9 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
         }
         log_line(LOG_NOTICE, "The store has moved, and is replicated now. Restarting to use it; "
                              "units keep running");
-        daemon->is_cluster_current = false; /* or the new copy might be overwritten */
+        daemon->backend.is_cluster_current = false; /* or the new copy might be overwritten */
         daemon_stop_search(daemon);
-        if (daemon->leave == LEAVE_NOT)
+        if (daemon->leave.stage == LEAVE_NOT)
                 daemon_close(daemon, EXIT_SUCCESS);
 }
 

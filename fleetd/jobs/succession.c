@@ -26,7 +26,7 @@ enum {
 struct Succession {
         Daemon *daemon; /* borrowed */
         Periodic periodic;
-        size_t n_machines; /* at the last one; SIZE_MAX before the first */
+        size_t n_machines; /* at the last run; SIZE_MAX before the first */
         unsigned n_retries;
         bool is_found;
 };
@@ -99,7 +99,7 @@ int daemon_start_epoch(Daemon *daemon) {
 
         if (!daemon_has_joined(daemon->config))
                 return 0;
-        registry_check_epoch(daemon->registry, daemon->cluster.epoch);
+        registry_check_epoch(daemon->registry, daemon->backend.cluster.epoch);
         if (!daemon_has_authority(daemon) ||
             !(daemon->serve || daemon_is_own_certificate(daemon->config->etcd_certfile)))
                 return 0;

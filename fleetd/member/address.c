@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
 /* Keeps the address and the host name by which the cluster knows this machine up to date.
- * address.h says how the address is chosen.
+ * machine/address.h says how the address is chosen.
  *
  * It is looked up when the store connects, since only then is the route to it certain; shortly
  * after the kernel reports a change of this machine's addresses (rtnetlink(7)); when new clients
@@ -30,7 +30,7 @@ enum {
 };
 
 const char *daemon_address(const Daemon *daemon) {
-        return *daemon->address.text ? daemon->address.text : NULL;
+        return *daemon->address.own.text ? daemon->address.own.text : NULL;
 }
 
 /* The address from which this machine reaches the store, or the clients of the one that it
@@ -46,11 +46,11 @@ static void find_route_to_store(const Daemon *daemon, char ret_address[static AD
 
 bool daemon_find_address(Daemon *daemon) {
         char to_store[ADDRESS_BYTES], default_route[ADDRESS_BYTES];
-        const OwnAddress known = daemon->address;
+        const OwnAddress known = daemon->address.own;
 
         find_route_to_store(daemon, to_store);
         (void)address_of_default_route(default_route);
-        daemon->address = address_choose(&(AddressFacts){
+        daemon->address.own = address_choose(&(AddressFacts){
                 .configured = daemon->config->public_ip,
                 .known = known,
                 .has_known = address_is_here(known.text),
@@ -58,16 +58,18 @@ bool daemon_find_address(Daemon *daemon) {
                 .default_route = default_route,
         });
         /* Behind NAT, public_ip is not an address of this machine. */
-        host_systemd_set_address(daemon->host, daemon->address.origin != ADDRESS_CONFIGURED ||
-                                                               address_is_here(daemon->address.text)
-                                                       ? daemon->address.text
-                                               : *to_store ? to_store
-                                                           : default_route);
+        host_systemd_set_address(daemon->host,
+                                 daemon->address.own.origin != ADDRESS_CONFIGURED ||
+                                                 address_is_here(daemon->address.own.text)
+                                         ? daemon->address.own.text
+                                 : *to_store ? to_store
+                                             : default_route);
         if (daemon->renewal)
-                renewal_set_address(daemon->renewal, daemon->address.text);
-        daemon->looked_us = loop_now_us(daemon->loop);
-        daemon->n_seen_clients = daemon->serve ? serve_stats(daemon->serve).n_connections : 0;
-        return !streq(known.text, daemon->address.text);
+                renewal_set_address(daemon->renewal, daemon->address.own.text);
+        daemon->address.looked_us = loop_now_us(daemon->loop);
+        daemon->address.n_seen_clients = daemon->serve ? serve_stats(daemon->serve).n_connections
+                                                       : 0;
+        return !streq(known.text, daemon->address.own.text);
 }
 
 static void announce(Daemon *daemon, const char *what, const char *value) {
@@ -81,28 +83,28 @@ static void announce(Daemon *daemon, const char *what, const char *value) {
 
 void daemon_renew_address(Daemon *daemon) {
         if (daemon->membership && !*daemon->config->public_ip && daemon_find_address(daemon))
-                announce(daemon, "address", daemon->address.text);
+                announce(daemon, "address", daemon->address.own.text);
 }
 
 /* Needs no timer: each renewal of the lease wakes the loop. */
 static void renew_hostname(Daemon *daemon) {
-        if (loop_now_us(daemon->loop) - daemon->named_us < US_PER_S)
+        if (loop_now_us(daemon->loop) - daemon->address.named_us < US_PER_S)
                 return;
-        daemon->named_us = loop_now_us(daemon->loop);
+        daemon->address.named_us = loop_now_us(daemon->loop);
         if (identity_renew_hostname(daemon->identity) > 0)
                 announce(daemon, "host name", daemon->identity->hostname);
 }
 
 /* Certificates and backups are due by the wall clock, but timers do not follow its steps. */
 static void check_clock(Daemon *daemon) {
-        const int64_t before_s = daemon->clock_s,
+        const int64_t before_s = daemon->address.clock_s,
                       now_s = ((int64_t)env_wall_us(loop_env(daemon->loop)) -
                                (int64_t)env_now_us(loop_env(daemon->loop))) /
                               US_PER_S;
 
         if (llabs(now_s - before_s) < CLOCK_STEP_S)
                 return;
-        daemon->clock_s = now_s;
+        daemon->address.clock_s = now_s;
         if (before_s != 0 && daemon->renewal)
                 renewal_run_soon(daemon->renewal);
         if (before_s != 0 && daemon->backups)
@@ -110,19 +112,19 @@ static void check_clock(Daemon *daemon) {
 }
 
 void daemon_check_address(Daemon *daemon) {
-        bool has_news = daemon->serve && daemon->address.origin < ADDRESS_STORE &&
-                        serve_stats(daemon->serve).n_connections != daemon->n_seen_clients;
+        bool has_news = daemon->serve && daemon->address.own.origin < ADDRESS_STORE &&
+                        serve_stats(daemon->serve).n_connections != daemon->address.n_seen_clients;
 
         renew_hostname(daemon);
         check_clock(daemon);
-        if (has_news || loop_now_us(daemon->loop) - daemon->looked_us >= ADDRESS_LOOK_US)
+        if (has_news || loop_now_us(daemon->loop) - daemon->address.looked_us >= ADDRESS_LOOK_US)
                 daemon_renew_address(daemon);
 }
 
 /* ---- changes that the kernel reports */
 
 static void on_address_change(LoopTimer *timer) {
-        Daemon *daemon = container_of(timer, Daemon, address_change);
+        Daemon *daemon = container_of(timer, Daemon, address.settle);
 
         daemon_renew_address(daemon);
         if (daemon_has_authority(daemon))
@@ -131,14 +133,14 @@ static void on_address_change(LoopTimer *timer) {
 
 /* Drops the details: every change leads to the same look-up. */
 static void on_addresses(LoopIo *io, unsigned events) {
-        Daemon *daemon = container_of(io, Daemon, addresses);
+        Daemon *daemon = container_of(io, Daemon, address.netlink);
         char news[256];
 
         (void)events;
         while (recv(io->fd, news, sizeof(news), MSG_DONTWAIT) > 0)
                 ;
-        if (!timer_is_set(&daemon->address_change))
-                timer_set_in(daemon->loop, &daemon->address_change, ADDRESS_SETTLE_US);
+        if (!timer_is_set(&daemon->address.settle))
+                timer_set_in(daemon->loop, &daemon->address.settle, ADDRESS_SETTLE_US);
 }
 
 void daemon_start_address(Daemon *daemon) {
@@ -148,10 +150,10 @@ void daemon_start_address(Daemon *daemon) {
 
         check_clock(daemon);
         daemon_start_renewal(daemon);
-        daemon->addresses.fn = on_addresses;
-        daemon->address_change.fn = on_address_change;
+        daemon->address.netlink.fn = on_addresses;
+        daemon->address.settle.fn = on_address_change;
         if (fd >= 0 && bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) == 0 &&
-            loop_io_watch(daemon->loop, &daemon->addresses, fd, LOOP_READ) == 0)
+            loop_io_watch(daemon->loop, &daemon->address.netlink, fd, LOOP_READ) == 0)
                 return;
 
         log_line(LOG_WARNING,
@@ -164,9 +166,9 @@ void daemon_start_address(Daemon *daemon) {
 
 void daemon_stop_address(Daemon *daemon) {
         daemon->renewal = renewal_free(daemon->renewal);
-        timer_clear(&daemon->address_change);
-        if (!daemon->addresses.event)
+        timer_clear(&daemon->address.settle);
+        if (!daemon->address.netlink.event)
                 return;
-        loop_io_stop(&daemon->addresses);
-        (void)close(daemon->addresses.fd);
+        loop_io_stop(&daemon->address.netlink);
+        (void)close(daemon->address.netlink.fd);
 }

@@ -2,7 +2,7 @@
 
 /* Shutdown. A termination signal may mean a restart of the service, a stop of it, or neither.
  *
- *   STAYS --signal--> ASKS --restart, no job, no answer--> end: no unit is touched
+ *     NOT --signal--> ASKS --restart, no job, no answer--> end: no unit is touched
  *                      |
  *                      | stop
  *                      v
@@ -42,20 +42,15 @@ enum {
         LEAVE_STOP_US = 120 * US_PER_S, /* for units to stop; a unit's default is 90 s */
 };
 
-static bool is_member(const Daemon *daemon) {
-        return store_is_connected(daemon->store) && daemon->membership &&
-               membership_lease(daemon->membership) != 0;
-}
-
 static void end_as_it_is(Daemon *daemon) {
-        timer_clear(&daemon->leave_beat);
-        daemon->takeover = takeover_free(daemon->takeover);
+        timer_clear(&daemon->leave.beat);
+        daemon->leave.takeover = takeover_free(daemon->leave.takeover);
         daemon_close(daemon, EXIT_SUCCESS);
 }
 
 static void leave_finish(Daemon *daemon) {
         log_line(LOG_NOTICE, "This machine has left the cluster; no unit is left here");
-        daemon->leave = LEAVE_DONE;
+        daemon->leave.stage = LEAVE_DONE;
         end_as_it_is(daemon);
 }
 
@@ -63,23 +58,23 @@ static void on_left(Agent *agent, void *userdata) {
         Daemon *daemon = userdata;
 
         (void)agent;
-        if (!daemon->takeover || takeover_is_done(daemon->takeover)) {
+        if (!daemon->leave.takeover || takeover_is_done(daemon->leave.takeover)) {
                 leave_finish(daemon);
                 return;
         }
         log_line(LOG_NOTICE, "Serving the store until other machines have started the units");
-        daemon->leave = LEAVE_SERVES;
+        daemon->leave.stage = LEAVE_SERVES;
 }
 
 /* Stops waiting for successors. */
 static void leave_stop(Daemon *daemon) {
-        daemon->takeover = takeover_free(daemon->takeover);
-        if (daemon->leave == LEAVE_SERVES) {
+        daemon->leave.takeover = takeover_free(daemon->leave.takeover);
+        if (daemon->leave.stage == LEAVE_SERVES) {
                 leave_finish(daemon);
                 return;
         }
-        daemon->leave = LEAVE_STOPS;
-        daemon->leave_until_us = loop_now_us(daemon->loop) + LEAVE_STOP_US;
+        daemon->leave.stage = LEAVE_STOPS;
+        daemon->leave.until_us = loop_now_us(daemon->loop) + LEAVE_STOP_US;
         agent_leave_now(daemon->agent);
 }
 
@@ -87,11 +82,12 @@ static void leave_stop(Daemon *daemon) {
 static void leave_try(Daemon *daemon) {
         int r;
 
-        if (!is_member(daemon) || (daemon->takeover && !takeover_is_ready(daemon->takeover)))
+        if (!daemon_is_member(daemon) ||
+            (daemon->leave.takeover && !takeover_is_ready(daemon->leave.takeover)))
                 return;
 
-        daemon->leave = LEAVE_HANDS_OVER;
-        daemon->leave_until_us = loop_now_us(daemon->loop) + daemon->config->leave_timeout_us;
+        daemon->leave.stage = LEAVE_HANDS_OVER;
+        daemon->leave.until_us = loop_now_us(daemon->loop) + daemon->config->leave_timeout_us;
         r = daemon_update_member(daemon);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot leave the cluster: %s; units keep running", strerror(-r));
@@ -106,14 +102,14 @@ static void leave_try(Daemon *daemon) {
 static void on_takeover_changed(void *userdata) {
         Daemon *daemon = userdata;
 
-        if (daemon->leave == LEAVE_JOINS)
+        if (daemon->leave.stage == LEAVE_JOINS)
                 leave_try(daemon);
-        else if (daemon->leave == LEAVE_SERVES && takeover_is_done(daemon->takeover))
+        else if (daemon->leave.stage == LEAVE_SERVES && takeover_is_done(daemon->leave.takeover))
                 leave_finish(daemon);
 }
 
 static void watch_takeover(Daemon *daemon) {
-        int r = takeover_new(&daemon->takeover, daemon->registry, daemon->identity->machine,
+        int r = takeover_new(&daemon->leave.takeover, daemon->registry, daemon->identity->machine,
                              on_takeover_changed, daemon);
 
         if (r < 0)
@@ -127,25 +123,26 @@ static void watch_takeover(Daemon *daemon) {
 static void leave_check(Daemon *daemon) {
         uint64_t now_us = loop_now_us(daemon->loop);
 
-        if (daemon->leave == LEAVE_JOINS)
+        if (daemon->leave.stage == LEAVE_JOINS)
                 leave_try(daemon);
         if (daemon->is_closing)
                 return;
-        if (is_member(daemon) && daemon->leave != LEAVE_JOINS)
-                daemon->member_us = now_us;
+        if (daemon_is_member(daemon) && daemon->leave.stage != LEAVE_JOINS)
+                daemon->leave.member_us = now_us;
 
-        if (now_us - daemon->member_us >= LEAVE_STORE_US) {
+        if (now_us - daemon->leave.member_us >= LEAVE_STORE_US) {
                 log_line(
                         LOG_WARNING,
                         "Cannot leave the cluster without %s; units keep running, and others start "
                         "them when the lease has ended",
-                        daemon->store_name);
+                        daemon->backend.name);
                 end_as_it_is(daemon);
-        } else if ((daemon->leave == LEAVE_HANDS_OVER || daemon->leave == LEAVE_SERVES) &&
-                   now_us >= daemon->leave_until_us) {
+        } else if ((daemon->leave.stage == LEAVE_HANDS_OVER ||
+                    daemon->leave.stage == LEAVE_SERVES) &&
+                   now_us >= daemon->leave.until_us) {
                 log_line(LOG_WARNING, "Units still wait for their successors after leave_timeout");
                 leave_stop(daemon);
-        } else if (daemon->leave == LEAVE_STOPS && now_us >= daemon->leave_until_us) {
+        } else if (daemon->leave.stage == LEAVE_STOPS && now_us >= daemon->leave.until_us) {
                 log_line(LOG_WARNING, "Units are still stopping after %d s; exiting anyway",
                          (int)(LEAVE_STOP_US / US_PER_S));
                 end_as_it_is(daemon);
@@ -153,9 +150,9 @@ static void leave_check(Daemon *daemon) {
 }
 
 static void on_beat(LoopTimer *timer) {
-        Daemon *daemon = container_of(timer, Daemon, leave_beat);
+        Daemon *daemon = container_of(timer, Daemon, leave.beat);
 
-        timer_set_in(daemon->loop, &daemon->leave_beat, LEAVE_BEAT_US);
+        timer_set_in(daemon->loop, &daemon->leave.beat, LEAVE_BEAT_US);
         notify_extend(&daemon->notify, LEAVE_EXTEND_US);
         leave_check(daemon);
 }
@@ -165,7 +162,7 @@ static void on_end_known(HostEnd end, void *userdata) {
 
         if (daemon->is_closing)
                 return;
-        daemon->is_shutdown = end == HOST_END_SHUTDOWN;
+        daemon->leave.is_shutdown = end == HOST_END_SHUTDOWN;
         if (end == HOST_END_SHUTDOWN)
                 agent_expect_shutdown(daemon->agent);
         else if (end != HOST_END_STOP) {
@@ -176,8 +173,8 @@ static void on_end_known(HostEnd end, void *userdata) {
 
         if (daemon->serve)
                 watch_takeover(daemon);
-        daemon->leave = LEAVE_JOINS;
-        daemon->member_us = loop_now_us(daemon->loop);
+        daemon->leave.stage = LEAVE_JOINS;
+        daemon->leave.member_us = loop_now_us(daemon->loop);
         leave_check(daemon);
 }
 
@@ -187,12 +184,12 @@ void daemon_on_end(void *userdata) {
         if (daemon->is_closing)
                 return;
 
-        switch (daemon->leave) {
+        switch (daemon->leave.stage) {
         case LEAVE_NOT:
-                daemon->leave = LEAVE_ASKS;
-                daemon->leave_beat.fn = on_beat;
-                timer_set_in(daemon->loop, &daemon->leave_beat, LEAVE_BEAT_US);
-                daemon->member_us = loop_now_us(daemon->loop);
+                daemon->leave.stage = LEAVE_ASKS;
+                daemon->leave.beat.fn = on_beat;
+                timer_set_in(daemon->loop, &daemon->leave.beat, LEAVE_BEAT_US);
+                daemon->leave.member_us = loop_now_us(daemon->loop);
                 notify_extend(&daemon->notify, LEAVE_EXTEND_US);
                 host_ask_end(daemon->host, on_end_known, daemon);
                 break;

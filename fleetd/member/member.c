@@ -20,10 +20,20 @@ enum {
         MEMBER_TIMEOUT_US = 3000 * US_PER_MS,
 };
 
+int64_t daemon_lease(const Daemon *daemon) {
+        return daemon->membership ? membership_lease(daemon->membership) : 0;
+}
+
+const char *daemon_why_closed(const Daemon *daemon) {
+        return daemon->membership ? membership_why_closed(daemon->membership) : NULL;
+}
+
+bool daemon_is_member(const Daemon *daemon) {
+        return store_is_connected(daemon->store) && daemon_lease(daemon) != 0;
+}
+
 bool daemon_is_available(const Daemon *daemon) {
-        return store_is_connected(daemon->store) && daemon->membership &&
-               membership_lease(daemon->membership) != 0 &&
-               !membership_why_closed(daemon->membership);
+        return daemon_is_member(daemon) && !daemon_why_closed(daemon);
 }
 
 uint64_t daemon_ttl_us(const Daemon *daemon) {
@@ -52,9 +62,7 @@ static void update_available(Daemon *daemon) {
 
 /* Gives the engine the lease under which it may lead; none while the store is closed. */
 static void update_engine(Daemon *daemon) {
-        engine_set_lease(daemon->engine, membership_why_closed(daemon->membership)
-                                                 ? 0
-                                                 : membership_lease(daemon->membership));
+        engine_set_lease(daemon->engine, daemon_why_closed(daemon) ? 0 : daemon_lease(daemon));
 }
 
 static void on_up(int64_t lease, int64_t revision, void *userdata) {
@@ -71,12 +79,13 @@ static void on_up(int64_t lease, int64_t revision, void *userdata) {
 }
 
 static void on_health(LoopTimer *timer) {
-        /* Without memory, the record is corrected by its next update. */
+        /* If memory runs out, the record is corrected by its next update. */
         (void)daemon_update_member(container_of(timer, Daemon, health));
 }
 
-/* Runs with each renewal of the lease, so that it does not wake the daemon. The record
- * is updated outside the membership's callback; while unhealthy each time, for the unstarted units. */
+/* Runs with each renewal of the lease, so that it does not wake the daemon. A timer then updates
+ * the machine's record, outside the membership's callback. An unhealthy machine does that at each
+ * renewal, because its list of unstarted units may have changed. */
 static void check_health(Daemon *daemon) {
         const bool has_changed = host_check_health(daemon->host, daemon_ttl_us(daemon));
         const char *why = host_health_to_string(host_health(daemon->host));
@@ -111,7 +120,7 @@ static void on_closed(bool is_closed, void *userdata) {
 
         if (daemon->is_closing)
                 return;
-        api_set_closed(daemon->api, is_closed ? membership_why_closed(daemon->membership) : NULL);
+        api_set_closed(daemon->api, is_closed ? daemon_why_closed(daemon) : NULL);
         update_engine(daemon);
         update_available(daemon);
 }
@@ -141,7 +150,7 @@ static MachineRecord machine_record(const Daemon *daemon, char url[static API_UR
                 .refused = *agent_refused(daemon->agent),
                 .found = *agent_found(daemon->agent),
                 .unhealthy = host_health_to_string(host_health(daemon->host)),
-                .is_leaving = daemon->leave >= LEAVE_HANDS_OVER,
+                .is_leaving = daemon->leave.stage >= LEAVE_HANDS_OVER,
                 .has_store = daemon->sqlite,
                 .has_authority = daemon_has_authority(daemon),
                 .level = LEVEL_CURRENT,
@@ -216,8 +225,8 @@ void daemon_note_removal(Daemon *daemon) {
 
 /* Passes the reason why the store is unreachable to the service manager; "" = it is reachable. */
 static void note_trouble(Daemon *daemon, const char *why) {
-        (void)snprintf(daemon->trouble, sizeof(daemon->trouble), "%s", why);
-        daemon->is_trouble_new = true;
+        (void)snprintf(daemon->connection.trouble, sizeof(daemon->connection.trouble), "%s", why);
+        daemon->status.is_outdated = true;
         if (*why && store_cause(daemon->store) == STORE_CAUSE_REVOKED)
                 daemon_note_removal(daemon);
         if (*why)
@@ -226,16 +235,16 @@ static void note_trouble(Daemon *daemon, const char *why) {
 
 static void log_connection(const Daemon *daemon, bool is_connected, const char *detail) {
         if (is_connected)
-                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->store_name,
+                log_line(LOG_NOTICE, "Connected to %s: %s", daemon->backend.name,
                          detail ? detail : "");
-        else if (daemon->was_connected)
+        else if (daemon->connection.was_connected)
                 log_line(LOG_WARNING,
                          "Lost %s (%s); units keep running, the API answers 503 until it is back",
-                         daemon->store_name, detail ? detail : "");
+                         daemon->backend.name, detail ? detail : "");
 }
 
 static void on_connection(StoreListener *listener, bool is_connected, const char *detail) {
-        Daemon *daemon = container_of(listener, Daemon, connection);
+        Daemon *daemon = container_of(listener, Daemon, connection.listener);
 
         if (daemon->is_closing)
                 return;
@@ -249,55 +258,56 @@ static void on_connection(StoreListener *listener, bool is_connected, const char
         if (daemon->is_closing)
                 return;
         if (is_connected) {
-                daemon->was_connected = true;
-                timer_clear(&daemon->connect_deadline);
+                daemon->connection.was_connected = true;
+                timer_clear(&daemon->connection.deadline);
                 daemon_stop_search(daemon);
                 daemon->is_removed = false;
         }
-        strlist_done(&daemon->troubles);
+        strlist_done(&daemon->connection.unlogged);
         note_trouble(daemon, is_connected || !detail ? "" : detail);
-        (void)snprintf(daemon->endpoint, sizeof(daemon->endpoint), "%s", detail ? detail : "");
+        (void)snprintf(daemon->connection.endpoint, sizeof(daemon->connection.endpoint), "%s",
+                       detail ? detail : "");
         update_available(daemon);
 }
 
 static void log_trouble(const Daemon *daemon, const char *why) {
         log_line(LOG_WARNING, "%s cannot be used: %s",
-                 daemon->sqlite ? "The built-in store" : daemon->store_name, why);
+                 daemon->sqlite ? "The built-in store" : daemon->backend.name, why);
 }
 
 /* Logs each endpoint and cause once. Right after the start they are delayed: etcd may be
  * starting, too. */
 static void on_trouble(StoreListener *listener, const char *why) {
-        Daemon *daemon = container_of(listener, Daemon, connection);
+        Daemon *daemon = container_of(listener, Daemon, connection.listener);
 
         if (daemon->is_closing)
                 return;
 
         note_trouble(daemon, why);
-        if (daemon->was_connected || !timer_is_set(&daemon->connect_deadline) ||
-            strlist_add(&daemon->troubles, why) < 0)
+        if (daemon->connection.was_connected || !timer_is_set(&daemon->connection.deadline) ||
+            strlist_add(&daemon->connection.unlogged, why) < 0)
                 log_trouble(daemon, why);
 }
 
 static void on_connect_deadline(LoopTimer *timer) {
-        Daemon *daemon = container_of(timer, Daemon, connect_deadline);
+        Daemon *daemon = container_of(timer, Daemon, connection.deadline);
         const StrList *servers = daemon_servers(daemon, daemon->config);
 
         log_line(LOG_WARNING,
                  "etcd cannot be reached yet (%s%s); units run, the API answers 503. Still trying",
                  servers->items[0], servers->n_items > 1 ? " and others" : "");
-        for (size_t i = 0; i < daemon->troubles.n_items; i++)
-                log_trouble(daemon, daemon->troubles.items[i]);
-        strlist_done(&daemon->troubles);
+        for (size_t i = 0; i < daemon->connection.unlogged.n_items; i++)
+                log_trouble(daemon, daemon->connection.unlogged.items[i]);
+        strlist_done(&daemon->connection.unlogged);
         daemon_start_search(daemon);
 }
 
 void daemon_start_member(Daemon *daemon) {
-        daemon->connection.on_trouble = on_trouble;
-        store_listen(daemon->store, &daemon->connection, on_connection);
-        daemon->connect_deadline.fn = on_connect_deadline;
+        daemon->connection.listener.on_trouble = on_trouble;
+        store_listen(daemon->store, &daemon->connection.listener, on_connection);
+        daemon->connection.deadline.fn = on_connect_deadline;
 
         /* An error in our own file is not transient, so it is logged at once. */
         if (!daemon->sqlite)
-                timer_set_in(daemon->loop, &daemon->connect_deadline, MEMBER_TIMEOUT_US);
+                timer_set_in(daemon->loop, &daemon->connection.deadline, MEMBER_TIMEOUT_US);
 }

@@ -27,22 +27,21 @@ ApiObstacle daemon_obstacle(void *userdata) {
         Daemon *daemon = userdata;
         const ApiObstacle judged = daemon_explain(daemon, true);
 
-        if (store_is_connected(daemon->store) && daemon->membership &&
-            membership_lease(daemon->membership) != 0)
+        if (daemon_is_member(daemon))
                 return (ApiObstacle){ 0 };
         if (judged.why)
                 return judged;
         if (!store_is_connected(daemon->store))
                 return (ApiObstacle){ .remedy = certificate_remedy(daemon),
-                                      .is_replicated = daemon->member_servers.n_items > 0 };
+                                      .is_replicated = daemon->backend.member_servers.n_items > 0 };
 
         switch (daemon_phase(daemon)) {
         case PHASE_ID_CONFLICT:
-                (void)snprintf(daemon->why_out, sizeof(daemon->why_out),
+                (void)snprintf(daemon->status.why_out, sizeof(daemon->status.why_out),
                                "another machine with its ID is in the cluster: %s",
                                membership_id_conflict(daemon->membership));
                 return (ApiObstacle){
-                        daemon->why_out,
+                        daemon->status.why_out,
                         "it joins when the other one is gone. If both were made from one image, "
                         "give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
                 };
@@ -54,8 +53,8 @@ ApiObstacle daemon_obstacle(void *userdata) {
                         "and run 'etcdctl alarm disarm'. This machine then joins by itself"
                 };
         case PHASE_JOINING:
-                if (*daemon->trouble)
-                        return (ApiObstacle){ daemon->trouble,
+                if (*daemon->connection.trouble)
+                        return (ApiObstacle){ daemon->connection.trouble,
                                               "check this machine's etcd user, and its permissions "
                                               "for etcd_key_prefix" };
                 return (ApiObstacle){ .remedy = "wait a few seconds; if it still has not joined, "
@@ -67,19 +66,20 @@ ApiObstacle daemon_obstacle(void *userdata) {
 
 /* Why this machine is not a working member of the cluster; NULL if it is one. Borrowed. */
 static const char *why_out(Daemon *daemon) {
-        const char *closed = daemon->membership ? membership_why_closed(daemon->membership) : NULL;
+        const char *closed = daemon_why_closed(daemon);
         const char *obstacle = daemon_obstacle(daemon).why;
 
         if (obstacle)
                 return obstacle;
         if (closed) {
-                (void)snprintf(daemon->why_out, sizeof(daemon->why_out), "the store is closed: %s",
-                               closed);
-                return daemon->why_out;
+                (void)snprintf(daemon->status.why_out, sizeof(daemon->status.why_out),
+                               "the store is closed: %s", closed);
+                return daemon->status.why_out;
         }
-        if (daemon->membership && membership_lease(daemon->membership) != 0)
+        if (daemon_lease(daemon) != 0)
                 return NULL;
-        return *daemon->trouble ? daemon->trouble : "it has not joined the cluster yet";
+        return *daemon->connection.trouble ? daemon->connection.trouble
+                                           : "it has not joined the cluster yet";
 }
 
 /* The address at which this daemon serves or uses a store beyond the loopback, with neither a client
@@ -87,7 +87,7 @@ static const char *why_out(Daemon *daemon) {
  * presents. */
 static const char *open_store(const Daemon *daemon) {
         const Config *config = daemon->config;
-        const char *host = strstr(daemon->endpoint, "://");
+        const char *host = strstr(daemon->connection.endpoint, "://");
         bool needs_certificate = *config->store_cafile && !config->store_admit_plain;
         ServeAddress address;
 
@@ -99,8 +99,9 @@ static const char *open_store(const Daemon *daemon) {
         if (!host || begins_with(host, "://127.") || begins_with(host, "://[::1]:") ||
             begins_with(host, "://localhost:") || *config->etcd_username)
                 return NULL;
-        return begins_with(daemon->endpoint, "https:") && *config->etcd_certfile ? NULL
-                                                                                 : daemon->endpoint;
+        return begins_with(daemon->connection.endpoint, "https:") && *config->etcd_certfile
+                       ? NULL
+                       : daemon->connection.endpoint;
 }
 
 void daemon_report(ReportRecord *ret_report, void *userdata) {
@@ -112,7 +113,7 @@ void daemon_report(ReportRecord *ret_report, void *userdata) {
                 .hostname = daemon->identity->hostname,
                 .address = daemon_address(daemon),
                 .version = FLEET_VERSION,
-                .store = daemon->endpoint,
+                .store = daemon->connection.endpoint,
                 .open_store = open_store(daemon),
                 .why = why_out(daemon),
                 .state_fault = judged.why,

@@ -13,13 +13,13 @@ enum {
 };
 
 const char *daemon_why_unready(const Daemon *daemon) {
-        if (daemon->leave != LEAVE_NOT)
+        if (daemon->leave.stage != LEAVE_NOT)
                 return "fleetd is ending";
         if (!store_is_connected(daemon->store))
                 return "the store cannot be reached";
-        if (!daemon->membership || membership_lease(daemon->membership) == 0)
+        if (daemon_lease(daemon) == 0)
                 return "this machine is not a member of the cluster";
-        if (membership_why_closed(daemon->membership))
+        if (daemon_why_closed(daemon))
                 return "the store is closed";
         if (loop_now_us(daemon->loop) - daemon->heartbeat_us > daemon_ttl_us(daemon))
                 return "the store has not answered lately";

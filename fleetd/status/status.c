@@ -13,23 +13,12 @@
 
 #include "fleetd/daemon-private.h"
 #include "fleetd/log/target.h"
-#include "fleetd/memory.h"
 #include "fleetd/status/metrics.h"
 #include "lib/base/log.h"
-#include "lib/loop/stream-tls.h"
 #include "lib/model/dump.h"
 #include "lib/store/space.h"
 
 enum {
-        /* A window with fewer turns than this is idle; heartbeats at the shortest ttl take half of
-         * them. */
-        STATUS_WINDOW_US = 10000 * US_PER_MS,
-        STATUS_REST_TURNS = 200,
-        STATUS_TRIM_TURNS = 40, /* of a window, at most, end with memory_trim() */
-
-        /* By then the work of starting is done, and its memory can be released. */
-        STATUS_SETTLED_US = 1000 * US_PER_MS,
-
         /* Maximum age of the store's space usage, for people and for monitors. */
         SPACE_FOLLOWED_US = 5 * US_PER_S,
         SPACE_MONITORED_US = 30 * US_PER_S,
@@ -70,61 +59,28 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
         const char *after = texts[phase].after;
 
         (void)snprintf(text, PHASE_TEXT_BYTES, "%s%s%s", texts[phase].before,
-                       after ? daemon->store_name : "", after ? after : "");
+                       after ? daemon->backend.name : "", after ? after : "");
 }
 
 DaemonPhase daemon_phase(const Daemon *daemon) {
-        if (daemon->leave >= LEAVE_HANDS_OVER)
+        if (daemon->leave.stage >= LEAVE_HANDS_OVER)
                 return PHASE_LEAVING;
         if (!store_is_connected(daemon->store) && agent_runs_from_copy(daemon->agent))
                 return PHASE_FROM_DISK;
         if (!store_is_connected(daemon->store))
-                return daemon->was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
+                return daemon->connection.was_connected ? PHASE_CUT_OFF : PHASE_WAITING;
         if (daemon->membership ? membership_is_set_back(daemon->membership)
                                : daemon_judge(daemon).verdict == VERDICT_OTHER_MACHINE)
                 return PHASE_KEPT_OUT;
-        if (daemon->membership && membership_why_closed(daemon->membership))
+        if (daemon_why_closed(daemon))
                 return PHASE_CLOSED;
         if (daemon->membership && membership_id_conflict(daemon->membership))
                 return PHASE_ID_CONFLICT;
         if (store_space(daemon->store).is_full)
                 return PHASE_FULL;
-        if (!daemon->membership || membership_lease(daemon->membership) == 0)
+        if (daemon_lease(daemon) == 0)
                 return PHASE_JOINING;
         return engine_is_leading(daemon->engine) ? PHASE_LEADER : PHASE_MEMBER;
-}
-
-static void on_settled(LoopTimer *timer) {
-        (void)timer;
-        memory_release();
-}
-
-/* Releases memory when an idle window follows a busy one. Runs only when the loop is awake
- * anyway. */
-static void note_turn(Daemon *daemon) {
-        uint64_t now_us = loop_now_us(daemon->loop);
-        unsigned n_tls_clients = daemon->https ? http_server_connections(daemon->https) : 0;
-        unsigned n_tls_uses = stream_tls_uses();
-        bool uses_tls = n_tls_clients != daemon->n_tls_clients || n_tls_uses != daemon->n_tls_uses;
-        bool is_busy;
-
-        /* A handshake takes few turns, but brings megabytes of OpenSSL's code into memory. */
-        daemon->n_turns += uses_tls ? STATUS_REST_TURNS + 1 : 1;
-        daemon->n_tls_uses = n_tls_uses;
-        daemon->n_tls_clients = n_tls_clients;
-        if (n_tls_uses > 0 && !daemon->was_busy && daemon->n_turns <= STATUS_TRIM_TURNS)
-                memory_trim();
-        if (now_us - daemon->window_us < STATUS_WINDOW_US)
-                return;
-
-        is_busy = daemon->n_turns > STATUS_REST_TURNS;
-        if (daemon->was_busy && !is_busy)
-                memory_release();
-        else if (!is_busy)
-                memory_trim();
-        daemon->was_busy = is_busy;
-        daemon->window_us = now_us;
-        daemon->n_turns = 0;
 }
 
 /* Reports how many units are still here while leaving. */
@@ -132,11 +88,11 @@ static void report_leaving(Daemon *daemon) {
         uint64_t n = agent_stats(daemon->agent).n_leaving;
         char text[96];
 
-        if (daemon->phase == PHASE_LEAVING && daemon->n_leaving_reported == n)
+        if (daemon->status.phase == PHASE_LEAVING && daemon->status.n_leaving == n)
                 return;
 
-        daemon->phase = PHASE_LEAVING;
-        daemon->n_leaving_reported = n;
+        daemon->status.phase = PHASE_LEAVING;
+        daemon->status.n_leaving = n;
         (void)snprintf(text, sizeof(text), "Leaving the cluster: %llu units are still here",
                        (unsigned long long)n);
         notify_status(&daemon->notify, text, 0);
@@ -152,13 +108,14 @@ static void refresh_space(Daemon *daemon) {
                 store_space_refresh(daemon->store, SPACE_MONITORED_US);
 }
 
-/* The commands of fleetd wait for a member, and give up on these errors (join/service.c). */
+/* `fleetd init` and `join` wait for membership, and give up on these errors (programs/admin/join/). */
 static void report_phase(Daemon *daemon, DaemonPhase phase) {
         const bool is_in = phase == PHASE_MEMBER || phase == PHASE_LEADER;
         const bool is_lost = daemon->sqlite && daemon_judge(daemon).verdict == VERDICT_STORE_LOST;
         const ApiObstacle judged = daemon_explain(daemon, true);
-        const char *why = is_in && !is_lost ? "" : judged.why ?: daemon->trouble;
-        char text[sizeof(daemon->trouble) + 2 * (size_t)PHASE_TEXT_BYTES], words[PHASE_TEXT_BYTES];
+        const char *why = is_in && !is_lost ? "" : judged.why ?: daemon->connection.trouble;
+        char text[sizeof(daemon->connection.trouble) + 2 * (size_t)PHASE_TEXT_BYTES],
+                words[PHASE_TEXT_BYTES];
 
         phase_text(daemon, phase, words);
         (void)snprintf(text, sizeof(text), "%s%s%s%s%s", words, *why ? ": " : "", why,
@@ -170,10 +127,11 @@ static void report_phase(Daemon *daemon, DaemonPhase phase) {
 }
 
 static void on_status(LoopHook *hook) {
-        Daemon *daemon = container_of(hook, Daemon, status);
+        Daemon *daemon = container_of(hook, Daemon, status.hook);
         DaemonPhase phase = daemon_phase(daemon);
 
-        note_turn(daemon);
+        idle_memory_turn(&daemon->memory, loop_now_us(daemon->loop),
+                         daemon->https ? http_server_connections(daemon->https) : 0);
         log_target_report_lost();
         daemon_check_address(daemon);
         daemon_check_state(daemon, false);
@@ -182,11 +140,11 @@ static void on_status(LoopHook *hook) {
                 report_leaving(daemon);
                 return;
         }
-        if (phase == daemon->phase && !daemon->is_trouble_new)
+        if (phase == daemon->status.phase && !daemon->status.is_outdated)
                 return;
 
-        daemon->phase = phase;
-        daemon->is_trouble_new = false;
+        daemon->status.phase = phase;
+        daemon->status.is_outdated = false;
         report_phase(daemon, phase);
 }
 
@@ -233,7 +191,7 @@ int daemon_on_metrics(Buf *out, void *userdata) {
                                          .engine = daemon->engine,
                                          .http = daemon->http,
                                          .https = daemon->https,
-                                         .started_us = daemon->started_us };
+                                         .started_us = daemon->status.started_us };
         int r = append_health(daemon, out);
 
         if (r == 0)
@@ -245,7 +203,7 @@ int daemon_on_metrics(Buf *out, void *userdata) {
 
 /* The daemon's part of the dump: everything that is not about units. */
 static int append_dump(const Daemon *daemon, const DumpUnit *units, size_t n_units, Buf *out) {
-        int64_t lease = daemon->membership ? membership_lease(daemon->membership) : 0;
+        int64_t lease = daemon_lease(daemon);
         EngineStats engine = engine_stats(daemon->engine);
         StoreStats store = store_stats(daemon->store);
         AgentStats agent = agent_stats(daemon->agent);
@@ -257,7 +215,7 @@ static int append_dump(const Daemon *daemon, const DumpUnit *units, size_t n_uni
         phase_text(daemon, daemon_phase(daemon), status_text);
         (void)snprintf(lease_text, sizeof(lease_text), "%llx", (unsigned long long)lease);
         const DumpValue values[] = {
-                { "Address", .text = daemon->address.text },
+                { "Address", .text = daemon->address.own.text },
                 { "AgentActions", .number = agent.n_actions },
                 { "AgentBusyUnits", .number = agent.n_busy },
                 { "AgentFailures", .number = agent.n_failures },
@@ -270,7 +228,7 @@ static int append_dump(const Daemon *daemon, const DumpUnit *units, size_t n_uni
                 { "HTTPConnections", .number = http_server_connections(daemon->http) },
                 { "Lease", .text = lease ? lease_text : "" },
                 { "Status", .text = status_text },
-                { "Store", .text = daemon->endpoint },
+                { "Store", .text = daemon->connection.endpoint },
                 { "StoreConnected", .number = store_is_connected(daemon->store) },
                 { "StoreConnections", .number = store.n_connections },
                 { "StoreFailures", .number = n_failed },
@@ -304,7 +262,7 @@ void daemon_on_dump(void *userdata) {
         if (r == 0)
                 r = buf_append_string(&text, "\n");
         if (r == 0)
-                r = output_write(&daemon->output, daemon->loop, STDOUT_FILENO, &text);
+                r = output_write(&daemon->status.output, daemon->loop, STDOUT_FILENO, &text);
         buf_done(&text);
         if (r == -EBUSY)
                 log_line(
@@ -316,10 +274,7 @@ void daemon_on_dump(void *userdata) {
 }
 
 void daemon_start_status(Daemon *daemon) {
-        daemon->was_busy = true;
-        daemon->window_us = loop_now_us(daemon->loop);
-        daemon->status.prepare = on_status;
-        loop_hook_add(daemon->loop, &daemon->status);
-        daemon->settled.fn = on_settled;
-        timer_set_in(daemon->loop, &daemon->settled, STATUS_SETTLED_US);
+        daemon->status.hook.prepare = on_status;
+        loop_hook_add(daemon->loop, &daemon->status.hook);
+        idle_memory_start(&daemon->memory, daemon->loop);
 }

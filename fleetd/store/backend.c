@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Chooses the daemon's store and makes it. Only this file and store-tool/place.c name concrete
- * stores.
- */
+/* Chooses the daemon's store and makes it. No other file of the daemon makes a concrete store. */
 
 #include <errno.h>
 #include <stdio.h>
@@ -73,11 +71,12 @@ static const StrList *servers_of(const Daemon *daemon, const Config *config,
                                  const StrList *members) {
         if (members->n_items > 0)
                 return members;
-        return config->etcd_servers.n_items > 0 ? &config->etcd_servers : &daemon->found_servers;
+        return config->etcd_servers.n_items > 0 ? &config->etcd_servers
+                                                : &daemon->backend.found_servers;
 }
 
 const StrList *daemon_servers(const Daemon *daemon, const Config *config) {
-        return servers_of(daemon, config, &daemon->member_servers);
+        return servers_of(daemon, config, &daemon->backend.member_servers);
 }
 
 /* The settings of a configuration for etcd; borrowed from it and from the daemon. */
@@ -97,9 +96,9 @@ static int find_servers(Daemon *daemon, const StoreChoice *choice) {
         int r = 0;
 
         if (choice->server && choice->is_remembered)
-                return strlist_add(&daemon->found_servers, choice->server);
+                return strlist_add(&daemon->backend.found_servers, choice->server);
         for (size_t i = 0; r == 0 && i < store_n_local_servers; i++)
-                r = strlist_add(&daemon->found_servers, store_local_servers[i]);
+                r = strlist_add(&daemon->backend.found_servers, store_local_servers[i]);
         return r;
 }
 
@@ -109,12 +108,12 @@ static int make_etcd(Daemon *daemon, const StoreChoice *choice) {
         int r;
 
         r = find_servers(daemon, choice);
-        r = r ?: daemon_member_servers(daemon, daemon->config, &daemon->member_servers);
+        r = r ?: daemon_member_servers(daemon, daemon->config, &daemon->backend.member_servers);
         if (r < 0)
                 return r;
 
         options = etcd_options(daemon, daemon->config);
-        daemon->store_name = "etcd";
+        daemon->backend.name = "etcd";
         log_line(LOG_NOTICE, "Store: etcd, %s%s (%s)", options.endpoints->items[0],
                  options.endpoints->n_items > 1 ? " and others" : "", choice->why);
         r = store_etcd_new(&daemon->store, daemon->loop, &options, &diag);
@@ -178,7 +177,7 @@ static int serve_builtin(Daemon *daemon) {
         if (r < 0) {
                 if (diag.message[0])
                         log_line(LOG_ERR, "Cannot serve the built-in store: %s", diag.message);
-                /* Damaged keys must not keep the units from starting from disk (state/daemon.c). */
+                /* Damaged keys must not keep the units from starting from disk (jobs/check.c). */
                 return daemon_is_own_certificate(config->store_certfile) && r != -EADDRINUSE &&
                                        r != -EADDRNOTAVAIL
                                ? 0
@@ -195,7 +194,7 @@ static int make_builtin(Daemon *daemon, const StoreChoice *choice) {
                                          .userdata = daemon };
         int r;
 
-        daemon->store_name = "the built-in store";
+        daemon->backend.name = "the built-in store";
         log_line(LOG_NOTICE, "Store: built-in, %s (%s)", path.text, choice->why);
         cpu_slice_shorten();
         r = daemon_take_restored_store();
@@ -235,9 +234,9 @@ static int configure_etcd(Daemon *daemon, const Config *next, Diag *diag) {
 
         options.endpoints = servers_of(daemon, next, &members);
         r = r ?: store_etcd_configure(daemon->store, &options, diag);
-        strlist_done(r < 0 ? &members : &daemon->member_servers);
+        strlist_done(r < 0 ? &members : &daemon->backend.member_servers);
         if (r == 0)
-                daemon->member_servers = members;
+                daemon->backend.member_servers = members;
         return r;
 }
 
@@ -267,11 +266,11 @@ static void on_serve_closed(Serve *serve, void *userdata) {
         Daemon *daemon = userdata;
 
         (void)serve;
-        store_close(daemon->store, daemon->store_closed, daemon);
+        store_close(daemon->store, daemon->backend.closed, daemon);
 }
 
 void daemon_close_store(Daemon *daemon, void (*closed)(Store *store, void *userdata)) {
-        daemon->store_closed = closed;
+        daemon->backend.closed = closed;
         if (daemon->serve)
                 serve_close(daemon->serve, on_serve_closed, daemon);
         else
@@ -282,8 +281,8 @@ void daemon_free_store(Daemon *daemon) {
         daemon->serve = serve_free(daemon->serve);
         daemon->store = store_free(daemon->store);
         daemon->sqlite = builtin_free(daemon->sqlite);
-        strlist_done(&daemon->found_servers);
-        strlist_done(&daemon->member_servers);
-        cluster_record_done(&daemon->cluster);
+        strlist_done(&daemon->backend.found_servers);
+        strlist_done(&daemon->backend.member_servers);
+        cluster_record_done(&daemon->backend.cluster);
         free(TAKE(daemon->state));
 }
