@@ -62,7 +62,7 @@ static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *assignment) {
 
 /* Is this the first that this run of the daemon learns of the unit's request? */
 static bool is_first_sight(const AgentUnit *unit) {
-        return !unit->agent->was_synced && !unit->is_from_copy;
+        return !unit->agent->was_synced && unit->origin != AGENT_ORIGIN_DISK;
 }
 
 /* Replaces the unit's assignment, and resets what depended on the old one, which the caller frees. */
@@ -71,7 +71,8 @@ static void unit_take_assignment(AgentUnit *unit, ScheduleRecord assignment) {
          * the unit as restarted: otherwise a healthy unit would be restarted just because a lease
          * ended. */
         if (is_first_sight(unit))
-                unit->restarted = unit->is_adopted && unit->done_generation > 0
+                unit->restarted = unit->origin == AGENT_ORIGIN_EARLIER_RUN &&
+                                                  unit->done_generation > 0
                                           ? unit->done_generation
                                           : assignment.restart;
         /* An earlier run may have ended between the load and the restart. */

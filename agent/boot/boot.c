@@ -172,7 +172,7 @@ static bool take_unit(const Boot *boot, AgentUnit *unit, const BootUnit *chosen)
                 return false;
         }
 
-        unit->is_from_copy = true;
+        unit->origin = AGENT_ORIGIN_DISK;
         /* Nobody can say whether its former machine has stopped it. */
         unit->move = AGENT_MOVE_OVER;
         if (unit->done_generation == 0 && was_started(unit)) {
@@ -192,7 +192,7 @@ static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
                         return -ENOMEM;
 
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
-                unit->is_from_copy = false;
+                unit->origin = AGENT_ORIGIN_NONE;
         for (size_t i = 0; i < choice->n_units; i++)
                 n_used += take_unit(boot, agent_unit(agent, choice->units[i].name),
                                     &choice->units[i]);
@@ -425,7 +425,8 @@ static void boot_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
 
 /* Templates have no assignment: they follow the files that are loaded. */
 static bool boot_update(AgentUnit *unit) {
-        return !unit->agent->recall || unit->is_from_copy || unit_name_is_template(unit->name);
+        return !unit->agent->recall || unit->origin == AGENT_ORIGIN_DISK ||
+               unit_name_is_template(unit->name);
 }
 
 /* A unit without an assignment has been handed over. */

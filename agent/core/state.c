@@ -67,8 +67,8 @@ enum {
         DIGEST_FACTS_BITS = 24,        /* the low bits of a digest are those of the facts */
 };
 
-/* What a unit with `lacks` waits for. The next run of the daemon recognises this text and keeps
- * retrying. */
+/* What a unit with AGENT_FAILURE_LACK waits for. The next run of the daemon recognises this text
+ * and keeps retrying. */
 static const char *lack_text(const AgentUnit *unit) {
         return quadlet_kind(unit->name) == QUADLET_NONE
                        ? "its machine lacks room, memory or descriptors for it"
@@ -84,7 +84,7 @@ static const char *unit_waits(const AgentUnit *unit) {
         if (agent_is_refused(unit))
                 return "waits for another machine, because this one has a unit of its own of this "
                        "name";
-        return unit->lacks ? lack_text(unit) : NULL;
+        return unit->failure == AGENT_FAILURE_LACK ? lack_text(unit) : NULL;
 }
 
 static unsigned unit_uses(const AgentUnit *unit) {
@@ -218,7 +218,7 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
          * boot had another lease: the units it started are gone, whatever its states say. */
         if (!record->is_bad && !unit->agent->was_synced && record->lease != 0 &&
             record->lease == unit->agent->earlier_lease) {
-                unit->is_adopted = true;
+                unit->origin = AGENT_ORIGIN_EARLIER_RUN;
                 unit->done_generation = state->generation;
                 unit->reached = state->state;
                 /* This run's host counts from 0. */
@@ -230,7 +230,9 @@ bool agent_adopt_state(AgentUnit *unit, const Record *record) {
                                             !begins_with(state->why, NAMES_REASON)
                                     ? strdup(state->why)
                                     : NULL;
-                unit->lacks = state->waits && streq(state->waits, lack_text(unit));
+                unit->failure = streq_optional(state->waits, lack_text(unit))
+                                        ? AGENT_FAILURE_LACK
+                                        : AGENT_FAILURE_REQUEST;
                 return true;
         }
         return false;

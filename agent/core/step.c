@@ -112,7 +112,8 @@ static void op_fail(AgentOp *op, const char *why) {
                 agent_set_done(unit, op->generation, why);
         else if (agent_step_loads(op->step) || op->step == AGENT_STEP_PREPARE) {
                 agent_set_done(unit, op->generation, why);
-                unit->has_bad_content = unit->is_kept;
+                if (unit->is_kept)
+                        unit->failure = AGENT_FAILURE_CONTENT;
         } else if (op->step == AGENT_STEP_STOP_SERVICE)
                 op_fail_to_stop_service(op, why);
         else if (op->step == AGENT_STEP_STOP)
@@ -164,13 +165,13 @@ static void op_lack(AgentOp *op, const char *reason) {
 
         (void)snprintf(why, sizeof(why), "%s; fleet tries again by itself", reason);
 
-        if (!unit->lacks || unit->done_generation != op->generation ||
+        if (unit->failure != AGENT_FAILURE_LACK || unit->done_generation != op->generation ||
             !streq_optional(unit->why, why)) {
                 unit->agent->stats.n_failures++;
                 if (op->step == AGENT_STEP_LOAD)
                         unit->reached = JOB_STATE_INACTIVE;
                 agent_set_done(unit, op->generation, why);
-                unit->lacks = true;
+                unit->failure = AGENT_FAILURE_LACK;
         }
         unit->last_step = AGENT_STEP_NONE;
         agent_retry_later(unit);
@@ -185,9 +186,9 @@ static void unit_has_stopped(AgentUnit *unit) {
 
 /* The resource is available again, so the failure no longer applies. */
 static void unit_end_lack(AgentUnit *unit) {
-        if (!unit->lacks)
+        if (unit->failure != AGENT_FAILURE_LACK)
                 return;
-        unit->lacks = false;
+        unit->failure = AGENT_FAILURE_REQUEST;
         unit->done_generation = unit->is_kept ? agent_request(&unit->assignment) : 0;
         free(TAKE(unit->why));
 }
@@ -402,7 +403,7 @@ static int op_begin(AgentUnit *unit, AgentOp *op) {
         case AGENT_STEP_LOAD:
         case AGENT_STEP_REPLACE:
                 /* Requests completed with the old content must be carried out again. */
-                if (!unit->lacks)
+                if (unit->failure != AGENT_FAILURE_LACK)
                         unit->done_generation = 0;
                 unit->may_run_old = unit->assignment.starts_once;
                 __attribute__((fallthrough));

@@ -113,7 +113,7 @@ void agent_set_done(AgentUnit *unit, uint64_t generation, const char *why) {
         } else
                 unit->n_retries = 0;
         unit->done_generation = generation;
-        unit->lacks = unit->has_bad_content = false;
+        unit->failure = AGENT_FAILURE_REQUEST;
         FOREACH_FEATURE (feature, unit->agent, request_done)
                 (*feature)->request_done(unit);
         agent_mark_state(unit);

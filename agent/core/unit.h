@@ -54,6 +54,22 @@ typedef enum AgentJobKind {
         AGENT_JOB_GLOBAL, /* on each machine */
 } AgentJobKind;
 
+/* What AgentUnit.why is about. */
+typedef enum AgentFailure {
+        AGENT_FAILURE_REQUEST, /* the request as a whole; also if nothing has failed */
+        AGENT_FAILURE_LACK,    /* the machine lacks a resource; the load is retried */
+        AGENT_FAILURE_CONTENT, /* only the new content, of an assignment that `is_kept` */
+} AgentFailure;
+
+/* What this run of the daemon began a unit with, besides the store's schedule. It cannot be both: the
+ * schedule on disk is used only if there was no earlier run on a lease since the boot. */
+typedef enum AgentOrigin {
+        AGENT_ORIGIN_NONE,
+        /* done_generation, reached and why are an earlier run's; until the first decision */
+        AGENT_ORIGIN_EARLIER_RUN,
+        AGENT_ORIGIN_DISK, /* it was brought up from the schedule on disk */
+} AgentOrigin;
+
 /* The progress of a unit's state report. */
 typedef enum AgentReport {
         AGENT_REPORT_IDLE,
@@ -106,23 +122,28 @@ struct AgentUnit {
         AgentBar bar : 2;
         AgentReport report : 2;
         AgentJobKind job_kind : 2;
-        bool is_listed : 1;     /* the current listing contains the assignment */
-        bool is_adopted : 1;    /* done_generation, reached and why come from an earlier run */
-        bool must_restart : 1;  /* to get its new content: a reload is not enough */
-        bool is_prepared : 1;   /* by that step, for the generation of its assignment */
-        bool lacks : 1;         /* the last load failed for lack of a resource; it is retried */
+        AgentFailure failure : 2;
+        AgentOrigin origin : 2;
+
+        /* About the assignment. These are independent: an update may be prepared, then found to need
+         * a restart, and then stop the unit. */
+        bool is_listed : 1;    /* the current listing contains it */
+        bool is_kept : 1;      /* it only changes content, and the request before it is done */
+        bool is_unsteady : 1;  /* the unit kept ending when it came, so a reload is not enough */
+        bool is_prepared : 1;  /* AGENT_STEP_PREPARE has succeeded for its generation */
+        bool must_restart : 1; /* its content needs a restart: a reload is not enough */
+        bool was_stopped : 1;  /* the unit was stopped for its generation */
+
+        /* About the unit on the host */
         bool knows_runs : 1;    /* no earlier run of the daemon can have started it unnoticed */
         bool seems_healthy : 1; /* it is up although its start failed; checked again soon */
         bool is_stuck : 1;      /* it must leave the machine, and cannot be stopped */
         bool may_start : 1;     /* we gave up waiting for a start that may still happen */
-        bool is_kept : 1; /* its assignment only changes content; the request before is done */
-        bool has_bad_content : 1; /* `why` is only about the content of such an assignment */
-        bool is_unsteady : 1;    /* it kept ending when its assignment came: a reload will not do */
-        bool was_stopped : 1;    /* for the generation of its assignment */
-        bool is_announced : 1;   /* the store may have its endpoint */
-        bool sent_announced : 1; /* the report in flight writes its endpoint */
-        bool is_from_copy : 1;   /* it was brought up by the copy of the schedule on disk */
-        bool may_run_old : 1;    /* a connection may have started it just before its file changed */
+        bool may_run_old : 1;   /* a connection may have started it just before its file changed */
+
+        /* About its endpoint */
+        bool is_announced : 1;   /* the store may have it */
+        bool sent_announced : 1; /* the report in flight writes it */
 };
 
 /* What this machine does with its units. */

@@ -76,12 +76,12 @@ static void unit_adopt(AgentUnit *unit) {
          * machine does not say so until it has refused the unit itself. */
         if (unit->why && !agent_host_unit(unit))
                 unit->done_generation = 0;
-        unit->is_adopted = false;
+        unit->origin = AGENT_ORIGIN_NONE;
 }
 
 /* While the unit lacks a resource, its request counts as done whatever it was before. */
 static void unit_check_kept(AgentUnit *unit) {
-        if (!unit->lacks)
+        if (unit->failure != AGENT_FAILURE_LACK)
                 unit->is_kept = unit->assignment.keeps > 0 &&
                                 unit->done_generation >= agent_request(&unit->assignment);
 }
@@ -94,8 +94,8 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
                 .hash = host_unit ? host_unit->hash : NULL,
                 .active = host_unit ? host_unit->active : "",
                 .done_generation = unit->done_generation,
-                .is_failed = unit->why && !unit->lacks,
-                .is_lacking = unit->lacks,
+                .is_failed = unit->why && unit->failure != AGENT_FAILURE_LACK,
+                .is_lacking = unit->failure == AGENT_FAILURE_LACK,
                 .must_prepare = !unit->is_prepared && (unit->assignment.has_secrets ||
                                                        quadlet_kind(unit->name) != QUADLET_NONE),
                 .is_outdated = host_unit && host_unit->is_outdated,
@@ -123,7 +123,8 @@ static AgentStep unit_plan(const AgentUnit *unit, const HostUnit *host_unit) {
 
 /* New content does not make up for a start that has failed. */
 static void unit_finish(AgentUnit *unit) {
-        const bool stays_failed = unit->is_kept && unit->why && !unit->has_bad_content &&
+        const bool stays_failed = unit->is_kept && unit->why &&
+                                  unit->failure != AGENT_FAILURE_CONTENT &&
                                   unit->assignment.desired == JOB_STATE_LAUNCHED;
 
         unit->reached = unit->assignment.desired;
@@ -152,7 +153,7 @@ static void unit_decide(AgentUnit *unit) {
         const HostUnit *host_unit = agent_host_unit(unit);
         AgentStep step;
 
-        if (unit->is_adopted)
+        if (unit->origin == AGENT_ORIGIN_EARLIER_RUN)
                 unit_adopt(unit);
         unit_recover(unit, host_unit);
         FOREACH_FEATURE (feature, unit->agent, update)

@@ -26,7 +26,8 @@ static bool is_unstarted(const AgentUnit *unit) {
         if (!agent_unit_is_present(unit))
                 return true;
         return agent_assignment_starts(&unit->assignment) && !unit->is_kept && is_at_rest(unit) &&
-               (unit->lacks || unit->done_generation < unit->assignment.generation);
+               (unit->failure == AGENT_FAILURE_LACK ||
+                unit->done_generation < unit->assignment.generation);
 }
 
 Refusals agent_list_unstarted(const Agent *agent) {

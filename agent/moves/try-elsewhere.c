@@ -56,7 +56,7 @@ static bool has_failed(const AgentUnit *unit) {
                (streq(host_unit->active, "failed") ||
                 (host_unit->is_hopeless && agent_unit_is_running(unit))) &&
                agent_unit_is_to_run(unit) && unit->done_generation == unit->assignment.generation &&
-               !unit->lacks;
+               unit->failure != AGENT_FAILURE_LACK;
 }
 
 static bool is_current(const AgentTries *tries) {

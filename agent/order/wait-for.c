@@ -348,7 +348,7 @@ static Readiness readiness_here(const Agent *agent, const char *name) {
         Readiness readiness = READINESS_ABSENT;
 
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                if (!unit->is_from_copy || !wait_for_means(name, unit->name))
+                if (unit->origin != AGENT_ORIGIN_DISK || !wait_for_means(name, unit->name))
                         continue;
                 if (unit->done_generation > 0 && !agent_knows_down(agent, unit->name))
                         return READINESS_READY;

@@ -134,7 +134,7 @@ static bool has_file(const AgentUnit *unit) {
 /* Is the unit scheduled here, and its file or a template of it still to come? Not if it could not be
  * loaded. */
 static bool is_on_its_way(const AgentUnit *unit) {
-        bool has_failed = unit->why && !unit->lacks &&
+        bool has_failed = unit->why && unit->failure != AGENT_FAILURE_LACK &&
                           unit->done_generation == unit->assignment.generation;
 
         return agent_assignment(unit) && (!has_file(unit) || agent_templates_awaited(unit)) &&

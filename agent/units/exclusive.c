@@ -388,7 +388,7 @@ static bool agent_has_recovered(const Agent *agent) {
                 return false;
 
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node) {
-                if (unit->is_adopted || unit->bar != AGENT_BAR_NONE ||
+                if (unit->origin == AGENT_ORIGIN_EARLIER_RUN || unit->bar != AGENT_BAR_NONE ||
                     (!(lock_of(unit) && lock_of(unit)->is_sure) && is_guarded(unit)))
                         return false;
         }
@@ -747,7 +747,7 @@ static void lock_describe(const AgentUnit *unit, AgentSituation *situation) {
 
 /* A refusal or a lack of resources is the better explanation. */
 static void lock_report(const AgentUnit *unit, StateRecord *state) {
-        if (!state->waits && !unit->lacks && !agent_is_refused(unit))
+        if (!state->waits && unit->failure != AGENT_FAILURE_LACK && !agent_is_refused(unit))
                 state->waits = lock_text(unit);
 }
 

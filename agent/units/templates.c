@@ -221,7 +221,8 @@ static AgentStep next_step(const AgentUnit *unit) {
                 return AGENT_STEP_NONE;
         if (!template || template->is_taken || unit->assignment.file[0] == '\0')
                 return host_unit ? AGENT_STEP_UNLOAD : AGENT_STEP_NONE;
-        if (unit->done_generation != unit->assignment.generation || unit->lacks)
+        if (unit->done_generation != unit->assignment.generation ||
+            unit->failure == AGENT_FAILURE_LACK)
                 return AGENT_STEP_INSTALL;
         return streq(host_unit ? host_unit->hash : "", template->installed) ? AGENT_STEP_NONE
                                                                             : AGENT_STEP_INSTALL;

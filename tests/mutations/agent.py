@@ -440,7 +440,7 @@ MUTATIONS = [
      "tests/sim/simulate", "what may start from the schedule on disk does start"),
     ("boot-keeps-surplus-copies", "agent/agent.c",
      "if (unit->is_listed || agent_is_needed_template(unit))",
-     "if (unit->is_listed || unit->is_from_copy || agent_is_needed_template(unit))",
+     "if (unit->is_listed || unit->origin == AGENT_ORIGIN_DISK || agent_is_needed_template(unit))",
      "tests/sim/simulate", "one copy remains after the store returns"),
     ("boot-believes-any-cluster", "agent/boot/boot.c",
      "if (!copy_is_of(&boot->copy, &owner))", "if (!owner.cluster)",
