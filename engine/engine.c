@@ -50,12 +50,12 @@
 #include "engine/reread.h"
 #include "engine/schedule/placement.h"
 #include "engine/set-index.h"
+#include "engine/term.h"
 #include "engine/view/cluster-refresh.h"
 #include "engine/view/commit.h"
 #include "lib/base/log.h"
 #include "lib/model/cluster-ttl.h"
 #include "lib/registry/own-writes.h"
-#include "lib/store/scope.h"
 
 enum {
         ENGINE_RELIST_US = 600 * US_PER_S, /* read everything again */
@@ -64,10 +64,18 @@ enum {
         ENGINE_RETRY_US = 2 * US_PER_S,    /* longest delay after the first failed commit */
 };
 
+/* How far the view can be trusted. */
+typedef enum ViewState {
+        VIEW_INCOMPLETE, /* a list is due or builds a new view, or the watch has to catch up */
+        VIEW_REFRESHING, /* the list that is under way updates the view in place */
+        VIEW_TAINTED, /* the list of a new view began during a commit, and may or may not contain it */
+        VIEW_COMPLETE, /* the leader may plan */
+} ViewState;
+
 struct Engine {
-        Registry *registry; /* borrowed */
-        Loop *loop;         /* borrowed */
-        char *machine;      /* owned */
+        Term term;
+        Loop *loop;    /* borrowed */
+        char *machine; /* owned */
         Election election;
         Cluster cluster;
         Locks locks; /* of Exclusive units (engine/failure/locks.h) */
@@ -86,7 +94,7 @@ struct Engine {
         LongList list;         /* for `reread`, `sets` and `blobs` */
         Reread reread;
         int64_t units_revision; /* up to which the watch of units has reported */
-        int64_t begun_revision; /* what that was when the last list began */
+        int64_t begun_revision; /* units_revision when the last list began */
         RegistryWrite commit;
         StoppedCopies stopped;
         LoopHook hook; /* plans once a turn */
@@ -98,28 +106,30 @@ struct Engine {
         StoreScope scope; /* all requests except the election's */
         EngineStats stats;
         CommitCounts in_flight; /* what the commit changes */
-        bool is_synced;         /* the view is complete */
-        bool is_refreshing;     /* the list that is under way keeps the view */
-        bool is_tainted;        /* a commit was in flight when the list began: the list may or
-                                   may not contain it */
+        ViewState view;
         bool keeps_history;
         bool is_pause_in_flight; /* the commit writes engine/brake */
         void (*closed)(Engine *engine, void *userdata);
         void *closed_userdata;
 };
 
-static const RecordKey leader_key = { .kind = RECORD_LEADER };
+/* Stops planning until the next list is complete. */
+static void engine_doubt_view(Engine *engine) {
+        if (engine->view == VIEW_COMPLETE)
+                engine->view = VIEW_INCOMPLETE;
+}
 
-/* Lists the few records again; all of them if the view was given up. */
+/* Lists the records again: without units, placements and assignments, unless the view was given up. */
 static void engine_read_again(Engine *engine) {
-        engine->is_synced = false;
+        engine_doubt_view(engine);
         if (engine->follow.registry)
                 registry_follow_refresh(&engine->follow);
 }
 
 /* The view is incomplete: the next list builds a new one. */
 static void engine_give_up_view(Engine *engine) {
-        engine->is_synced = engine->is_refreshing = false;
+        if (engine->view != VIEW_TAINTED)
+                engine->view = VIEW_INCOMPLETE;
         catch_up_stop(&engine->catch_up);
         reread_stop(&engine->reread, false);
         registry_follow_keep(&engine->follow, false);
@@ -140,9 +150,9 @@ static void on_retry(LoopTimer *timer) {
 }
 
 static void engine_read_again_later(Engine *engine) {
-        engine->is_synced = false;
+        engine_doubt_view(engine);
         timer_set_in(engine->loop, &engine->retry,
-                     registry_retry_us(engine->registry, ENGINE_RETRY_US));
+                     registry_retry_us(engine->term.registry, ENGINE_RETRY_US));
 }
 
 static void engine_rebuild_later(Engine *engine) {
@@ -153,7 +163,7 @@ static void engine_rebuild_later(Engine *engine) {
 /* Waits a while before reading again, so that somebody who keeps writing causes one list a second
  * at most. */
 static void engine_repair_later(Engine *engine) {
-        if (engine->election.fence == 0 || timer_is_set(&engine->repair))
+        if (!engine_is_leading(engine) || timer_is_set(&engine->repair))
                 return;
 
         log_line(LOG_NOTICE,
@@ -164,7 +174,7 @@ static void engine_repair_later(Engine *engine) {
 
 /* Commits */
 
-/* A list that is under way has relied on the commit. */
+/* Undoes a failed commit in the view. A reread that is under way has assumed it, so it begins again. */
 static void engine_take_back_commit(Engine *engine) {
         reread_stop(&engine->reread, reread_is_pending(&engine->reread));
         if (commit_end(&engine->cluster, true) < 0)
@@ -181,8 +191,8 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
                 pause_unwritten(&engine->pause);
         engine->is_pause_in_flight = false;
         /* A list that overlapped this commit may lack it: list again. */
-        if ((status == 0 || status == -ECANCELED) && engine->is_tainted &&
-            engine->election.fence > 0)
+        if ((status == 0 || status == -ECANCELED) && engine->view == VIEW_TAINTED &&
+            engine_is_leading(engine))
                 engine_read_again(engine);
         if (status == 0 || status == -ECANCELED) {
                 (void)commit_end(&engine->cluster, false);
@@ -193,7 +203,7 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
         engine->stats.n_scheduled_failed += engine->in_flight.n_assignments_put;
         engine->stats.n_unscheduled_failed += engine->in_flight.n_assignments_deleted;
         log_line(LOG_NOTICE, "Cannot commit the schedule: %s", registry_outcome_to_string(status));
-        if (engine->election.fence == 0)
+        if (!engine_is_leading(engine))
                 return;
         switch (status) {
         case REGISTRY_E_UNKNOWN:
@@ -210,8 +220,7 @@ static void on_committed(RegistryWrite *write, int status, int64_t revision) {
 /* Begins a transaction that the store refuses unless we still lead. */
 static void engine_begin_commit(Engine *engine) {
         engine->in_flight = (CommitCounts){ 0 };
-        registry_write_begin(&engine->commit, engine->registry);
-        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);
+        term_write_begin(&engine->term, &engine->commit);
 }
 
 static int engine_send_commit(Engine *engine, RegistryWriteDone done) {
@@ -282,9 +291,9 @@ static void engine_commit_progress(Engine *engine) {
 static void engine_commit_rest(Engine *engine) {
         if (pause_needs_write(&engine->pause, &engine->cluster))
                 engine_commit_pause(engine);
-        else if (engine->is_synced && operations_have_progress(&engine->operations))
+        else if (engine->view == VIEW_COMPLETE && operations_have_progress(&engine->operations))
                 engine_commit_progress(engine);
-        else if (engine->is_synced && !list_is_empty(&engine->cluster.unused))
+        else if (engine->view == VIEW_COMPLETE && !list_is_empty(&engine->cluster.unused))
                 engine_remove_files(engine);
 }
 
@@ -323,15 +332,15 @@ static void on_turn(LoopHook *hook) {
         uint64_t begin_us;
         bool plans;
 
-        if (!engine->is_synced || engine->election.fence == 0)
+        if (engine->view != VIEW_COMPLETE || !engine_is_leading(engine))
                 return;
         locks_turn(&engine->locks);
-        set_index_turn(&engine->sets, &engine->list, &engine->scope, engine->election.fence);
+        set_index_turn(&engine->sets, &engine->term, &engine->list);
         if (registry_write_is_pending(&engine->commit))
                 return;
 
         reread_begin_if_due(&engine->reread);
-        if (!engine->is_synced)
+        if (engine->view != VIEW_COMPLETE)
                 return;
         engine->cluster.wall_s = env_wall_us(env) / US_PER_S;
         pause_turn(&engine->pause, &engine->cluster);
@@ -363,14 +372,13 @@ static void on_gc(LoopTimer *timer) {
         Engine *engine = container_of(timer, Engine, gc);
         uint64_t now_us = loop_now_us(engine->loop);
 
-        if (engine->is_synced) {
+        if (engine->view == VIEW_COMPLETE) {
                 /* The unit that names a file may be one that is yet to be read. */
                 if (!reread_is_pending(&engine->reread))
                         unused_files_scan(&engine->cluster, now_us);
                 gone_machines_scan(&engine->pause.missing_set, &engine->cluster, now_us);
                 if (engine->blobs.has_secret_notice)
-                        unused_secrets_scan(&engine->secrets, &engine->cluster,
-                                            engine->election.fence);
+                        unused_secrets_scan(&engine->secrets, &engine->cluster);
                 engine->blobs.has_secret_notice = false;
                 /* A list has shown a change that the watch has still not reported. */
                 if (engine->cluster.corrected_revision > engine->units_revision)
@@ -386,13 +394,16 @@ static void on_reset(RegistryFollow *follow) {
         const RegistryFollowScope scope = registry_follow_scope(follow);
 
         catch_up_stop(&engine->catch_up);
-        engine->is_synced = false;
-        engine->is_refreshing = scope != FOLLOW_LISTS_ALL;
-        engine->is_tainted = !engine->is_refreshing && registry_write_is_pending(&engine->commit);
+        if (scope != FOLLOW_LISTS_ALL)
+                engine->view = VIEW_REFRESHING;
+        else if (registry_write_is_pending(&engine->commit))
+                engine->view = VIEW_TAINTED;
+        else
+                engine->view = VIEW_INCOMPLETE;
         operations_reset(&engine->operations);
         locks_reset(&engine->locks);
         pause_on_reset(&engine->pause);
-        if (!engine->is_refreshing) {
+        if (engine->view != VIEW_REFRESHING) {
                 engine_give_up_view(engine);
                 cluster_done(&engine->cluster);
                 return;
@@ -421,8 +432,8 @@ static void engine_note_machine(Engine *engine, const Record *record) {
 
 static int engine_apply(Engine *engine, const Record *record) {
         if (record->key.kind != RECORD_UNIT)
-                return engine->is_refreshing ? cluster_refresh(&engine->cluster, record)
-                                             : cluster_apply(&engine->cluster, record);
+                return engine->view == VIEW_REFRESHING ? cluster_refresh(&engine->cluster, record)
+                                                       : cluster_apply(&engine->cluster, record);
 
         engine->units_revision = record->mod_revision;
         return cluster_is_ahead_of(&engine->cluster, record)
@@ -434,7 +445,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
         Engine *engine = container_of(follow, Engine, follow);
         int r;
 
-        if (engine->is_synced && record->key.kind == RECORD_MACHINE)
+        if (engine->view == VIEW_COMPLETE && record->key.kind == RECORD_MACHINE)
                 engine_note_machine(engine, record);
 
         set_index_on_record(engine->sets, record);
@@ -458,7 +469,7 @@ static void on_record(RegistryFollow *follow, const Record *record) {
 static void on_caught_up(CatchUp *catch_up) {
         Engine *engine = container_of(catch_up, Engine, catch_up);
 
-        engine->is_synced = true;
+        engine->view = VIEW_COMPLETE;
         engine->cluster.is_settled = registry_follow_scope(&engine->follow) == FOLLOW_LISTS_ALL;
         engine->failover.is_due = true;
         operations_synced(&engine->operations);
@@ -476,7 +487,7 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
 
         /* The list may lack the commit that was in flight: read again. While it is still in flight,
          * on_committed() does that. */
-        if (engine->is_tainted) {
+        if (engine->view == VIEW_TAINTED) {
                 if (!registry_write_is_pending(&engine->commit))
                         engine_read_again(engine);
                 return;
@@ -484,19 +495,19 @@ static void on_synced(RegistryFollow *follow, int64_t revision) {
 
         /* The view was given up meanwhile, or the store has gone back. */
         if (scope != FOLLOW_LISTS_ALL &&
-            (!engine->is_refreshing || revision < engine->begun_revision)) {
+            (engine->view != VIEW_REFRESHING || revision < engine->begun_revision)) {
                 engine_give_up_view(engine);
                 engine_read_again(engine);
                 return;
         }
-        if (engine->is_refreshing && cluster_refresh_end(&engine->cluster) < 0) {
+        if (engine->view == VIEW_REFRESHING && cluster_refresh_end(&engine->cluster) < 0) {
                 engine_rebuild(engine);
                 return;
         }
 
         if (scope != FOLLOW_LISTS_SHORT)
                 engine->units_revision = revision;
-        engine->is_refreshing = false;
+        engine->view = VIEW_INCOMPLETE;
         registry_follow_keep(follow, true);
         log_line(LOG_DEBUG, "View of the cluster complete at revision %lld", (long long)revision);
         catch_up_begin(&engine->catch_up, revision, age_us);
@@ -545,13 +556,18 @@ static const RegistryFollowKey followed[] = {
         { .key = { .kind = RECORD_SCHEDULE }, .is_long = true, .is_noticed = true },
 };
 
-static void engine_record(Engine *engine, bool is_leading, bool is_elected_now) {
-        const int64_t fence = is_leading && engine->keeps_history ? engine->election.fence : 0;
+/* Runs the recorder while this machine leads and keeps the history; stops it otherwise. */
+static void engine_update_recorder(Engine *engine, bool is_elected_now) {
+        const bool records = engine_is_leading(engine) && engine->keeps_history;
 
-        if (fence > 0 && !engine->recorder)
-                engine->recorder = recorder_new(engine->registry, &engine->scope);
-        if (engine->recorder)
-                recorder_set_fence(engine->recorder, fence, is_elected_now);
+        if (records && !engine->recorder)
+                engine->recorder = recorder_new(&engine->term);
+        if (!engine->recorder)
+                return;
+        if (records)
+                recorder_start(engine->recorder, is_elected_now);
+        else
+                recorder_stop(engine->recorder);
 }
 
 static void engine_begin(Engine *engine) {
@@ -562,16 +578,15 @@ static void engine_begin(Engine *engine) {
         int r;
 
         log_line(LOG_NOTICE, "This machine leads the cluster");
-        locks_begin(&engine->locks, engine->election.fence);
         pause_begin(&engine->pause, engine->election.predecessor);
         engine->ttl = (TtlChoice){ .n_small = engine->ttl.n_small };
-        unused_blobs_begin(&engine->blobs, engine->election.fence);
-        compactor_set_leading(&engine->compactor, true);
-        engine_record(engine, true, true);
+        unused_blobs_begin(&engine->blobs);
+        compactor_restart(&engine->compactor);
+        engine_update_recorder(engine, true);
         engine->stats.n_elections++;
         engine->stats.leader_since_us = env_wall_us(loop_env(engine->loop));
-        r = registry_follow_start(engine->registry, &engine->follow, followed, ELEMENTSOF(followed),
-                                  &fns);
+        r = registry_follow_start(engine->term.registry, &engine->follow, followed,
+                                  ELEMENTSOF(followed), &fns);
         if (r < 0) {
                 log_line(LOG_ERR, "Cannot lead: %s", strerror(-r));
                 election_resign(&engine->election);
@@ -598,8 +613,8 @@ static void engine_end(Engine *engine) {
         set_index_end(engine->sets);
         unused_blobs_end(&engine->blobs);
         unused_secrets_end(&engine->secrets);
-        compactor_set_leading(&engine->compactor, false);
-        engine_record(engine, false, false);
+        compactor_restart(&engine->compactor);
+        engine_update_recorder(engine, false);
         scan_stop(&engine->scan);
         operations_end(&engine->operations);
         cluster_done(&engine->cluster);
@@ -608,6 +623,7 @@ static void engine_end(Engine *engine) {
 static void on_leading(Election *election, bool is_leading) {
         Engine *engine = container_of(election, Engine, election);
 
+        engine->term.fence = election->fence;
         if (is_leading)
                 engine_begin(engine);
         else
@@ -618,7 +634,7 @@ static void on_leading(Election *election, bool is_leading) {
 
 static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
         *engine = (Engine){
-                .registry = registry,
+                .term = { registry, &engine->scope },
                 .loop = registry_loop(registry),
                 .hook.prepare = on_turn,
                 .relist.fn = on_relist,
@@ -637,8 +653,7 @@ static void engine_init(Engine *engine, Registry *registry, uint64_t seed) {
         catch_up_init(&engine->catch_up, registry, &engine->scope, on_caught_up);
         stopped_copies_init(&engine->stopped, registry, &engine->scope, &engine->cluster);
         operations_init(&engine->operations, registry, &engine->cluster);
-        locks_init(&engine->locks, registry, &engine->scope, &engine->cluster,
-                   &engine->pause.missing_set);
+        locks_init(&engine->locks, &engine->term, &engine->cluster, &engine->pause.missing_set);
 }
 
 int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *options) {
@@ -662,9 +677,9 @@ int engine_new(Engine **ret_engine, Registry *registry, const EngineOptions *opt
         }
 
         pause_init(&engine->pause, registry, &engine->scope, engine->machine, seed);
-        unused_blobs_init(&engine->blobs, &engine->list, &engine->scope);
-        unused_secrets_init(&engine->secrets, registry, &engine->scope);
-        compactor_init(&engine->compactor, registry, &engine->scope);
+        unused_blobs_init(&engine->blobs, &engine->term, &engine->list);
+        unused_secrets_init(&engine->secrets, &engine->term);
+        compactor_init(&engine->compactor, &engine->term);
         engine->ttl.n_small = options->n_small ?: CLUSTER_TTL_SMALL_MACHINES;
         engine_set_evictions(engine, options->eviction_limit, options->ttl_us);
         loop_hook_add(engine->loop, &engine->hook);
@@ -686,7 +701,7 @@ void engine_set_compaction(Engine *engine, uint64_t after_us) {
 
 void engine_set_history(Engine *engine, bool keeps_history) {
         engine->keeps_history = keeps_history;
-        engine_record(engine, engine_is_leading(engine), false);
+        engine_update_recorder(engine, false);
 }
 
 void engine_set_lease(Engine *engine, int64_t lease) {
@@ -703,7 +718,7 @@ uint32_t engine_cluster_ttl_s(const Engine *engine) {
 }
 
 bool engine_is_leading(const Engine *engine) {
-        return engine->election.fence > 0;
+        return term_is_leading(&engine->term);
 }
 
 size_t engine_n_machines(const Engine *engine) {

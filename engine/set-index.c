@@ -27,6 +27,7 @@ enum {
 };
 
 typedef enum IndexState {
+        INDEX_STOPPED, /* not begun in this term */
         INDEX_DUE,
         INDEX_ANNOUNCING,
         INDEX_WAITING, /* for the end of another list */
@@ -46,10 +47,9 @@ typedef struct Difference {
 } Difference;
 
 struct SetIndex {
-        Registry *registry; /* borrowed */
-        LongList *list;     /* borrowed */
+        const Term *term; /* borrowed */
+        LongList *list;   /* borrowed */
         IndexState state;
-        int64_t fence;     /* 0 = not leading */
         int64_t announced; /* revision at which "building" was written */
         uint64_t delay_us;
         bool has_older;     /* a member does not write entries */
@@ -71,7 +71,7 @@ static void begin_again(SetIndex *index, uint64_t delay_us) {
         (void)long_list_stop(index->list, index);
         forget_differences(index);
         index->state = INDEX_DUE;
-        timer_set_in(registry_loop(index->registry), &index->timer, delay_us);
+        timer_set_in(registry_loop(index->term->registry), &index->timer, delay_us);
 }
 
 static void fail(SetIndex *index, int status) {
@@ -83,12 +83,6 @@ static void fail(SetIndex *index, int status) {
 /* Writing */
 
 static void on_written(RegistryWrite *write, int status, int64_t revision);
-
-static void begin_write(SetIndex *index) {
-        registry_write_begin(&index->write, index->registry);
-        registry_write_if_created_at(&index->write, (RecordKey){ .kind = RECORD_LEADER },
-                                     index->fence);
-}
 
 static void put_text(SetIndex *index, RecordKey key, const char *text) {
         registry_write_put(&index->write,
@@ -120,7 +114,7 @@ static void repair(SetIndex *index) {
         const bool is_complete = index->differences.n_nodes == 0;
         size_t n = 0;
 
-        begin_write(index);
+        term_write_begin(index->term, &index->write);
         registry_write_if_modified_at(&index->write, index_key, index->announced);
         FOREACH_IN_MAP_SAFE (Difference, difference, &index->differences, node) {
                 if (n++ == REPAIRS_MAX)
@@ -203,7 +197,7 @@ static void on_written(RegistryWrite *write, int status, int64_t revision) {
         SetIndex *index = container_of(write, SetIndex, write);
 
         registry_write_clear(write);
-        if (index->state == INDEX_DUE)
+        if (index->state == INDEX_STOPPED || index->state == INDEX_DUE)
                 return;
         if (status != 0)
                 fail(index, status);
@@ -220,10 +214,10 @@ static void on_timer(LoopTimer *timer) {
         SetIndex *index = container_of(timer, SetIndex, timer);
 
         if (registry_write_is_pending(&index->write)) {
-                timer_set_in(registry_loop(index->registry), timer, 10 * US_PER_MS);
+                timer_set_in(registry_loop(index->term->registry), timer, 10 * US_PER_MS);
                 return;
         }
-        begin_write(index);
+        term_write_begin(index->term, &index->write);
         if (index->has_older)
                 registry_write_delete(&index->write, index_key);
         else
@@ -243,11 +237,11 @@ static bool cluster_has_older(const Cluster *cluster) {
         return false;
 }
 
-void set_index_turn(SetIndex **io_index, LongList *list, StoreScope *scope, int64_t fence) {
+void set_index_turn(SetIndex **io_index, const Term *term, LongList *list) {
         const Cluster *cluster = list->cluster;
         SetIndex *index = *io_index;
 
-        if (index && index->fence == fence) {
+        if (index && index->state != INDEX_STOPPED) {
                 if (index->has_new_level && cluster_has_older(cluster) != index->has_older)
                         set_has_older(index, !index->has_older);
                 index->has_new_level = false;
@@ -261,19 +255,18 @@ void set_index_turn(SetIndex **io_index, LongList *list, StoreScope *scope, int6
                 index = *io_index = calloc(1, sizeof(*index));
                 if (!index)
                         return;
-                index->registry = list->registry;
+                index->term = term;
                 index->list = list;
                 index->timer.fn = on_timer;
-                store_scope_bind(scope, &index->write.request);
+                store_scope_bind(term->scope, &index->write.request);
         }
-        index->fence = fence;
         index->delay_us = cluster->units.n_nodes * DELAY_US_PER_UNIT;
         set_has_older(index, cluster_has_older(cluster));
 }
 
 /* An older member counts at once, since the view may be incomplete for a while. */
 void set_index_on_record(SetIndex *index, const Record *record) {
-        if (!index || index->fence == 0 || record->key.kind != RECORD_MACHINE)
+        if (!index || index->state == INDEX_STOPPED || record->key.kind != RECORD_MACHINE)
                 return;
         if (!index->has_older && !record->is_deleted && !record->is_bad &&
             record->machine.level < LEVEL_2_1)
@@ -287,7 +280,7 @@ void set_index_end(SetIndex *index) {
         begin_again(index, 0);
         timer_clear(&index->timer);
         registry_write_cancel(&index->write);
-        index->fence = 0;
+        index->state = INDEX_STOPPED;
 }
 
 void set_index_free(SetIndex *index) {

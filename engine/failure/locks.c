@@ -43,16 +43,15 @@ static void on_timer(LoopTimer *timer) {
         container_of(timer, Locks, timer)->is_dirty = true;
 }
 
-void locks_init(Locks *locks, Registry *registry, StoreScope *scope, const Cluster *cluster,
-                MissingSet *missing_set) {
+void locks_init(Locks *locks, const Term *term, const Cluster *cluster, MissingSet *missing_set) {
         *locks = (Locks){
-                .registry = registry,
+                .term = term,
                 .cluster = cluster,
                 .missing_set = missing_set,
                 .by_unit = hash_map_make(cluster->units.seed),
                 .timer.fn = on_timer,
         };
-        store_scope_bind(scope, &locks->write.request);
+        store_scope_bind(term->scope, &locks->write.request);
 }
 
 static void lock_free(Locks *locks, Lock *lock) {
@@ -65,16 +64,9 @@ static void lock_free(Locks *locks, Lock *lock) {
         free(lock);
 }
 
-void locks_begin(Locks *locks, int64_t fence) {
-        assert(fence > 0);
-
-        locks->fence = fence;
-}
-
 void locks_end(Locks *locks) {
         HashNode *node;
 
-        locks->fence = 0;
         timer_clear(&locks->timer);
         registry_write_cancel(&locks->write);
         while ((node = hash_map_first(&locks->by_unit)))
@@ -141,7 +133,7 @@ static int apply_lock(Locks *locks, const Record *record) {
         }
 
         if (lock->revision != record->mod_revision) {
-                lock->seen_us = loop_now_us(registry_loop(locks->registry));
+                lock->seen_us = loop_now_us(registry_loop(locks->term->registry));
                 list_remove(&lock->due_node);
         }
         lock_record_done(&lock->record);
@@ -204,22 +196,22 @@ static void on_removed(RegistryWrite *write, int status, int64_t revision) {
         log_line(LOG_NOTICE, "Cannot remove the lock of a lost machine, trying again: %s",
                  registry_outcome_to_string(status));
         if (lock)
-                lock->not_before_us = loop_now_us(registry_loop(locks->registry)) +
-                                      registry_retry_us(locks->registry, LOCKS_RETRY_US);
+                lock->not_before_us = loop_now_us(registry_loop(locks->term->registry)) +
+                                      registry_retry_us(locks->term->registry, LOCKS_RETRY_US);
 }
 
 static void locks_remove(Locks *locks, Lock *lock) {
         const char *machine = lock->record.machine;
         RegistryWrite *write = &locks->write;
 
-        registry_write_begin(write, locks->registry);
-        registry_write_if_created_at(write, (RecordKey){ .kind = RECORD_LEADER }, locks->fence);
+        term_write_begin(locks->term, write);
         registry_write_if_absent(write, (RecordKey){ .kind = RECORD_MACHINE, .machine = machine });
         registry_write_if_modified_at(write, (RecordKey){ .kind = RECORD_LOCK, .unit = lock->unit },
                                       lock->revision);
         registry_write_delete_lock(write, lock->unit, machine);
         if (registry_write_commit(write, on_removed) < 0) {
-                lock->not_before_us = loop_now_us(registry_loop(locks->registry)) + LOCKS_RETRY_US;
+                lock->not_before_us = loop_now_us(registry_loop(locks->term->registry)) +
+                                      LOCKS_RETRY_US;
                 locks->is_dirty = true;
                 return;
         }
@@ -235,7 +227,7 @@ static void locks_remove(Locks *locks, Lock *lock) {
 /* Notes which machines have gone or come back, queues the locks that are due, and sets the timer
  * for the next. */
 static void locks_scan(Locks *locks) {
-        Loop *loop = registry_loop(locks->registry);
+        Loop *loop = registry_loop(locks->term->registry);
         uint64_t now_us = loop_now_us(loop), next_us = UINT64_MAX;
 
         locks->is_dirty = false;
@@ -266,7 +258,7 @@ void locks_turn(Locks *locks) {
 
         if (locks->is_dirty)
                 locks_scan(locks);
-        if (locks->fence == 0 || registry_write_is_pending(&locks->write))
+        if (!term_is_leading(locks->term) || registry_write_is_pending(&locks->write))
                 return;
 
         node = list_pop(&locks->due);

@@ -9,18 +9,16 @@
 #include <stdint.h>
 
 #include "engine/failure/missing-machines.h"
+#include "engine/term.h"
 #include "engine/view/cluster.h"
-#include "lib/registry/write.h"
-#include "lib/store/scope.h"
 
 typedef struct Lock Lock;
 
 /* All locks; embed it, zero it before the first use. */
 typedef struct Locks {
-        Registry *registry;      /* borrowed */
+        const Term *term;        /* borrowed */
         const Cluster *cluster;  /* borrowed: knows which machines are present */
         MissingSet *missing_set; /* borrowed: knows since when the others are absent */
-        int64_t fence;           /* of the leader's record while leading, else 0 */
         HashMap by_unit;         /* Lock.node */
         List due;                /* Lock.due_node: locks to remove */
         LoopTimer timer;         /* when the next is due */
@@ -30,12 +28,8 @@ typedef struct Locks {
         bool is_dirty;           /* a lock or a machine has changed */
 } Locks;
 
-/* Set up; `cluster` need not be complete yet. Its requests belong to `scope`. */
-void locks_init(Locks *locks, Registry *registry, StoreScope *scope, const Cluster *cluster,
-                MissingSet *missing_set);
-
-/* Begin to lead, with the leader's record created at `fence`. The view is built from scratch. */
-void locks_begin(Locks *locks, int64_t fence);
+/* Set up; `cluster` need not be complete yet. It borrows `term`. */
+void locks_init(Locks *locks, const Term *term, const Cluster *cluster, MissingSet *missing_set);
 
 /* Stop leading: forget everything. A removal in flight may still have to end. */
 void locks_end(Locks *locks);

@@ -29,8 +29,8 @@ static void on_compacted(StoreRequest *request, int status, const StoreReply *re
 }
 
 static void compact(Compactor *compactor, int64_t revision) {
-        int r = store_compact(registry_store(compactor->registry), &compactor->request, revision,
-                              STORE_LIST_TIMEOUT_US, on_compacted);
+        int r = store_compact(registry_store(compactor->term->registry), &compactor->request,
+                              revision, STORE_LIST_TIMEOUT_US, on_compacted);
 
         if (r < 0)
                 log_failure(r);
@@ -55,28 +55,28 @@ static void on_timer(LoopTimer *timer) {
         Compactor *compactor = container_of(timer, Compactor, timer);
         int r;
 
-        timer_set_in(registry_loop(compactor->registry), timer, compactor->period_us);
+        timer_set_in(registry_loop(compactor->term->registry), timer, compactor->period_us);
         if (registry_read_is_pending(&compactor->read) ||
             store_request_is_pending(&compactor->request))
                 return;
-        r = registry_read(compactor->registry, &compactor->read, &range, on_revision);
+        r = registry_read(compactor->term->registry, &compactor->read, &range, on_revision);
         if (r < 0)
                 log_failure(r);
 }
 
-static void restart(Compactor *compactor) {
+void compactor_restart(Compactor *compactor) {
         compactor->noted = 0;
         timer_clear(&compactor->timer);
         registry_read_cancel(&compactor->read);
         store_cancel(&compactor->request);
-        if (compactor->is_leading && compactor->period_us > 0)
-                timer_set_in(registry_loop(compactor->registry), &compactor->timer, 0);
+        if (term_is_leading(compactor->term) && compactor->period_us > 0)
+                timer_set_in(registry_loop(compactor->term->registry), &compactor->timer, 0);
 }
 
-void compactor_init(Compactor *compactor, Registry *registry, StoreScope *scope) {
-        *compactor = (Compactor){ .registry = registry, .timer.fn = on_timer };
-        store_scope_bind(scope, &compactor->read.request);
-        store_scope_bind(scope, &compactor->request);
+void compactor_init(Compactor *compactor, const Term *term) {
+        *compactor = (Compactor){ .term = term, .timer.fn = on_timer };
+        store_scope_bind(term->scope, &compactor->read.request);
+        store_scope_bind(term->scope, &compactor->request);
 }
 
 void compactor_set_period(Compactor *compactor, uint64_t period_us) {
@@ -85,10 +85,5 @@ void compactor_set_period(Compactor *compactor, uint64_t period_us) {
         if (period_us == compactor->period_us)
                 return;
         compactor->period_us = period_us;
-        restart(compactor);
-}
-
-void compactor_set_leading(Compactor *compactor, bool is_leading) {
-        compactor->is_leading = is_leading;
-        restart(compactor);
+        compactor_restart(compactor);
 }

@@ -4,28 +4,26 @@
 /* Compacts etcd's history while this machine leads (etcd_compact_after). Once a period it notes the
  * store's revision and compacts up to the one noted before, so one to two periods of history remain. */
 
-#include "lib/registry/registry.h"
-#include "lib/store/scope.h"
+#include "engine/term.h"
 
 typedef struct Compactor Compactor;
 
 /* Embed it; call compactor_init() once. It owns no memory. */
 struct Compactor {
-        Registry *registry; /* borrowed */
+        const Term *term; /* borrowed */
         RegistryRead read;
         StoreRequest request;
         LoopTimer timer;
         uint64_t period_us; /* 0 = off */
         int64_t noted;      /* the revision a period ago; 0 = none */
         int64_t compacted;  /* by the last compaction; 0 = none */
-        bool is_leading;
 };
 
-/* Set up, with compaction off. Its requests belong to `scope`. */
-void compactor_init(Compactor *compactor, Registry *registry, StoreScope *scope);
+/* Set up, with compaction off. It borrows `term`. */
+void compactor_init(Compactor *compactor, const Term *term);
 
 /* Set the period; 0 = off. Less than a second counts as one. */
 void compactor_set_period(Compactor *compactor, uint64_t period_us);
 
-/* Set whether this machine leads. If not, what is in flight is cancelled. */
-void compactor_set_leading(Compactor *compactor, bool is_leading);
+/* Call it when a term has begun or ended. Cancels what is in flight. */
+void compactor_restart(Compactor *compactor);

@@ -50,8 +50,8 @@ static void scan_ended(UnusedBlobs *blobs, const char *why) {
         (void)long_list_stop(blobs->list, blobs);
         forget_all(blobs);
         blobs->scanned_at = blobs->revision;
-        if (blobs->fence > 0)
-                timer_set_in(registry_loop(blobs->registry), &blobs->timer,
+        if (term_is_leading(blobs->term))
+                timer_set_in(registry_loop(blobs->term->registry), &blobs->timer,
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);
 }
 
@@ -78,15 +78,13 @@ static void remove_unused(UnusedBlobs *blobs) {
         HashNode *node;
         int r;
 
-        if (blobs->unused.n_nodes == 0 || blobs->fence == 0) {
+        if (blobs->unused.n_nodes == 0 || !term_is_leading(blobs->term)) {
                 scan_ended(blobs, NULL);
                 return;
         }
 
-        registry_write_begin(&blobs->write, blobs->registry);
+        term_write_begin(blobs->term, &blobs->write);
         registry_write_if_open(&blobs->write);
-        registry_write_if_created_at(&blobs->write, (RecordKey){ .kind = RECORD_LEADER },
-                                     blobs->fence);
         while (n < BLOBS_REMOVALS_MAX && (node = hash_map_first(&blobs->unused))) {
                 Blob *file = container_of(node, Blob, node);
                 const RecordKey key = { .kind = RECORD_BLOB, .unit = file->hash };
@@ -171,7 +169,7 @@ static void list_versions(UnusedBlobs *blobs) {
         const int r = long_list_start(blobs->list, kinds, ELEMENTSOF(kinds), &fns, blobs);
 
         if (r == -EBUSY)
-                timer_set_in(registry_loop(blobs->registry), &blobs->resume, US_PER_S);
+                timer_set_in(registry_loop(blobs->term->registry), &blobs->resume, US_PER_S);
         else if (r < 0)
                 scan_ended(blobs, strerror(-r));
 }
@@ -203,7 +201,7 @@ static void on_page(RegistryRead *read, int status, const RegistryPage *page) {
                 scan_ended(blobs, strerror(-r));
         else if (page->more)
                 read_page(blobs);
-        else if (blobs->unused.n_nodes > 0 && blobs->fence > 0)
+        else if (blobs->unused.n_nodes > 0 && term_is_leading(blobs->term))
                 list_versions(blobs);
         else
                 scan_ended(blobs, NULL);
@@ -214,7 +212,7 @@ static void read_page(UnusedBlobs *blobs) {
                                       .after = blobs->after,
                                       .limit = BLOBS_PAGE,
                                       .keys_only = true };
-        const int r = registry_read(blobs->registry, &blobs->read, &range, on_page);
+        const int r = registry_read(blobs->term->registry, &blobs->read, &range, on_page);
 
         if (r < 0)
                 scan_ended(blobs, strerror(-r));
@@ -228,27 +226,26 @@ static void on_resume(LoopTimer *timer) {
         list_versions(container_of(timer, UnusedBlobs, resume));
 }
 
-void unused_blobs_init(UnusedBlobs *blobs, LongList *list, StoreScope *scope) {
-        *blobs = (UnusedBlobs){ .registry = list->registry,
-                                .list = list,
-                                .timer.fn = on_timer,
-                                .resume.fn = on_resume };
-        store_scope_bind(scope, &blobs->read.request);
-        store_scope_bind(scope, &blobs->write.request);
+void unused_blobs_init(UnusedBlobs *blobs, const Term *term, LongList *list) {
+        *blobs = (UnusedBlobs){
+                .term = term, .list = list, .timer.fn = on_timer, .resume.fn = on_resume
+        };
+        store_scope_bind(term->scope, &blobs->read.request);
+        store_scope_bind(term->scope, &blobs->write.request);
 }
 
-void unused_blobs_begin(UnusedBlobs *blobs, int64_t fence) {
-        assert(fence > 0);
+void unused_blobs_begin(UnusedBlobs *blobs) {
+        assert(term_is_leading(blobs->term));
 
-        blobs->fence = fence;
         /* A scan of an earlier term may still be ending; it sets the timer. */
         if (!registry_read_is_pending(&blobs->read) && !registry_write_is_pending(&blobs->write))
-                timer_set_in(registry_loop(blobs->registry), &blobs->timer,
+                timer_set_in(registry_loop(blobs->term->registry), &blobs->timer,
                              BLOBS_SCAN_S * (uint64_t)US_PER_S);
 }
 
 void unused_blobs_end(UnusedBlobs *blobs) {
-        blobs->fence = 0;
+        assert(!term_is_leading(blobs->term));
+
         timer_clear(&blobs->timer);
         if (timer_is_set(&blobs->resume) || long_list_stop(blobs->list, blobs)) {
                 timer_clear(&blobs->resume);

@@ -4,18 +4,16 @@
 /* Removes contents under kept/ that no version of a unit refers to: former unit files, and attached
  * files. The leader scans for them once an hour, since nothing waits for the space. */
 
+#include "engine/term.h"
 #include "engine/view/long-list.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/registry/write.h"
-#include "lib/store/scope.h"
 
 typedef struct UnusedBlobs UnusedBlobs;
 
 /* Embed it; call unused_blobs_init() once. */
 struct UnusedBlobs {
-        Registry *registry; /* borrowed */
-        LongList *list;     /* borrowed */
-        int64_t fence;      /* creation revision of the leader's record; 0 = not leading */
+        const Term *term; /* borrowed */
+        LongList *list;   /* borrowed */
         RegistryRead read;
         RegistryWrite write;
         LoopTimer timer;
@@ -30,13 +28,13 @@ struct UnusedBlobs {
         bool has_secret_notice;
 };
 
-/* Set up. Its requests belong to `scope`. */
-void unused_blobs_init(UnusedBlobs *blobs, LongList *list, StoreScope *scope);
+/* Set up. It borrows `term` and `list`. */
+void unused_blobs_init(UnusedBlobs *blobs, const Term *term, LongList *list);
 
-/* This machine leads; `fence` is the creation revision of its record. */
-void unused_blobs_begin(UnusedBlobs *blobs, int64_t fence);
+/* A term has begun. */
+void unused_blobs_begin(UnusedBlobs *blobs);
 
-/* It leads no longer: cancel what is in flight. */
+/* The term is over: cancel what is in flight. */
 void unused_blobs_end(UnusedBlobs *blobs);
 
 /* Free everything. No request may be in flight. */

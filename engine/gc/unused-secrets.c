@@ -23,7 +23,7 @@ enum {
 };
 
 struct SecretsScan {
-        int64_t fence;
+        Term term;              /* in which it began: a read may end too late to be cancelled */
         int64_t files_revision; /* of the newest file in the view */
         StrList pinned;         /* "NAME VERSION", sorted */
         StrList current;        /* likewise; only the name if its record is damaged */
@@ -94,10 +94,8 @@ static void on_versions(RegistryRead *read, int status, const RegistryPage *page
         int r = status;
 
         if (r == 0) {
-                registry_write_begin(txn, secrets->registry);
+                term_write_begin(&secrets->scan->term, txn);
                 registry_write_if_open(txn);
-                registry_write_if_created_at(txn, (RecordKey){ .kind = RECORD_LEADER },
-                                             secrets->scan->fence);
                 registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_FILE }, "0", "g",
                                                   secrets->scan->files_revision);
                 registry_write_if_unchanged_since(txn, (RecordKey){ .kind = RECORD_CURRENT }, "0",
@@ -126,7 +124,7 @@ static void on_current(RegistryRead *read, int status, const RegistryPage *page)
         }
         strlist_sort(current);
         if (r == 0)
-                r = registry_read(secrets->registry, read,
+                r = registry_read(secrets->term->registry, read,
                                   &(RegistryRange){ .key.kind = RECORD_SECRET,
                                                     .revision = page->revision,
                                                     .keys_only = true },
@@ -148,27 +146,27 @@ static int take_pins(SecretsScan *scan, const Cluster *cluster) {
         return 0;
 }
 
-void unused_secrets_scan(UnusedSecrets *secrets, const Cluster *cluster, int64_t fence) {
+void unused_secrets_scan(UnusedSecrets *secrets, const Cluster *cluster) {
         int r = -ENOMEM;
 
         if (secrets->scan)
                 return;
         secrets->scan = calloc(1, sizeof(*secrets->scan));
         if (secrets->scan) {
-                secrets->scan->fence = fence;
+                secrets->scan->term = *secrets->term;
                 r = take_pins(secrets->scan, cluster);
         }
         if (r == 0)
-                r = registry_read(secrets->registry, &secrets->read,
+                r = registry_read(secrets->term->registry, &secrets->read,
                                   &(RegistryRange){ .key.kind = RECORD_CURRENT }, on_current);
         if (r < 0)
                 scan_ended(secrets, r);
 }
 
-void unused_secrets_init(UnusedSecrets *secrets, Registry *registry, StoreScope *scope) {
-        *secrets = (UnusedSecrets){ .registry = registry };
-        store_scope_bind(scope, &secrets->read.request);
-        store_scope_bind(scope, &secrets->write.request);
+void unused_secrets_init(UnusedSecrets *secrets, const Term *term) {
+        *secrets = (UnusedSecrets){ .term = term };
+        store_scope_bind(term->scope, &secrets->read.request);
+        store_scope_bind(term->scope, &secrets->write.request);
 }
 
 void unused_secrets_end(UnusedSecrets *secrets) {

@@ -4,9 +4,8 @@
 /* Removes the versions of secrets that are not current, and that no unit file pins. The former contents
  * in a unit's history keep none: a password that was replaced is meant to go. */
 
+#include "engine/term.h"
 #include "engine/view/cluster.h"
-#include "lib/registry/write.h"
-#include "lib/store/scope.h"
 
 typedef struct UnusedSecrets UnusedSecrets;
 
@@ -15,19 +14,19 @@ typedef struct SecretsScan SecretsScan;
 
 /* Embed it; call unused_secrets_init() once. */
 struct UnusedSecrets {
-        Registry *registry; /* borrowed */
+        const Term *term; /* borrowed */
         RegistryRead read;
         RegistryWrite write;
         SecretsScan *scan; /* NULL between scans */
         StrList unused;    /* "NAME VERSION" of what the last scan found unused */
 };
 
-/* Set up. Its requests belong to `scope`. */
-void unused_secrets_init(UnusedSecrets *secrets, Registry *registry, StoreScope *scope);
+/* Set up. It borrows `term`. */
+void unused_secrets_init(UnusedSecrets *secrets, const Term *term);
 
 /* Begin a scan, unless one is under way; it removes what the one before found unused, too. Call it
- * while the view is complete. `fence` is the creation revision of the leader's record. */
-void unused_secrets_scan(UnusedSecrets *secrets, const Cluster *cluster, int64_t fence);
+ * while the view is complete. */
+void unused_secrets_scan(UnusedSecrets *secrets, const Cluster *cluster);
 
 /* This machine leads no longer: cancel what is in flight. */
 void unused_secrets_end(UnusedSecrets *secrets);

@@ -58,10 +58,9 @@ typedef enum RecorderState {
 } RecorderState;
 
 struct Recorder {
-        Registry *registry; /* borrowed */
-        Loop *loop;         /* borrowed */
+        const Term *term; /* borrowed */
+        Loop *loop;       /* borrowed */
         RecorderState state;
-        int64_t fence;
         Entries entries;
         HistoryHeadRecord head; /* as stored, or last filled in */
         int64_t head_at;        /* its modification revision; 0 = there is none */
@@ -86,14 +85,14 @@ struct Recorder {
 };
 
 static Store *store_of(const Recorder *recorder) {
-        return registry_store(recorder->registry);
+        return registry_store(recorder->term->registry);
 }
 
 static uint64_t wall_ms(const Recorder *recorder) {
         return env_wall_us(loop_env(recorder->loop)) / US_PER_MS;
 }
 
-static void recorder_stop(Recorder *recorder) {
+void recorder_stop(Recorder *recorder) {
         recorder->state = RECORDER_STOPPED;
         recorder->is_writing = false;
         registry_changes_stop(&recorder->changes);
@@ -202,14 +201,13 @@ static int fill(Recorder *recorder) {
 
         if (!write)
                 return -ENOMEM;
-        registry_write_begin(write, recorder->registry);
-        registry_write_if_created_at(write, (RecordKey){ .kind = RECORD_LEADER }, recorder->fence);
+        term_write_begin(recorder->term, write);
         r = entries_fill(entries, write, wall_ms(recorder));
         if (entries->batches.n_unwritten_bytes == 0) {
                 recorder->head = entries->head;
-                recorder->head.revision = (uint64_t)(registry_base(recorder->registry) +
+                recorder->head.revision = (uint64_t)(registry_base(recorder->term->registry) +
                                                      recorder->revision);
-                recorder->head.epoch = registry_epoch(recorder->registry);
+                recorder->head.epoch = registry_epoch(recorder->term->registry);
         }
         registry_write_put(write, &(Record){ { .kind = RECORD_HEAD }, .head = recorder->head });
         return r;
@@ -316,7 +314,7 @@ static void watch(Recorder *recorder) {
 
         recorder->state = RECORDER_WATCHING;
         recorder->n_connections = store_stats(store_of(recorder)).n_connections;
-        if (registry_changes_start(recorder->registry, &recorder->changes, recorder->revision,
+        if (registry_changes_start(recorder->term->registry, &recorder->changes, recorder->revision,
                                    &fns) < 0)
                 start_over(recorder);
         else
@@ -327,7 +325,7 @@ static void watch(Recorder *recorder) {
 
 /* Decides where to begin, once the stored history is loaded. */
 static int find_start(Recorder *recorder) {
-        const int64_t base = registry_base(recorder->registry);
+        const int64_t base = registry_base(recorder->term->registry);
         const bool is_prompt = loop_now_us(recorder->loop) < recorder->prompt_us;
         const HistoryHeadRecord *head = &recorder->head;
         Entries *entries = &recorder->entries;
@@ -335,16 +333,16 @@ static int find_start(Recorder *recorder) {
 
         entries->head = *head;
         entries->head.since_ms = head->since_ms ?: wall_ms(recorder);
-        entries->fence = recorder->fence;
-        entries->late_until = is_prompt ? recorder->fence - 1 : recorder->read_at;
+        entries->fence = recorder->term->fence;
+        entries->late_until = is_prompt ? recorder->term->fence - 1 : recorder->read_at;
         recorder->revision = (int64_t)head->revision - base;
-        if (head->revision > 0 && (head->epoch != registry_epoch(recorder->registry) ||
+        if (head->revision > 0 && (head->epoch != registry_epoch(recorder->term->registry) ||
                                    recorder->revision > recorder->read_at))
                 why = "the store was restored from a backup";
         else if (head->revision > 0 && recorder->revision <= 0)
                 why = "the records were copied from another store";
         if (why || head->revision == 0)
-                recorder->revision = recorder->fence > 1 ? recorder->fence - 1 : 1;
+                recorder->revision = recorder->term->fence > 1 ? recorder->term->fence - 1 : 1;
         entries_forget_members(entries);
         if (!why)
                 return 0;
@@ -484,7 +482,7 @@ static void read_page(Recorder *recorder) {
         };
 
         history_number_print(HISTORY_OPEN_BATCH, open);
-        if (registry_read(recorder->registry, &recorder->read, &range, on_page) < 0)
+        if (registry_read(recorder->term->registry, &recorder->read, &range, on_page) < 0)
                 start_over(recorder);
 }
 
@@ -495,7 +493,7 @@ static void read_kind(Recorder *recorder, RecordKind kind) {
 }
 
 static void load(Recorder *recorder) {
-        if (registry_polling_us(recorder->registry) > 0)
+        if (registry_polling_us(recorder->term->registry) > 0)
                 return;
         if (registry_read_is_pending(&recorder->read) ||
             registry_write_is_pending(&recorder->write)) {
@@ -521,16 +519,16 @@ static void on_timer(LoopTimer *timer) {
 
 /* Public */
 
-Recorder *recorder_new(Registry *registry, StoreScope *scope) {
+Recorder *recorder_new(const Term *term) {
         Recorder *recorder = malloc(sizeof(*recorder));
 
         if (!recorder)
                 return NULL;
-        *recorder = (Recorder){ .registry = registry,
-                                .loop = registry_loop(registry),
+        *recorder = (Recorder){ .term = term,
+                                .loop = registry_loop(term->registry),
                                 .timer.fn = on_timer };
-        store_scope_bind(scope, &recorder->read.request);
-        store_scope_bind(scope, &recorder->write.request);
+        store_scope_bind(term->scope, &recorder->read.request);
+        store_scope_bind(term->scope, &recorder->write.request);
         return recorder;
 }
 
@@ -543,14 +541,10 @@ Recorder *recorder_free(Recorder *recorder) {
         return NULL;
 }
 
-void recorder_set_fence(Recorder *recorder, int64_t fence, bool is_elected_now) {
-        if (fence == recorder->fence)
+void recorder_start(Recorder *recorder, bool is_elected_now) {
+        if (recorder->state != RECORDER_STOPPED)
                 return;
 
-        recorder_stop(recorder);
-        recorder->fence = fence;
-        if (fence == 0)
-                return;
         recorder->state = RECORDER_WAITING;
         recorder->n_failures = 0;
         recorder->prompt_us = is_elected_now ? loop_now_us(recorder->loop) + LATE_US : 0;
@@ -558,7 +552,7 @@ void recorder_set_fence(Recorder *recorder, int64_t fence, bool is_elected_now) 
 }
 
 void recorder_on_synced(Recorder *recorder) {
-        const bool polls = registry_polling_us(recorder->registry) > 0;
+        const bool polls = registry_polling_us(recorder->term->registry) > 0;
 
         if (recorder->state > RECORDER_WAITING && polls) {
                 start_over(recorder);

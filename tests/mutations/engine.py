@@ -37,21 +37,21 @@ MUTATIONS = [
     ("home-outlasts-destroy", "engine/view/data-affinity.c", "shared_text_unref(TAKE(unit->stored.home));", "(void)unit;",
      "tests/unit/engine/test-data-affinity", "a new unit of the same name may go anywhere"),
     ("engine-without-fence", "engine/engine.c",
-     "        registry_write_if_created_at(&engine->commit, leader_key, engine->election.fence);\n", "",
+     "term_write_begin(&engine->term, &engine->commit);", "registry_write_begin(&engine->commit, engine->term.registry);",
      "tests/sim/simulate", "no write of a deposed engine is accepted"),
     ("engine-unknown-is-failure", "engine/engine.c",
      "                election_resign(&engine->election);\n                break;\n        case REGISTRY_E_CONFLICT",
      "                engine_read_again_later(engine);\n                break;\n        case REGISTRY_E_CONFLICT",
      "tests/sim/simulate", "what the leader believes of the schedule is what the store has"),
     ("engine-never-tainted", "engine/engine.c",
-     "engine->is_tainted = !engine->is_refreshing && registry_write_is_pending(&engine->commit);",
-     "engine->is_tainted = false;",
+     "engine->view = VIEW_TAINTED;",
+     "engine->view = VIEW_INCOMPLETE;",
      "tests/sim/simulate", "what the leader believes of the schedule is what the store has"),
     ("engine-plans-before-synced", "engine/engine.c",
-     "        if (!engine->is_synced || engine->election.fence == 0)\n"
+     "        if (engine->view != VIEW_COMPLETE || !engine_is_leading(engine))\n"
      "                return;\n"
      "        locks_turn",
-     "        if (engine->election.fence == 0)\n"
+     "        if (!engine_is_leading(engine))\n"
      "                return;\n"
      "        locks_turn",
      "tests/sim/simulate", "nothing is taken away before everything is known"),
@@ -167,8 +167,8 @@ MUTATIONS = [
      "if ((n & (n - 1)) == 0 || n % POLL_GAP_MAX == 0)",
      "tests/unit/engine/test-engine", "a unit that is stopped right after it was started counts as ended before its machine has reported it"),
     ("old-catch-up-believes-a-new-list", "engine/engine.c",
-     "        catch_up_stop(&engine->catch_up);\n        engine->is_synced = false;\n",
-     "        engine->is_synced = false;\n",
+     "        catch_up_stop(&engine->catch_up);\n        if (scope != FOLLOW_LISTS_ALL)\n",
+     "        if (scope != FOLLOW_LISTS_ALL)\n",
      "tests/unit/engine/test-engine", "if a slow store makes the leader list everything twice in a row, it plans with half of a list"),
     ("brake-keeps-its-time-when-polling-begins", "engine/failure/eviction-pause.c",
      "        missing_probe_again(&pause->missing_set, now_us(pause));\n",
@@ -196,7 +196,7 @@ MUTATIONS = [
      "        list_remove(&unit->extra->waiting_node);\n        return cluster_want_placement(cluster, unit, machine->id, NULL);",
      "tests/unit/engine/test-placement-random", "a unit that has a machine shows no reason why it has none"),
     ("engine-forgets-to-read-again", "engine/engine.c",
-     "(status == 0 || status == -ECANCELED) && engine->is_tainted", "status == 0 && engine->is_tainted",
+     "(status == 0 || status == -ECANCELED) && engine->view == VIEW_TAINTED", "status == 0 && engine->view == VIEW_TAINTED",
      "tests/unit/engine/test-engine", "the leader goes on planning if a file was needed again while it read everything anew"),
     ("election-removes-any-record", "engine/election.c",
      "        registry_write_if_created_at(&election->write, leader_key, election->leader_created);\n",

@@ -21,6 +21,7 @@ typedef struct Fixture {
         RegistryFollow follow;
         LoopHook hook;
         StoreScope scope;
+        Term term;
 } Fixture;
 
 static void on_record(RegistryFollow *follow, const Record *record) {
@@ -73,9 +74,10 @@ static void set_up(Fixture *f) {
         rig_init(&f->rig, 1);
         registry = f->rig.registries[rig_connect(&f->rig)];
         cluster_init(&f->cluster, 1);
-        locks_init(&f->locks, registry, &f->scope, &f->cluster, &f->missing_set);
+        f->term = (Term){ registry, &f->scope };
+        locks_init(&f->locks, &f->term, &f->cluster, &f->missing_set);
         rig_set(&f->rig, "engine/leader", "{}");
-        locks_begin(&f->locks, rig_revision(&f->rig));
+        f->term.fence = rig_revision(&f->rig);
         rig_set(&f->rig, "machine/m1", "{}");
         set_hold(f, "a.service", "m1");
         set_hold(f, "b.service", "m1");
@@ -91,6 +93,7 @@ static void tear_down(Fixture *f) {
         ck_assert(!timer_is_set(&f->locks.timer));
         loop_hook_remove(&f->hook);
         registry_follow_stop(&f->follow);
+        f->term.fence = 0;
         locks_end(&f->locks);
         rig_run_ms(&f->rig, 10000);
         ck_assert(f->scope.n_pending == 0);

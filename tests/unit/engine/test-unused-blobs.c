@@ -20,7 +20,18 @@ typedef struct Fixture {
         LongList list;
         UnusedBlobs kept;
         StoreScope scope;
+        Term term;
 } Fixture;
+
+static void begin_term(Fixture *f, int64_t fence) {
+        f->term.fence = fence;
+        unused_blobs_begin(&f->kept);
+}
+
+static void end_term(Fixture *f) {
+        f->term.fence = 0;
+        unused_blobs_end(&f->kept);
+}
 
 static void set_up(Fixture *f) {
         *f = (Fixture){ 0 };
@@ -29,8 +40,9 @@ static void set_up(Fixture *f) {
         f->client = rig_connect(&f->rig);
         rig_set(&f->rig, "engine/leader", "{\"machine\":\"m1\"}");
         f->list = (LongList){ f->rig.registries[f->client], &f->cluster };
-        unused_blobs_init(&f->kept, &f->list, &f->scope);
-        unused_blobs_begin(&f->kept, rig_revision(&f->rig));
+        f->term = (Term){ f->rig.registries[f->client], &f->scope };
+        unused_blobs_init(&f->kept, &f->term, &f->list);
+        begin_term(f, rig_revision(&f->rig));
 }
 
 static bool is_idle(void *userdata) {
@@ -38,7 +50,7 @@ static bool is_idle(void *userdata) {
 }
 
 static void tear_down(Fixture *f) {
-        unused_blobs_end(&f->kept);
+        end_term(f);
         rig_wait(&f->rig, 10000, is_idle, &f->kept);
         unused_blobs_done(&f->kept);
         rig_close(&f->rig, f->client);
@@ -148,11 +160,11 @@ START_TEST(test_scan_waits_for_another_list) {
         rig_run_ms(&f.rig, 2 * HOUR_MS + 60000);
         ck_assert(rig_has(&f.rig, key));
 
-        unused_blobs_end(&f.kept);
+        end_term(&f);
         ck_assert_uint_eq(f.kept.unused.n_nodes, 0);
         rig_remove(&f.rig, "engine/leader");
         rig_set(&f.rig, "engine/leader", "{\"machine\":\"m1\"}");
-        unused_blobs_begin(&f.kept, rig_revision(&f.rig));
+        begin_term(&f, rig_revision(&f.rig));
         rig_run_ms(&f.rig, HOUR_MS + 60000);
         ck_assert(rig_has(&f.rig, key));
 
@@ -245,18 +257,18 @@ START_TEST(test_interrupted_look_at_contents) {
                 Fixture f;
 
                 set_up(&f);
-                fence = f.kept.fence;
+                fence = f.term.fence;
                 refer(&f, "a.service", keep(&f, 0));
                 keep(&f, 1);
                 store_memory_set_faults(f.rig.stores[f.client], &faults);
                 rig_run_ms(&f.rig, 2 * HOUR_MS + 15 + i * 10);
                 if (i % 2) {
                         ck_assert(f.scope.n_pending > 0 || f.list.run);
-                        unused_blobs_end(&f.kept);
+                        end_term(&f);
                         rig_run_ms(&f.rig, 1);
                         ck_assert(f.scope.n_pending == 0 && !f.list.run &&
                                   !timer_is_set(&f.kept.timer));
-                        unused_blobs_begin(&f.kept, fence);
+                        begin_term(&f, fence);
                 }
                 faults.unreachable_ppm = 1000000;
                 store_memory_set_faults(f.rig.stores[f.client], &faults);

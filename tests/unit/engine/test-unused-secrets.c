@@ -20,7 +20,7 @@ typedef struct Fixture {
         UnusedSecrets secrets;
         StoreScope scope;
         Cluster cluster;
-        int64_t fence;
+        Term term;
 } Fixture;
 
 /* Version 2 is current. */
@@ -30,9 +30,9 @@ static void set_up(Fixture *f) {
         rig_init(&f->rig, 1);
         f->client = rig_connect(&f->rig);
         rig_set(&f->rig, "engine/leader", "{\"machine\":\"m1\"}");
-        f->fence = rig_revision(&f->rig);
+        f->term = (Term){ f->rig.registries[f->client], &f->scope, rig_revision(&f->rig) };
         cluster_init(&f->cluster, 1);
-        unused_secrets_init(&f->secrets, f->rig.registries[f->client], &f->scope);
+        unused_secrets_init(&f->secrets, &f->term);
         rig_set(&f->rig, "secret/pw/1", VALUE);
         rig_set(&f->rig, "secret/pw/2", VALUE);
         rig_set(&f->rig, "current/pw", "{\"version\":2}");
@@ -51,7 +51,7 @@ static void tear_down(Fixture *f) {
 /* Returns whether version 1 is still there. */
 static bool scan(Fixture *f, unsigned n_scans) {
         for (unsigned i = 0; i < n_scans; i++) {
-                unused_secrets_scan(&f->secrets, &f->cluster, f->fence);
+                unused_secrets_scan(&f->secrets, &f->cluster);
                 rig_run_ms(&f->rig, 1000);
         }
         ck_assert_int_eq(rig_has(&f->rig, NOTICE), rig_has(&f->rig, "secret/pw/1"));
@@ -118,7 +118,7 @@ START_TEST(test_version_becomes_current_again) {
         ck_assert(scan(&f, 1));
         store_memory_set_faults(f.rig.stores[f.client],
                                 &(StoreFaults){ .latency_us = 100 * US_PER_MS });
-        unused_secrets_scan(&f.secrets, &f.cluster, f.fence);
+        unused_secrets_scan(&f.secrets, &f.cluster);
         while (!registry_write_is_pending(&f.secrets.write))
                 rig_run_ms(&f.rig, 10);
         rig_set(&f.rig, "current/pw", "{\"version\":1}");
@@ -134,10 +134,11 @@ START_TEST(test_notice_is_no_unused_blob) {
 
         set_up(&f);
         list = (LongList){ f.rig.registries[f.client], &f.cluster };
-        unused_blobs_init(&blobs, &list, &f.scope);
-        unused_blobs_begin(&blobs, f.fence);
+        unused_blobs_init(&blobs, &f.term, &list);
+        unused_blobs_begin(&blobs);
         rig_run_ms(&f.rig, 3 * 3600 * 1000 + 60 * 1000);
         ck_assert(blobs.has_secret_notice && rig_has(&f.rig, NOTICE));
+        f.term.fence = 0;
         unused_blobs_end(&blobs);
         unused_blobs_done(&blobs);
         tear_down(&f);
