@@ -48,7 +48,8 @@ static void on_reset(RegistryFollow *follow) {
         }
 }
 
-/* A loaded unit is stopped for a request that is not done, unless that is known to be a start. */
+/* A unit that is only to be loaded is stopped if its request is not done. So if the new assignment only
+ * changes the content, and the former one started the unit, count that request as done. */
 static void unit_keep_start(AgentUnit *unit, const ScheduleRecord *assignment) {
         if (agent_request(assignment) != agent_request(&unit->assignment))
                 unit->is_kept = false;

@@ -161,7 +161,7 @@ static bool take_unit(const Boot *boot, AgentUnit *unit, const BootUnit *chosen)
         if (unit->assignment_state == AGENT_ASSIGNMENT_NONE) {
                 boot->assign(unit,
                              &(Record){ .mod_revision = revision, .schedule = chosen->assignment });
-                /* The store that returns may count differently. */
+                /* The store may come back with other revisions, for example after a restore. */
                 unit->put_revision = 0;
         }
         *verdict_of(unit) = chosen->verdict;
@@ -279,7 +279,8 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
 
 /* WAITING */
 
-/* A store that has listed the schedule keeps the machine out for a reason, or only for a moment. */
+/* Begins to read the schedule on disk when the wait is over. Not if a connected store has listed the
+ * schedule: the machine then either joins in a moment, or is kept out on purpose. */
 static void check_store(Boot *boot) {
         const Agent *agent = boot->writer.agent;
 
@@ -444,7 +445,8 @@ static bool boot_ended(AgentUnit *unit, AgentStep step, AgentOutcome outcome) {
         return false;
 }
 
-/* It has passed its WaitFor=, or the files that it names may have changed. */
+/* The copy on disk is now out of date: the unit has passed its WaitFor=, or the files that it names may
+ * have changed. */
 static void boot_request_done(AgentUnit *unit) {
         agent_copy_outdated(unit->agent);
 }

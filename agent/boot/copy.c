@@ -133,7 +133,7 @@ const char *copy_word(RecordKind kind) {
         return is_kept ? record_format(kind)->word : NULL;
 }
 
-/* What is malformed fails the unit's load, with or without a store. */
+/* Malformed options are skipped: they fail the unit's load, with or without a store. */
 int copy_list_contents(const UnitFile *file, StrList *ret_keys) {
         int r = 0;
 

@@ -105,7 +105,8 @@ static bool decode(Merge *merge, const CopyEntry *entry, ScheduleRecord *ret_ass
         return r == 0;
 }
 
-/* The former assignment must not start what the new one stops, or may run only under a lock. */
+/* Is the former assignment kept, because the new one's content is incomplete? Not if the new one stops
+ * the unit, or lets it run only under a lock. */
 static bool falls_back(Merge *merge, const ScheduleRecord *assignment) {
         return merge->is_last && assignment->desired == JOB_STATE_LAUNCHED &&
                assignment->exclusive_s == 0 && !is_complete(merge, assignment->file);

@@ -303,7 +303,7 @@ static void merge_begin(Writer *writer) {
         int r;
 
         writer->is_last |= ++writer->n_merges >= MERGES_MAX;
-        /* The units that ask for it are being stopped. */
+        /* Keep the extra data of the former copy while the units that use it are being stopped. */
         writer->keeps_extra = writer->agent->is_closing || writer->agent->stay != AGENT_STAYS;
         writer->task = (AgentDiskTask){ task_run, task_done,
                                         (size_t)MERGE_MISSING_MAX * COPY_KEY_BYTES };
@@ -362,7 +362,7 @@ static bool note_contact(Writer *writer) {
             !store_is_connected(registry_store(agent->registry)))
                 return false;
         writer->contact_s = env_wall_us(loop_env(agent->loop)) / US_PER_S ?: 1;
-        /* Also if the clock was set back. */
+        /* If the clock was set back, the difference wraps around and is large, too. */
         if (writer->contact_s - writer->noted_s >= interval_s)
                 writer_outdate(writer);
         return true;

@@ -93,7 +93,8 @@ static AgentStep plan_change(const AgentSituation *situation) {
          * (agent/units/job.c). */
         if (!must_stop(situation) && situation->assignment->keeps > 0)
                 return when_free(situation, AGENT_STEP_INSTALL);
-        /* Each connection starts it again, so another stop might never be the last. */
+        /* A socket may start the service again after each stop, so it is stopped only once for a
+         * request. */
         if (!must_stop(situation) || (situation->assignment->starts_once &&
                                       situation->was_stopped && !situation->lacks_lock))
                 return when_free(situation, AGENT_STEP_LOAD);
@@ -157,7 +158,7 @@ AgentStep agent_plan(const AgentSituation *situation) {
         bool makes_way = step == AGENT_STEP_STOP && !situation->is_barred &&
                          situation->assignment && agent_assignment_starts(situation->assignment);
 
-        /* Such a start only waits for what runs already. */
+        /* Starting a unit that runs already only waits for it, and needs no preparation. */
         if (step == AGENT_STEP_START && agent_is_running(situation->active))
                 return step;
         if (situation->must_prepare)

@@ -122,7 +122,8 @@ static const char *unit_why(const AgentUnit *unit) {
         return host_check_reason(unit->agent->host, unit->name);
 }
 
-/* A failure for good needs no second reason beside `why`. */
+/* Why the unit has ended or restarted since its last request, or NULL. A failed unit needs no such
+ * reason if `why` has one. */
 static const char *unit_fell(const AgentUnit *unit, const HostUnit *host_unit) {
         if (host_unit->n_auto_restarts != unit->n_auto_restarts)
                 return host_unit_failure(host_unit) ?: restarted_text;
@@ -183,7 +184,8 @@ static uint64_t state_digest(const StateRecord *state) {
         uint64_t digest = UINT64_C(0xcbf29ce484222325);
         UnitFacts facts = state->facts;
 
-        /* It goes with the answer to the request, and is worth no report of its own. */
+        /* The time of a pull is reported with the answer to the request, and never causes a report
+         * itself. */
         facts.pull_ms = 0;
         digest = digest_string(digest, state->load);
         digest = digest_string(digest, state->active);
@@ -317,7 +319,7 @@ static bool report_is_unsolicited(const AgentUnit *unit) {
                unit->done_generation == unit->generation && unit_has_state(unit);
 }
 
-/* Would it only bring the facts of a unit that has ended, or of a timer, up to date? */
+/* Would a report only update the facts of a timer, or of a unit that has ended? */
 static bool report_has_only_facts(const AgentUnit *unit, const HostUnit *host_unit) {
         StateRecord state;
         uint64_t difference;
@@ -359,7 +361,8 @@ static uint64_t unit_due_us(const AgentUnit *unit) {
         uint64_t middle_us = is_in_progress ? unit->state_since_us + unit_timeout_us(unit) : 0;
         uint64_t pace_us = unit_paced_us(unit, host_unit);
 
-        /* Clients are being sent to it. The pace still limits how often it is announced again. */
+        /* Withdraw an endpoint at once, because clients are still sent to it. The pace limits how often
+         * it is announced again. */
         if (unit->is_announced && !unit->op && unit_state(unit).endpoint == 0)
                 return 0;
         /* The store is slow, and there is nothing to tell it yet. */

@@ -43,7 +43,7 @@ static void check_wait_free(AgentUnit *unit) {
         free(TAKE(*wait_slot(unit)));
 }
 
-/* Without memory, the reason is missing. */
+/* If memory runs out, the report only lacks the reason for the wait. */
 static void check_wait_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         if (host_unit->check != HOST_CHECK_UNKNOWN ||
             (!active_state_is_up(host_unit->active) && !streq(host_unit->sub, "start-post")))

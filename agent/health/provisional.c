@@ -39,7 +39,7 @@ static bool is_provisional(const AgentUnit *unit) {
         return state_of(unit)->owes_period && is_up(unit);
 }
 
-/* The unit still owes its period. */
+/* Stops timing the healthy period. `owes_period` stays set, so it can begin again. */
 static void period_free(AgentUnit *unit) {
         if (!state_of(unit)->period)
                 return;
@@ -80,8 +80,8 @@ static void on_timer(LoopTimer *timer) {
         timer_set_in(agent->loop, timer, period->wait_us);
 }
 
-/* A program that keeps failing is up now and then. It would end during a reload, and get the files back
- * that make it fail. */
+/* Notes whether the program keeps failing. Such a program is up now and then, but must be restarted: it
+ * would end during a reload, which would then restore the files that make it fail. */
 static void provisional_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
         const HostUnit *host_unit = agent_host_unit(unit);
 
@@ -122,7 +122,8 @@ static bool provisional_update(AgentUnit *unit) {
 
 static void provisional_request_done(AgentUnit *unit) {
         period_free(unit);
-        /* What starts an idle unit later has nothing to do with this request. */
+        /* A unit that is only loaded, and is down, owes no period: a later start is not part of this
+         * request. */
         state_of(unit)->owes_period = unit->assignment.healthy_ms > 0 &&
                                       (unit->assignment.desired == JOB_STATE_LAUNCHED ||
                                        is_up(unit));

@@ -188,8 +188,8 @@ static uint64_t comeback_until_us(const Agent *agent) {
         return since_us + COMEBACK_US;
 }
 
-/* A leader that has written the assignment since the machine's return has seen that, and has removed
- * it on purpose. */
+/* May the leader still assign the unit to this machine? Not if it has written the assignment since the
+ * machine's return: then it knew of the return, and removed the assignment on purpose. */
 static bool may_get_its_assignment(const Handover *handover) {
         const AgentUnit *unit = handover->base.unit;
 

@@ -354,7 +354,8 @@ static int list_machines(Member *member, StrList *ret_machines) {
         return r == 0 && placement->from ? strlist_add_once(ret_machines, placement->from) : r;
 }
 
-/* Stops the watcher if the records lead to others than it has, and notes these. */
+/* If the records point to other records than those that are watched, stops the watcher and notes the
+ * new ones. */
 static int member_redirect(Member *member) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         _cleanup_(freep) Copy *copies = NULL;

@@ -13,7 +13,8 @@ static Readiness better(Readiness a, Readiness b) {
         return a > b ? a : b;
 }
 
-/* What was ready has been left because it no longer is. */
+/* Notes the best readiness of the page that is left. A ready name counts as starting, because the page
+ * is left only when it is no longer ready. */
 static void leave_names(Sweep *sweep) {
         const Readiness left = sweep->is_read ? sweep->judge(sweep) : READINESS_UNKNOWN;
         const bool is_only_page = !sweep->has_more && sweep->best == READINESS_UNKNOWN;
@@ -98,7 +99,7 @@ Readiness sweep_readiness(const Sweep *sweep) {
         const Readiness now = sweep->is_read ? sweep->judge(sweep) : READINESS_UNKNOWN;
         const Readiness best = better(now, better(sweep->best, sweep->best_before));
 
-        /* That none will be ready is known only after a whole round. */
+        /* Only a whole round through the pages can show that none will be ready. */
         if (best <= READINESS_BLOCKED &&
             (now == READINESS_UNKNOWN ||
              (sweep->has_more && sweep->best_before == READINESS_UNKNOWN)))

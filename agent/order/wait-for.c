@@ -260,7 +260,8 @@ static void item_observe(Gate *gate, GateItem *item, Readiness readiness) {
                 item->last = readiness;
 }
 
-/* Returns the number of the name that is furthest from being ready; that of the names if all are. */
+/* Returns the index of the name that is furthest from being ready, or the number of names if all are
+ * ready. */
 static size_t gate_observe(Gate *gate) {
         size_t worst = gate->names.n_items;
 
@@ -486,7 +487,8 @@ static void wait_for_request_done(AgentUnit *unit) {
         note_start(unit);
 }
 
-/* That it has started anyway is said while it runs: afterwards it would seem to be waiting. */
+/* A unit that was started after its wait expired reports that only while it is up. Later the text would
+ * suggest that it still waits. */
 static void wait_for_report(const AgentUnit *unit, StateRecord *state) {
         const Gate *gate = gate_of(unit);
 

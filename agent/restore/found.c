@@ -199,7 +199,7 @@ static unsigned found_uses(const AgentUnit *unit) {
 
 /* ---- the list */
 
-/* What finds no room, or no memory, is listed when another unit has left the list. */
+/* If the list is full or memory runs out, the other units are added once a unit has left the list. */
 static void list_add(Agent *agent, FoundState state) {
         FOREACH_IN_MAP (AgentUnit, unit, &agent->units, node)
                 if (found_of(unit) && found_of(unit)->state == state &&

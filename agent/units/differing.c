@@ -59,7 +59,8 @@ static bool assignment_is_restored(AgentUnit *unit, uint64_t request, uint64_t w
                (written < note.written || agent_note_predates_restore(unit));
 }
 
-/* With the same content, it was started after the backup. */
+/* Does the unit run differently from what the restored store says: with other content, or because it
+ * was started after the backup? */
 static bool runs_otherwise(AgentUnit *unit, const HostUnit *host_unit) {
         if (!agent_is_running(host_unit->active) || unit->bar != AGENT_BAR_NONE ||
             agent_lacks_lock(unit))

@@ -416,7 +416,7 @@ static AgentStep job_filter(AgentUnit *unit, AgentStep step) {
                  * keeps. */
                 if (unit->assignment.keeps > 0 && unit_must_stay(unit))
                         return AGENT_STEP_NONE;
-                /* It is interrupted. */
+                /* Our own stop interrupts the run, so its outcome is known. */
                 unit->knows_runs = true;
                 if (job && job->phase != JOB_ENDING && !job_runs_is_busy(&job->runs))
                         job_free(job);

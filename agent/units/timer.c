@@ -208,7 +208,7 @@ static bool was_interrupted(const AgentTimer *timer) {
 
 static void run_check(AgentTimer *timer) {
         const AgentUnit *unit = timer->runs.unit;
-        /* By a shutdown or the guard, which also end its service. */
+        /* The timer was stopped by a shutdown or the guard, which also stop its service. */
         const bool was_stopped = timer->was_up && !is_up(timer);
         /* The timer leaves, and the run continues without it. */
         const bool is_left_behind = is_leaving(unit) && !is_up(timer) && !leaving_service(timer);
@@ -575,7 +575,8 @@ static void timer_report(const AgentUnit *unit, StateRecord *state) {
                 return;
         if (!state->waits && timer->phase == TIMER_AWAITING)
                 state->waits = job_runs_text(&timer->runs);
-        /* systemd takes any stamp for a run. A real one may begin within the same second. */
+        /* systemd reports any stamp as a run, even our initial one. The time alone does not tell them
+         * apart, since a real run may begin within the same second. */
         if (state->facts.last_run_s == timer->first_us / US_PER_S && timer->run == RUN_OVER &&
             timer->ended_us == timer->first_us)
                 state->facts.last_run_s = 0;
