@@ -21,6 +21,7 @@ const AgentFeature *const agent_features[] = {
         &silence_feature,      /* health/silence.c: until systemd shows a sign of life */
         &templates_feature,    /* units/templates.c: until its templates are installed */
         &wait_for_feature,     /* order/wait-for.c: until the units of WaitFor= are ready */
+        &after_feature,        /* order/after.c: until systemd can keep the order of After= */
         &ports_feature,        /* units/ports.c: until its ports are free */
         &unstarted_feature,    /* health/unstarted.c: while systemd hangs */
 

@@ -12,8 +12,9 @@ extern const AgentFeature *const agent_features[];
 extern const AgentFeature announce_feature, boot_feature, deadline_feature, predecessor_feature,
         handover_feature, wait_feature, dependencies_feature, silence_feature, templates_feature,
         ports_feature, unstarted_feature, socket_feature, timer_feature, job_feature, pod_feature,
-        tries_feature, provisional_feature, check_wait_feature, lock_feature, note_feature,
-        differing_feature, wait_for_feature, job_wait_for_feature, followers_feature, found_feature;
+        tries_feature, provisional_feature, check_wait_feature, after_feature, lock_feature,
+        note_feature, differing_feature, wait_for_feature, job_wait_for_feature, followers_feature,
+        found_feature;
 
 /* An earlier run of the daemon has reported this state: take over its healthy period. */
 void agent_provisional_adopt(AgentUnit *unit, const StateRecord *state);

@@ -34,6 +34,7 @@ agent = static_library('agent', [
     'moves/takeover.c',
     'moves/try-elsewhere.c',
     'moves/wait.c',
+    'order/after.c',
     'order/awaited.c',
     'order/started.c',
     'order/sweep.c',

@@ -45,6 +45,31 @@ START_TEST(test_waits_for_a_move) {
 }
 END_TEST
 
+START_TEST(test_after_a_unit_that_is_yet_to_start) {
+        for (int is_removed = 0; is_removed < 2; is_removed++) {
+                Sim sim;
+
+                set_up(&sim);
+                set_moving_row(&sim);
+                set_row(&sim, "b.service", "[Unit]\nAfter=app.service c.service\n",
+                        JOB_STATE_LAUNCHED, 1);
+                set_row(&sim, "c.service", "[Unit]\nAfter=b.service\n", JOB_STATE_LAUNCHED, 1);
+                ck_assert_uint_eq(n_starts(&sim, "b.service") + n_starts(&sim, "c.service"), 0);
+                expect_state(&sim, "b.service", "waits for app.service, which starts before it");
+                expect_state(&sim, "c.service", "waits for b.service, which starts before it");
+
+                if (is_removed)
+                        sim_remove_row(&sim, 0, "app.service");
+                else
+                        rig_remove(&sim.rig, other_machine);
+                rig_run_ms(&sim.rig, STEP_MS);
+                ck_assert(is_active(&sim, "b.service") && is_active(&sim, "c.service"));
+                ck_assert(!strstr(sim_state(&sim, 0, "b.service"), "waits"));
+                sim_done(&sim);
+        }
+}
+END_TEST
+
 /* A user may change his mind while it waits. */
 START_TEST(test_not_wanted_any_more) {
         Sim sim;
@@ -267,6 +292,7 @@ END_TEST
 int main(void) {
         const TTest *const tests[] = {
                 test_waits_for_a_move,
+                test_after_a_unit_that_is_yet_to_start,
                 test_not_wanted_any_more,
                 test_two_need_each_other,
                 test_comes_too_late,
