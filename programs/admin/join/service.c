@@ -142,7 +142,7 @@ int service_start_fleet(Setup *setup, Diag *diag) {
         return r;
 }
 
-/* What fleetd has told systemd (fleetd/daemon-status.c). */
+/* What fleetd has told systemd (fleetd/status/status.c). */
 static long status_errno(void) {
         _cleanup_(buf_done) Buf out = buf_make(PROPERTY_MAX_BYTES);
 
