@@ -42,7 +42,7 @@ struct Cli {
 /* Free everything it owns. */
 void cli_done(Cli *cli);
 
-/* Read the environment, then `words` (argv without the program name). Returns 0, -ENOMEM, or
+/* Read the environment, then `words` (argv without the program name). Returns 0, or
  * -EINVAL with a message. `cli->command` is set as soon as the command is known, even if parsing
  * then fails. */
 int cli_parse(Cli *cli, char *const *words, size_t n_words, Diag *diag);

@@ -10,7 +10,7 @@ generation = static_library('generation', '../programs/quadlet/adapt.c', '../pro
 
 # Everything but main(), so that unit tests link what the program links.
 fleetctl_parts = static_library('fleetctl-parts',
-  'cli.c', 'commands.c', 'help.c',
+  'alloc/alloc.c', 'cli.c', 'commands.c', 'help.c',
   'options/flags.c', 'options/habits.c', 'options/settings.c', 'options/suggest.c',
   'print/label.c', 'print/progress.c', 'print/table.c', 'print/text.c',
   'client/api.c', 'client/attached.c', 'client/http/endpoint.c', 'client/http/http.c', 'client/http/curl.c', 'client/http/explain.c', 'client/http/tls.c',

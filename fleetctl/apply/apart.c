@@ -5,9 +5,9 @@
 
 #include "fleetctl/apply/apart.h"
 
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
@@ -63,20 +63,15 @@ static Node *find(const Graph *graph, const char *name) {
         return link ? container_of(link, Node, link) : NULL;
 }
 
-/* Returns NULL if there is no memory. */
 static Node *find_or_add(Graph *graph, const char *name) {
         Node *node = find(graph, name);
 
         if (node)
                 return node;
-        node = calloc(1, sizeof(*node) + strlen(name) + 1);
-        if (!node)
-                return NULL;
+        node = xcalloc(1, sizeof(*node) + strlen(name) + 1);
         memcpy(node->name, name, strlen(name) + 1);
-        if (hash_map_put(&graph->nodes, &node->link, node->name) == 0)
-                return node;
-        free(node);
-        return NULL;
+        must(hash_map_put(&graph->nodes, &node->link, node->name));
+        return node;
 }
 
 /* The name of an instance or template with another instance in it, in `room`. */
@@ -112,11 +107,10 @@ static Node *find_meant(const Graph *graph, const char *name) {
 
 /* podman also makes a volume that has no file. It is called "/NAME.volume" here, which cannot be a
  * unit's name. Paths do not count, nor do names that are known only on the machine. */
-static int add_plain_volumes(Node *node) {
+static void add_plain_volumes(Node *node) {
         const char *section = quadlet_section(quadlet_kind(node->name));
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < node->file->n_options; i++) {
+        for (size_t i = 0; i < node->file->n_options; i++) {
                 const UnitOption *option = &node->file->options[i];
                 const int n = (int)strcspn(option->value, ":/%$");
                 QuadletName room;
@@ -126,66 +120,59 @@ static int add_plain_volumes(Node *node) {
                         continue;
                 (void)snprintf(room.text, sizeof(room.text), "/%.*s.volume", n, option->value);
                 if (!strstr(option->value, ".volume:"))
-                        r = strlist_add(&node->named, room.text);
+                        xstrlist_add(&node->named, room.text);
         }
-        return r;
 }
 
-static int add_unit(Graph *graph, const char *name, const char *path, const UnitFile *file,
-                    bool needs_machine) {
+static void add_unit(Graph *graph, const char *name, const char *path, const UnitFile *file,
+                     bool needs_machine) {
         Node *node = find_or_add(graph, name);
 
-        if (!node || quadlet_named(file, name, &node->named) == -ENOMEM)
-                return -ENOMEM;
+        check_oom(quadlet_named(file, name, &node->named));
         node->file = file;
         node->path = path;
         node->needs_machine = needs_machine && !quadlet_is_resource(quadlet_kind(name));
-        return add_plain_volumes(node) ?: requirements_new(&node->requirements, file, name);
+        add_plain_volumes(node);
+        must(requirements_new(&node->requirements, file, name));
 }
 
-static int add_units(Graph *graph, const Folder *folder, const Snapshot *cluster,
-                     const Changes *changes) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
-                r = add_unit(graph, folder->units[i].name, folder->units[i].path,
-                             folder->units[i].file, true);
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
+static void add_units(Graph *graph, const Folder *folder, const Snapshot *cluster,
+                      const Changes *changes) {
+        for (size_t i = 0; i < folder->n_units; i++)
+                add_unit(graph, folder->units[i].name, folder->units[i].path, folder->units[i].file,
+                         true);
+        for (size_t i = 0; i < folder->n_units; i++) {
                 Node *template = find_template(graph, folder->units[i].name);
 
                 if (template)
                         template->needs_machine = false;
         }
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
-                if (changes->items[i].kind == CHANGE_PRUNE &&
-                    !find_or_add(graph, changes->items[i].name))
-                        r = -ENOMEM;
-        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+        for (size_t i = 0; i < changes->n_items; i++)
+                if (changes->items[i].kind == CHANGE_PRUNE)
+                        (void)find_or_add(graph, changes->items[i].name);
+        for (size_t i = 0; i < cluster->units.n_units; i++) {
                 const Unit *unit = &cluster->units.units[i];
 
                 if (unit->options && !find(graph, unit->name))
-                        r = add_unit(graph, unit->name, NULL, unit->options,
-                                     unit_desired(unit) != JOB_STATE_INACTIVE);
+                        add_unit(graph, unit->name, NULL, unit->options,
+                                 unit_desired(unit) != JOB_STATE_INACTIVE);
         }
         graph->n_sorted = graph->nodes.n_nodes;
-        return r < 0 ? r : hash_map_sorted(&graph->nodes, &graph->sorted);
+        must(hash_map_sorted(&graph->nodes, &graph->sorted));
 }
 
-static int add_aliases(Graph *graph, Node *unit) {
+static void add_aliases(Graph *graph, Node *unit) {
         _cleanup_(strlist_done) StrList words = { 0 };
         QuadletName room;
-        int r = unit_read_words(unit->file, "Install", "Alias", unit->name, &words);
 
-        if (r == 0 && quadlet_alias(unit->file, unit->name, &room))
-                r = strlist_add(&words, room.text);
-        for (size_t i = 0; r == 0 && i < words.n_items; i++) {
+        must(unit_read_words(unit->file, "Install", "Alias", unit->name, &words));
+        if (quadlet_alias(unit->file, unit->name, &room))
+                xstrlist_add(&words, room.text);
+        for (size_t i = 0; i < words.n_items; i++) {
                 Node *alias = find_or_add(graph, words.items[i]);
 
-                if (!alias)
-                        return -ENOMEM;
                 alias->alias_of = unit;
         }
-        return r;
 }
 
 /* --- groups --- */
@@ -210,28 +197,23 @@ static bool is_global(const Node *node) {
 }
 
 /* Two units that follow a global one may follow different copies of it. */
-static int join_peers(Graph *graph, Node *unit) {
+static void join_peers(Graph *graph, Node *unit) {
         const Requirements *requirements = unit->requirements;
         char id[sizeof("/01234567")]; /* the short ID, in a form that is no unit name */
         Node *peer;
 
         for (size_t i = 0; i < requirements->machine_of.n_items; i++) {
                 peer = find_or_add(graph, requirements->machine_of.items[i]);
-                if (!peer)
-                        return -ENOMEM;
                 if (!is_global(peer))
                         join(unit, peer);
         }
         if (!requirements->machine_id)
-                return 0;
+                return;
 
         (void)snprintf(id, sizeof(id), "/%.8s", requirements->machine_id);
         peer = find_or_add(graph, id);
-        if (!peer)
-                return -ENOMEM;
         join(unit, peer);
         root_of(unit)->is_pinned = true;
-        return 0;
 }
 
 /* May the options of `a` rule out a machine that those of `b` allow? */
@@ -251,20 +233,20 @@ static bool is_narrower(const Requirements *a, const Requirements *b) {
 
 /* The engine keeps a timer, socket or path with its service (engine/schedule/activation-pairs.h), but
  * knows no aliases. */
-static int join_activated(Graph *graph, Node *unit) {
+static void join_activated(Graph *graph, Node *unit) {
         _cleanup_(freep) char *name = NULL;
-        int r = unit_activates(unit->file, unit->name, &name);
-        Node *other = r == 0 && name ? find_meant(graph, name) : NULL;
+        Node *other;
 
+        must(unit_activates(unit->file, unit->name, &name));
+        other = name ? find_meant(graph, name) : NULL;
         if (!other || is_global(other) ||
             (unit_name_is_template(name) && !unit_name_is_template(unit->name)))
-                return r;
+                return;
         unit->activated = other;
         if (quadlet_is_same_service(name, other->name) &&
             !is_narrower(unit->requirements, other->requirements) &&
             activator_follows(unit->name, unit->requirements, other->name, other->requirements))
                 join(unit, other);
-        return 0;
 }
 
 static bool are_pinned(Node *a, Node *b) {
@@ -317,71 +299,73 @@ static void advise(Node *unit, Node *other, bool by_instance, Diag *ret_advice) 
         join(unit, other);
 }
 
-static int check_activated(Graph *graph, Node *unit) {
+static void check_activated(Graph *graph, Node *unit) {
         Node *other = unit->activated;
         Diag advice = { 0 };
         QuadletName room;
 
         if (!other || !unit->path || !unit->needs_machine || !other->needs_machine ||
             root_of(other) == root_of(unit))
-                return 0;
+                return;
         advise(unit, other, true, &advice);
-        return faults_add(graph->warnings, unit->path,
-                          "it activates %s only on the same machine, but they may be apart: %s",
-                          name_for(unit, other, true, &room), advice.message);
+        faults_add(graph->warnings, unit->path,
+                   "it activates %s only on the same machine, but they may be apart: %s",
+                   name_for(unit, other, true, &room), advice.message);
 }
 
 /* A unit that another activates is only loaded, whatever its [Install] says. */
-static int check_enabled(Graph *graph, Node *unit) {
+static void check_enabled(Graph *graph, Node *unit) {
         static const char *const starts[] = { "OnActiveSec", "OnBootSec", "OnStartupSec",
                                               "OnCalendar" };
         static const char *const pulls[] = { "Wants", "Requires", "BindsTo", "Upholds" };
         _cleanup_(strlist_done) StrList words = { 0 };
         _cleanup_(freep) char *name = NULL;
-        int r = unit->path && unit->needs_machine ? unit_activates(unit->file, unit->name, &name)
-                                                  : 0;
-        const Node *other = name && !unit_name_is_template(name) ? find_meant(graph, name) : NULL;
+        const Node *other;
 
+        if (unit->path && unit->needs_machine)
+                must(unit_activates(unit->file, unit->name, &name));
+        other = name && !unit_name_is_template(name) ? find_meant(graph, name) : NULL;
         if (!other || !other->path ||
             !(unit_file_get_last(other->file, "Install", "WantedBy") ||
               unit_file_get_last(other->file, "Install", "RequiredBy")))
-                return r;
+                return;
         for (size_t i = 0; i < ELEMENTSOF(starts); i++)
                 if (unit_file_get_last(unit->file, "Timer", starts[i]))
-                        return 0;
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(pulls); i++)
-                r = unit_read_words(unit->file, "Unit", pulls[i], unit->name, &words);
-        if (r < 0 || strlist_has(&words, name))
-                return r;
+                        return;
+        for (size_t i = 0; i < ELEMENTSOF(pulls); i++)
+                must(unit_read_words(unit->file, "Unit", pulls[i], unit->name, &words));
+        if (strlist_has(&words, name))
+                return;
         if (streq(strrchr(unit->name, '.'), ".timer"))
-                return faults_add(graph->warnings, unit->path,
-                                  "it counts from a run of %s, which fleet only loads in spite of "
-                                  "its [Install]: add OnActiveSec=0 to [Timer]",
-                                  other->name);
-        return faults_add(
-                graph->warnings, unit->path,
-                "fleet only loads %s, in spite of its [Install]: to start it at once, add "
-                "Wants=%s to [Unit]; otherwise remove that [Install]",
-                other->name, name);
+                faults_add(graph->warnings, unit->path,
+                           "it counts from a run of %s, which fleet only loads in spite of "
+                           "its [Install]: add OnActiveSec=0 to [Timer]",
+                           other->name);
+        else
+                faults_add(
+                        graph->warnings, unit->path,
+                        "fleet only loads %s, in spite of its [Install]: to start it at once, add "
+                        "Wants=%s to [Unit]; otherwise remove that [Install]",
+                        other->name, name);
 }
 
-static int check_dependency(Graph *graph, Node *unit, const char *key, const char *word) {
+static void check_dependency(Graph *graph, Node *unit, const char *key, const char *word) {
         _cleanup_(strlist_done) StrList templates = { 0 };
         _cleanup_(freep) char *name = NULL;
         Diag advice = { 0 };
         Node *other;
-        int r = specifier_expand(word, unit->name, &name);
 
-        other = r == 0 ? find_meant(graph, name) : NULL;
+        must(specifier_expand(word, unit->name, &name));
+        other = find_meant(graph, name);
         if (!other || is_global(other) || root_of(other) == root_of(unit) ||
             unit->activated == other || other->activated == unit ||
             quadlet_is_resource(quadlet_kind(other->name)) ||
             (unit_name_is_template(other->name) && !unit_name_is_template(unit->name)))
-                return r;
+                return;
 
-        r = unit_needs_templates(other->file, other->name, &templates);
-        if (r < 0 || strlist_has(&templates, unit->name))
-                return r;
+        must(unit_needs_templates(other->file, other->name, &templates));
+        if (strlist_has(&templates, unit->name))
+                return;
 
         /* As a template, a handler is installed wherever it is needed, and apply does not start it. */
         if (strncmp(key, "On", 2) == 0 && streq(strrchr(other->name, '.'), ".service") &&
@@ -392,49 +376,44 @@ static int check_dependency(Graph *graph, Node *unit, const char *key, const cha
                         other->name, (int)(strlen(other->name) - strlen(".service")), key);
         else
                 advise(unit, other, strchr(word, '%'), &advice);
-        return faults_add(graph->warnings, unit->path,
-                          "%s=%s works only on the same machine, but they may be apart: %s", key,
-                          word, advice.message);
+        faults_add(graph->warnings, unit->path,
+                   "%s=%s works only on the same machine, but they may be apart: %s", key, word,
+                   advice.message);
 }
 
-static int check_dependencies(Graph *graph, Node *unit) {
+static void check_dependencies(Graph *graph, Node *unit) {
         static const char *const keys[] = { "Requires", "BindsTo", "Requisite", "OnFailure",
                                             "OnSuccess" };
-        int r = 0;
 
-        for (size_t k = 0; r == 0 && unit->path && unit->needs_machine && k < ELEMENTSOF(keys);
-             k++) {
+        for (size_t k = 0; unit->path && unit->needs_machine && k < ELEMENTSOF(keys); k++) {
                 _cleanup_(strlist_done) StrList words = { 0 };
 
-                r = unit_read_words(unit->file, "Unit", keys[k], NULL, &words);
-                for (size_t i = 0; r == 0 && i < words.n_items; i++)
-                        r = check_dependency(graph, unit, keys[k], words.items[i]);
+                must(unit_read_words(unit->file, "Unit", keys[k], NULL, &words));
+                for (size_t i = 0; i < words.n_items; i++)
+                        check_dependency(graph, unit, keys[k], words.items[i]);
         }
-        return r;
 }
 
 /* The agent installs a template for the units that need it, with these two exceptions. */
-static int check_templates(Graph *graph, Node *unit) {
+static void check_templates(Graph *graph, Node *unit) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = unit->path && unit->needs_machine
-                        ? unit_needs_templates(unit->file, unit->name, &names)
-                        : 0;
 
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+        if (unit->path && unit->needs_machine)
+                must(unit_needs_templates(unit->file, unit->name, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
                 const Node *other = find_meant(graph, names.items[i]);
 
                 if (other && !streq(other->name, names.items[i]))
-                        r = faults_add(graph->warnings, unit->path,
-                                       "it needs %s, but a Quadlet template does not go to its "
-                                       "machine: write %s with podman run instead",
-                                       other->name, names.items[i]);
+                        faults_add(graph->warnings, unit->path,
+                                   "it needs %s, but a Quadlet template does not go to its "
+                                   "machine: write %s with podman run instead",
+                                   other->name, names.items[i]);
                 else if (other && other->requirements->exclusive)
-                        r = faults_add(graph->warnings, unit->path,
-                                       "it needs %s, but an Exclusive template does not go to its "
-                                       "machine: remove Exclusive= there",
-                                       other->name);
+                        faults_add(graph->warnings, unit->path,
+                                   "it needs %s, but an Exclusive template does not go to its "
+                                   "machine: remove Exclusive= there",
+                                   other->name);
         }
-        return r;
 }
 
 /* The Quadlet file that makes what podman knows by this name, or NULL. */
@@ -449,10 +428,10 @@ static Node *find_maker(const Graph *graph, QuadletKind kind, const char *name) 
 
                 if (!node->file || quadlet_kind(node->name) != kind)
                         continue;
-                (void)quadlet_get(node->file, section, key.text, &given);
+                must(quadlet_get(node->file, section, key.text, &given));
                 if (given)
-                        (void)specifier_expand(given, quadlet_service(node->name, &usual),
-                                               &expanded);
+                        must(specifier_expand(given, quadlet_service(node->name, &usual),
+                                              &expanded));
                 (void)snprintf(usual.text, sizeof(usual.text), "systemd-%.*s",
                                (int)(strrchr(node->name, '.') - node->name), node->name);
                 if (streq(expanded ?: usual.text, name))
@@ -462,8 +441,8 @@ static Node *find_maker(const Graph *graph, QuadletKind kind, const char *name) 
 }
 
 /* `value` begins with the name of a network, volume or container. The agent only knows file names. */
-static int check_podman_name(Graph *graph, Node *unit, const char *key, QuadletKind kind,
-                             const char *value) {
+static void check_podman_name(Graph *graph, Node *unit, const char *key, QuadletKind kind,
+                              const char *value) {
         static const char modes[] =
                 " bridge default fleet host none ns pasta podman private slirp4netns ";
         const int n = (int)strcspn(value, ":, \"");
@@ -475,38 +454,40 @@ static int check_podman_name(Graph *graph, Node *unit, const char *key, QuadletK
         (void)snprintf(word.text, sizeof(word.text), " %.*s ", n, value);
         if (n == 0 || strpbrk(name.text, "%$/\\") || quadlet_kind(name.text) != QUADLET_NONE ||
             (kind == QUADLET_NETWORK && strstr(modes, word.text)))
-                return 0;
+                return;
 
         maker = find_maker(graph, kind, name.text);
-        if (!maker && kind == QUADLET_NETWORK && !root_of(unit)->is_pinned && !graph->is_part)
-                return faults_add(
-                        graph->warnings, unit->path,
-                        "Network= names a network that no file makes: add NAME.network with "
-                        "NetworkName=NAME and write Network=NAME.network, or create it on every "
-                        "machine");
+        if (!maker && kind == QUADLET_NETWORK && !root_of(unit)->is_pinned && !graph->is_part) {
+                faults_add(graph->warnings, unit->path,
+                           "Network= names a network that no file makes: add NAME.network with "
+                           "NetworkName=NAME and write Network=NAME.network, or create it on every "
+                           "machine");
+                return;
+        }
         if (!maker || is_global(maker) || root_of(maker) == root_of(unit) ||
             strlist_has(&unit->named, maker->name))
-                return 0;
-        if (kind != QUADLET_CONTAINER)
-                return faults_add(graph->warnings, unit->path,
-                                  "%s= has podman's name for %s, which does not bring that file to "
-                                  "its machine: write %s%s",
-                                  key, maker->name,
-                                  streq(key, "Mount")      ? "source="
-                                  : kind == QUADLET_VOLUME ? "Volume="
-                                                           : "Network=",
-                                  maker->name);
+                return;
+        if (kind != QUADLET_CONTAINER) {
+                faults_add(graph->warnings, unit->path,
+                           "%s= has podman's name for %s, which does not bring that file to "
+                           "its machine: write %s%s",
+                           key, maker->name,
+                           streq(key, "Mount")      ? "source="
+                           : kind == QUADLET_VOLUME ? "Volume="
+                                                    : "Network=",
+                           maker->name);
+                return;
+        }
         advise(unit, maker, false, &advice);
-        return faults_add(graph->warnings, unit->path,
-                          "%s= reaches %s only on the same machine, but they may be apart: %s", key,
-                          maker->name, advice.message);
+        faults_add(graph->warnings, unit->path,
+                   "%s= reaches %s only on the same machine, but they may be apart: %s", key,
+                   maker->name, advice.message);
 }
 
-static int check_podman_names(Graph *graph, Node *unit) {
+static void check_podman_names(Graph *graph, Node *unit) {
         const char *section = quadlet_section(quadlet_kind(unit->name));
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && unit->path && i < unit->file->n_options; i++) {
+        for (size_t i = 0; unit->path && i < unit->file->n_options; i++) {
                 const UnitOption *option = &unit->file->options[i];
                 const char *key = option->name, *value = option->value + (*option->value == '"'),
                            *at;
@@ -514,39 +495,32 @@ static int check_podman_names(Graph *graph, Node *unit) {
                 if (!streq(option->section, section))
                         continue;
                 if (streq(key, "Volume"))
-                        r = check_podman_name(graph, unit, key, QUADLET_VOLUME, value);
+                        check_podman_name(graph, unit, key, QUADLET_VOLUME, value);
                 else if (streq(key, "Mount") &&
                          (at = strstr(value, "source=") ?: strstr(value, "src=")))
-                        r = check_podman_name(graph, unit, key, QUADLET_VOLUME,
-                                              strchr(at, '=') + 1);
+                        check_podman_name(graph, unit, key, QUADLET_VOLUME, strchr(at, '=') + 1);
                 else if ((streq(key, "Network") || streq(key, "UserNS") ||
                           streq(key, "PodmanArgs")) &&
                          (at = strstr(value, "container:")) && (at == value || at[-1] != '.'))
-                        r = check_podman_name(graph, unit, key, QUADLET_CONTAINER,
-                                              strchr(at, ':') + 1);
+                        check_podman_name(graph, unit, key, QUADLET_CONTAINER, strchr(at, ':') + 1);
                 else if (streq(key, "Network"))
-                        r = check_podman_name(graph, unit, key, QUADLET_NETWORK, value);
+                        check_podman_name(graph, unit, key, QUADLET_NETWORK, value);
         }
-        return r;
 }
 
 /* Skipped for verify, which sees no cluster and reports this fault itself. */
-static int check_absent(Graph *graph, Node *unit) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && graph->has_cluster && unit->path && i < unit->named.n_items;
-             i++) {
+static void check_absent(Graph *graph, Node *unit) {
+        for (size_t i = 0; graph->has_cluster && unit->path && i < unit->named.n_items; i++) {
                 const char *name = unit->named.items[i];
                 const Node *other = find(graph, name);
 
                 if (*name != '/' && !other && !find_template(graph, name) &&
                     !unit_name_is_template(unit->name))
-                        r = faults_add(graph->warnings, unit->path,
-                                       "it cannot start without %s, which neither the folder nor "
-                                       "the cluster has: add that file",
-                                       name);
+                        faults_add(graph->warnings, unit->path,
+                                   "it cannot start without %s, which neither the folder nor "
+                                   "the cluster has: add that file",
+                                   name);
         }
-        return r;
 }
 
 /* Does the unit use this network or volume, and would it get another one on another machine? */
@@ -569,17 +543,14 @@ static unsigned anchor_rank(Node *unit) {
                4U * !strchr(unit->name, '@') + 2U * !unit->path + unit_data_is_local(unit->file);
 }
 
-static int choose_anchors(Graph *graph, Node *unit) {
+static void choose_anchors(Graph *graph, Node *unit) {
         for (size_t i = 0; i < unit->named.n_items; i++) {
                 Node *resource = find_or_add(graph, unit->named.items[i]);
 
-                if (!resource)
-                        return -ENOMEM;
                 if (uses_local(graph, unit, resource) &&
                     (!resource->anchor || anchor_rank(unit) > anchor_rank(resource->anchor)))
                         resource->anchor = unit;
         }
-        return 0;
 }
 
 /* Replicas join a network to reach others, not one another. */
@@ -591,10 +562,8 @@ static bool are_meant_apart(Node *a, Node *b, QuadletKind shared) {
                 (shared == QUADLET_NETWORK || a->requirements->spread.n_items > 0));
 }
 
-static int check_shared(Graph *graph, Node *unit, QuadletKind kind) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && unit->path && i < unit->named.n_items; i++) {
+static void check_shared(Graph *graph, Node *unit, QuadletKind kind) {
+        for (size_t i = 0; unit->path && i < unit->named.n_items; i++) {
                 const Node *resource = find(graph, unit->named.items[i]);
                 const bool by_instance = have_same_instance(unit->name, resource->name);
                 Node *other = resource->anchor;
@@ -605,32 +574,30 @@ static int check_shared(Graph *graph, Node *unit, QuadletKind kind) {
                     root_of(other) == root_of(unit) || are_meant_apart(unit, other, kind))
                         continue;
                 advise(unit, other, by_instance, &advice);
-                r = faults_add(graph->warnings, unit->path,
-                               "it shares %s with %s only on the same machine, but they may be "
-                               "apart: %s%s",
-                               *resource->name == '/'
-                                       ? "a named volume"
-                                       : name_for(unit, resource, by_instance, &room),
-                               name_for(unit, other, by_instance, &other_room), advice.message,
-                               kind == QUADLET_VOLUME
-                                       ? ", or Data=shared if the volume is on NFS or the like"
-                                       : "");
+                faults_add(graph->warnings, unit->path,
+                           "it shares %s with %s only on the same machine, but they may be "
+                           "apart: %s%s",
+                           *resource->name == '/' ? "a named volume"
+                                                  : name_for(unit, resource, by_instance, &room),
+                           name_for(unit, other, by_instance, &other_room), advice.message,
+                           kind == QUADLET_VOLUME
+                                   ? ", or Data=shared if the volume is on NFS or the like"
+                                   : "");
         }
-        return r;
 }
 
-static int check_volumes(Graph *graph, Node *unit) {
-        return check_shared(graph, unit, QUADLET_VOLUME);
+static void check_volumes(Graph *graph, Node *unit) {
+        check_shared(graph, unit, QUADLET_VOLUME);
 }
 
-static int check_networks(Graph *graph, Node *unit) {
-        return check_shared(graph, unit, QUADLET_NETWORK);
+static void check_networks(Graph *graph, Node *unit) {
+        check_shared(graph, unit, QUADLET_NETWORK);
 }
 
-int apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-               StrList *ret_warnings) {
+void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                StrList *ret_warnings) {
         /* The checks go from the strongest evidence to the weakest. */
-        static int (*const passes[])(Graph *, Node *) = {
+        static void (*const passes[])(Graph *, Node *) = {
                 check_absent,    add_aliases,        join_peers,     join_activated,
                 check_activated, check_dependencies, check_enabled,  check_podman_names,
                 choose_anchors,  check_volumes,      check_networks, check_templates,
@@ -638,13 +605,13 @@ int apart_find(const Folder *folder, const Snapshot *cluster, const Changes *cha
         _cleanup_(graph_done) Graph graph = { .warnings = ret_warnings,
                                               .has_cluster = changes->n_items > 0,
                                               .is_part = cluster->is_part };
-        int r = add_units(&graph, folder, cluster, changes);
 
+        add_units(&graph, folder, cluster, changes);
         for (size_t k = 0; k < ELEMENTSOF(passes); k++)
-                for (size_t i = 0; r == 0 && i < graph.n_sorted; i++) {
+                for (size_t i = 0; i < graph.n_sorted; i++) {
                         Node *node = container_of(graph.sorted[i], Node, link);
 
-                        r = node->file ? passes[k](&graph, node) : 0;
+                        if (node->file)
+                                passes[k](&graph, node);
                 }
-        return r;
 }

@@ -8,7 +8,6 @@
 #include "fleetctl/rollout/change.h"
 
 /* Append "PATH: warning" for each, with the line to add. The other unit may also be one of `cluster`,
- * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file. Returns
- * 0 or -ENOMEM. */
-int apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-               StrList *ret_warnings);
+ * unless `changes` prune it; both may be empty. Instances repeat the warnings of their file. */
+void apart_find(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                StrList *ret_warnings);

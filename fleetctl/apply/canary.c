@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 
 #include "lib/base/collections/foreach.h"
@@ -89,13 +89,11 @@ static int compare_changes(const void *left, const void *right) {
         return compare_templates(a, b) ?: strcmp(a->name, b->name);
 }
 
-int canaries_choose(Changes *changes, size_t n_canaries) {
-        _cleanup_(freep) Change **sorted = calloc(changes->n_items + 1, sizeof(*sorted));
+void canaries_choose(Changes *changes, size_t n_canaries) {
+        _cleanup_(freep) Change **sorted = xcalloc(changes->n_items + 1, sizeof(*sorted));
 
         assert(n_canaries > 0);
 
-        if (!sorted)
-                return -ENOMEM;
         for (size_t i = 0; i < changes->n_items; i++)
                 sorted[i] = &changes->items[i];
         qsort(sorted, changes->n_items, sizeof(*sorted), compare_changes);
@@ -111,5 +109,4 @@ int canaries_choose(Changes *changes, size_t n_canaries) {
                 if (change->kind == CHANGE_PRUNE || change->predecessors.n_items > 0 ||
                     (change->kind == CHANGE_CONTENT && unit_name_is_template(change->name)))
                         change->kind = CHANGE_LATER;
-        return 0;
 }

@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/client/secrets.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/text.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/needs.h"
@@ -35,19 +35,17 @@ typedef struct Comparison {
         size_t n_pruned;               /* those of them that are pruned */
 } Comparison;
 
-static int add_fault(StrList *faults, const char *format, ...)
+static void add_fault(StrList *faults, const char *format, ...)
         __attribute__((format(printf, 2, 3)));
 
-static int add_fault(StrList *faults, const char *format, ...) {
+static void add_fault(StrList *faults, const char *format, ...) {
         _cleanup_(freep) char *fault = NULL;
         va_list args;
 
         va_start(args, format);
-        fault = text_vformat(format, args);
+        fault = xvformat(format, args);
         va_end(args);
-        if (!fault)
-                return -ENOMEM;
-        return strlist_add_once(faults, fault);
+        xstrlist_add_once(faults, fault);
 }
 
 static int compare_name(const void *name, const void *change) {
@@ -128,12 +126,12 @@ static ChangeKind decide_state(const Comparison *comparison, const Change *chang
 }
 
 /* A job that is not in the folder is not run, but it still blocks the units that are After= it. */
-static int find_unfinished_job(const Comparison *comparison, Change *change) {
+static void find_unfinished_job(const Comparison *comparison, Change *change) {
         _cleanup_(strlist_done) StrList after = { 0 };
         const Snapshot *cluster = comparison->cluster;
-        int r = unit_needs_after(change->file, change->name, &after);
 
-        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+        must(unit_needs_after(change->file, change->name, &after));
+        for (size_t i = 0; i < after.n_items; i++) {
                 const Unit *job = snapshot_unit_meant(cluster, after.items[i]);
                 const UnitState *state = job ? states_find(&cluster->states, job->name, NULL)
                                              : NULL;
@@ -145,27 +143,25 @@ static int find_unfinished_job(const Comparison *comparison, Change *change) {
                 if (!state || unit_state_health(state, EXPECT_FINISH).health != HEALTH_FINISHED)
                         change->unfinished_job = job->name;
         }
-        return r;
 }
 
-static int decide_states(const Comparison *comparison) {
+static void decide_states(const Comparison *comparison) {
         Changes *changes = comparison->changes;
-        int r = changes_examine(changes, comparison->cluster);
 
-        for (Change *change = changes->items;
-             r == 0 && change && change < changes->items + changes->n_items; change++) {
+        changes_examine(changes, comparison->cluster);
+        for (Change *change = changes->items; change && change < changes->items + changes->n_items;
+             change++) {
                 if (change->kind == CHANGE_NONE)
                         change->kind = decide_state(comparison, change);
                 if (comparison->options->has_gates && change->kind >= CHANGE_STATE &&
                     change->desired != JOB_STATE_INACTIVE)
-                        r = find_unfinished_job(comparison, change);
+                        find_unfinished_job(comparison, change);
         }
-        return r;
 }
 
 /* Splits the restart of a global unit into one per machine where it differs or has failed, so that the
  * machines take turns. */
-static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
+static void split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
         size_t n_states;
         const UnitState *states = states_of_unit(&cluster->states, changes->items[i].name,
                                                  &n_states);
@@ -176,44 +172,40 @@ static int split_restart(Changes *changes, size_t i, const Snapshot *cluster) {
                 if (!state->is_differing && !health_is_failing(change_health(change, state)))
                         continue;
                 if (change->machine) {
-                        if (ARRAY_RESERVE(changes->items, changes->n_items + 2) < 0)
-                                return -ENOMEM;
-                        change = ARRAY_INSERT(changes->items, changes->n_items, ++i);
+                        must(ARRAY_RESERVE(changes->items, changes->n_items + 2));
+                        change = XARRAY_INSERT(changes->items, changes->n_items, ++i);
                         *change = change[-1];
                         change->containers = (StrList){ 0 };
                 }
                 change->machine = state->machine_id;
                 change->health = change_health(change, state);
         }
-        return 0;
 }
 
-static int split_restarts(Changes *changes, const Snapshot *cluster) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+static void split_restarts(Changes *changes, const Snapshot *cluster) {
+        for (size_t i = 0; i < changes->n_items; i++)
                 if (changes->items[i].kind == CHANGE_RESTART && changes->items[i].is_global &&
                     !changes->items[i].machine)
-                        r = split_restart(changes, i, cluster);
-        return r;
+                        split_restart(changes, i, cluster);
 }
 
 /* --- units of the folder --- */
 
 /* May the unit change its set? */
-static int check_set(const Comparison *comparison, const Change *change) {
+static void check_set(const Comparison *comparison, const Change *change) {
         const char *former = change->current->set, *take_from = comparison->options->take_from;
 
         if (comparison->options->takes_all || !former || !former[0] ||
             (take_from && streq(former, take_from)))
-                return 0;
+                return;
         if (!comparison->options->set[0])
-                return add_fault(comparison->faults,
-                                 "%s belongs to the set %s, and the folder to none: use --set=%s",
-                                 change->name, former, former);
-        return add_fault(comparison->faults,
-                         "%s belongs to the set %s; --take-from=%s hands it over", change->name,
-                         former, former);
+                add_fault(comparison->faults,
+                          "%s belongs to the set %s, and the folder to none: use --set=%s",
+                          change->name, former, former);
+        else
+                add_fault(comparison->faults,
+                          "%s belongs to the set %s; --take-from=%s hands it over", change->name,
+                          former, former);
 }
 
 /* Would the cluster refuse the content? It checks it without the unit's name, so instances share
@@ -221,10 +213,10 @@ static int check_set(const Comparison *comparison, const Change *change) {
 static int check_content(const Comparison *comparison, const FolderUnit *wanted) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         Diag diag = { 0 };
-        int r = requirements_new(&requirements, wanted->file, NULL);
+        int r;
 
-        if (r == 0)
-                r = requirements_check(requirements, wanted->file, &diag);
+        must(requirements_new(&requirements, wanted->file, NULL));
+        r = requirements_check(requirements, wanted->file, &diag);
         if (r == 0)
                 r = pins_check(wanted->file, &diag);
         if (r == 0)
@@ -235,8 +227,10 @@ static int check_content(const Comparison *comparison, const FolderUnit *wanted)
                 r = health_check_validate(wanted->file, wanted->name, &diag);
         if (r == 0)
                 r = update_options_read(wanted->file, &(UpdateOptions){ 0 }, &diag);
-        return r == -EINVAL ? add_fault(comparison->faults, "%s: %s", wanted->path, diag.message)
-                            : r;
+        if (r != -EINVAL)
+                return r;
+        add_fault(comparison->faults, "%s: %s", wanted->path, diag.message);
+        return 0;
 }
 
 static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit *current) {
@@ -255,11 +249,11 @@ static int compare(Comparison *comparison, const FolderUnit *wanted, const Unit 
                                   : CHANGE_CONTENT,
                 .changes_set = set && !streq(set, current && current->set ? current->set : ""),
         };
-        int r = changes_add(comparison->changes, &change);
 
-        if (r == 0 && current && change.changes_set)
-                r = check_set(comparison, &change);
-        return r == 0 && !is_same ? check_content(comparison, wanted) : r;
+        changes_add(comparison->changes, &change);
+        if (current && change.changes_set)
+                check_set(comparison, &change);
+        return is_same ? 0 : check_content(comparison, wanted);
 }
 
 /* --- units that only the cluster has --- */
@@ -277,40 +271,37 @@ size_t changes_count_strays(const Changes *changes, const Snapshot *cluster, con
         return n;
 }
 
-static int consider_stray(Comparison *comparison, const Unit *unit) {
+static void consider_stray(Comparison *comparison, const Unit *unit) {
         const ChangesOptions *options = comparison->options;
         bool is_ours = is_member(options->set, unit);
         bool is_pruned = (is_ours && options->prune != PRUNE_NONE) ||
                          (options->gone && strlist_has(options->gone, unit->name));
 
         if (!is_pruned)
-                return 0;
+                return;
         comparison->n_pruned += is_ours;
-        return changes_add(comparison->changes,
-                           &(Change){ .name = unit->name, .current = unit, .kind = CHANGE_PRUNE });
+        changes_add(comparison->changes,
+                    &(Change){ .name = unit->name, .current = unit, .kind = CHANGE_PRUNE });
 }
 
-static int check_prune(const Comparison *comparison) {
+static void check_prune(const Comparison *comparison) {
         const ChangesOptions *options = comparison->options;
 
         if (options->prune != PRUNE_NONE && (!options->set || !options->set[0]))
-                return add_fault(
+                add_fault(comparison->faults,
+                          "--prune needs a set, which says whose units may be destroyed: put "
+                          "its name into the file fleet.set of the folder, or use --set=NAME");
+        else if (options->prune == PRUNE_SET && comparison->n_pruned * 2 > comparison->n_members)
+                add_fault(
                         comparison->faults,
-                        "--prune needs a set, which says whose units may be destroyed: put "
-                        "its name into the file fleet.set of the folder, or use --set=NAME");
-        if (options->prune != PRUNE_SET || comparison->n_pruned * 2 <= comparison->n_members)
-                return 0;
-        return add_fault(
-                comparison->faults,
-                "--prune would destroy %zu of the %zu units of the set %s, more than half: "
-                "is the folder complete? --prune=all destroys them",
-                comparison->n_pruned, comparison->n_members, options->set);
+                        "--prune would destroy %zu of the %zu units of the set %s, more than half: "
+                        "is the folder complete? --prune=all destroys them",
+                        comparison->n_pruned, comparison->n_members, options->set);
 }
 
 /* Is the unit that `name` refers to being pruned? A Quadlet unit may refer to a template, which is
  * installed with it. */
-static int find_pruned(const Changes *changes, const char *name, bool may_be_template,
-                       const Change **ret_pruned) {
+static const Change *find_pruned(const Changes *changes, const char *name, bool may_be_template) {
         _cleanup_(freep) char *template = NULL;
         const Change *change = changes_get(changes, name), *other;
         const char *other_name;
@@ -320,59 +311,48 @@ static int find_pruned(const Changes *changes, const char *name, bool may_be_tem
                 change = changes_get(changes, other_name);
         if (may_be_template && unit_name_is_instance(name) &&
             (!change || change->kind == CHANGE_PRUNE)) {
-                if (unit_name_template(name, &template) < 0)
-                        return -ENOMEM;
+                must(unit_name_template(name, &template));
                 other = changes_get(changes, template);
                 change = other ? other : change;
         }
-        *ret_pruned = change && change->kind == CHANGE_PRUNE ? change : NULL;
-        return 0;
+        return change && change->kind == CHANGE_PRUNE ? change : NULL;
 }
 
-static int check_names(const Comparison *comparison, const FolderUnit *wanted, const StrList *names,
-                       bool may_be_templates) {
-        int r = 0;
+static void check_names(const Comparison *comparison, const FolderUnit *wanted,
+                        const StrList *names, bool may_be_templates) {
+        for (size_t i = 0; i < names->n_items; i++) {
+                const Change *pruned = find_pruned(comparison->changes, names->items[i],
+                                                   may_be_templates);
 
-        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
-                const Change *pruned;
-
-                r = find_pruned(comparison->changes, names->items[i], may_be_templates, &pruned);
-                if (r == 0 && pruned)
-                        r = add_fault(comparison->faults,
-                                      "--prune would destroy %s, which %s still names",
-                                      pruned->name, wanted->path);
+                if (pruned)
+                        add_fault(comparison->faults,
+                                  "--prune would destroy %s, which %s still names", pruned->name,
+                                  wanted->path);
         }
-        return r;
 }
 
 /* Without a unit that it needs or follows, a unit stops. Without a file that it names a container keeps
  * running, so nobody would notice until it has to move. */
-static int check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
+static void check_named_stay(const Comparison *comparison, const FolderUnit *wanted) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
         _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(freep) char *activated = NULL;
-        int r = quadlet_named(wanted->file, wanted->name, &named) == -ENOMEM ? -ENOMEM : 0;
 
-        if (r == 0)
-                r = check_names(comparison, wanted, &named, true);
-        if (r < 0 || wanted->desired == JOB_STATE_INACTIVE)
-                return r;
+        check_oom(quadlet_named(wanted->file, wanted->name, &named));
+        check_names(comparison, wanted, &named, true);
+        if (wanted->desired == JOB_STATE_INACTIVE)
+                return;
 
-        r = requirements_new(&requirements, wanted->file, wanted->name);
-        if (r == 0)
-                r = unit_needs(wanted->file, wanted->name, &needs);
-        if (r == 0)
-                r = wait_for_read(wanted->file, wanted->name, &needs.to_start);
-        if (r == 0)
-                r = unit_activates(wanted->file, wanted->name, &activated);
-        if (r < 0)
-                return r;
+        must(requirements_new(&requirements, wanted->file, wanted->name));
+        must(unit_needs(wanted->file, wanted->name, &needs));
+        must(wait_for_read(wanted->file, wanted->name, &needs.to_start));
+        must(unit_activates(wanted->file, wanted->name, &activated));
         /* A timer or socket may be meant for a service that is installed on the machines. */
         if (activated)
                 strlist_remove(&needs.to_start, activated);
-        r = check_names(comparison, wanted, &requirements->machine_of, false);
-        return r < 0 ? r : check_names(comparison, wanted, &needs.to_start, false);
+        check_names(comparison, wanted, &requirements->machine_of, false);
+        check_names(comparison, wanted, &needs.to_start, false);
 }
 
 static int walk(Comparison *comparison, const Folder *folder) {
@@ -387,8 +367,10 @@ static int walk(Comparison *comparison, const Folder *folder) {
 
                 if (order >= 0)
                         comparison->n_members += is_member(comparison->options->set, current);
-                r = order > 0 ? consider_stray(comparison, current)
-                              : compare(comparison, wanted, order == 0 ? current : NULL);
+                if (order > 0)
+                        consider_stray(comparison, current);
+                else
+                        r = compare(comparison, wanted, order == 0 ? current : NULL);
                 i += order <= 0;
                 j += order >= 0;
         }
@@ -410,20 +392,16 @@ int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOpt
         };
         int r;
 
-        r = changes_make(folder->n_units + count_prunable(cluster, options), ret_changes);
-        if (r == 0)
-                r = walk(&comparison, folder);
-        if (r == 0)
-                r = decide_states(&comparison);
-        if (r == 0)
-                r = split_restarts(ret_changes, cluster);
-        if (r == 0)
-                r = check_prune(&comparison);
-        if (r == 0)
-                r = wait_for_find_circle(folder, cluster, ret_changes, ret_faults);
-        for (size_t i = 0; r == 0 && comparison.n_pruned > 0 && i < folder->n_units; i++)
-                r = check_named_stay(&comparison, &folder->units[i]);
+        changes_make(folder->n_units + count_prunable(cluster, options), ret_changes);
+        r = walk(&comparison, folder);
         if (r < 0)
                 return r;
+
+        decide_states(&comparison);
+        split_restarts(ret_changes, cluster);
+        check_prune(&comparison);
+        wait_for_find_circle(folder, cluster, ret_changes, ret_faults);
+        for (size_t i = 0; comparison.n_pruned > 0 && i < folder->n_units; i++)
+                check_named_stay(&comparison, &folder->units[i]);
         return ret_faults->n_items > 0 ? CHANGES_E_FAULTS : 0;
 }

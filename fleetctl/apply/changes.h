@@ -35,7 +35,7 @@ typedef struct ChangesOptions {
 } ChangesOptions;
 
 /* Compare a folder with a cluster; both must outlive the result. It has all units of the folder and
- * those to prune, sorted by name. Returns 0, -ENOMEM, or CHANGES_E_FAULTS with every problem appended
+ * those to prune, sorted by name. Returns 0, or CHANGES_E_FAULTS with every problem appended
  * to `ret_faults`. The caller calls changes_done(), even after an error. */
 int changes_find(const Folder *folder, const Snapshot *cluster, const ChangesOptions *options,
                  Changes *ret_changes, StrList *ret_faults);
@@ -51,5 +51,5 @@ bool changes_are_none(const Changes *changes);
 
 /* For each template whose instances get new content, defer all but `n_canaries` (at least 1) of them;
  * instances that have the content already count as canaries. Templates stay as they are, and nothing is
- * pruned. The rollout limits global units. Returns 0 or -ENOMEM. */
-int canaries_choose(Changes *changes, size_t n_canaries);
+ * pruned. The rollout limits global units. */
+void canaries_choose(Changes *changes, size_t n_canaries);

@@ -5,10 +5,10 @@
 
 #include "fleetctl/apply/difference.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/specifier.h"
@@ -41,16 +41,13 @@ static int compare_lines(const void *a, const void *b) {
         return order ? order : strcmp(left->option->value, right->option->value);
 }
 
-static int sort_options(const UnitFile *file, const UnitOption ***ret_options) {
-        const UnitOption **options = calloc(file->n_options + 1, sizeof(*options));
+static const UnitOption **sort_options(const UnitFile *file) {
+        const UnitOption **options = xcalloc(file->n_options + 1, sizeof(*options));
 
-        if (!options)
-                return -ENOMEM;
         for (size_t i = 0; i < file->n_options; i++)
                 options[i] = &file->options[i];
         qsort(options, file->n_options, sizeof(*options), compare_options);
-        *ret_options = options;
-        return 0;
+        return options;
 }
 
 /* Both arrays end in NULL. */
@@ -71,26 +68,19 @@ static void find_lines(const UnitOption **old_options, const UnitOption **new_op
         }
 }
 
-int difference_find(const UnitFile *old_file, const UnitFile *new_file,
-                    Difference *ret_difference) {
+void difference_find(const UnitFile *old_file, const UnitFile *new_file,
+                     Difference *ret_difference) {
         _cleanup_(freep) const UnitOption **old_options = NULL, **new_options = NULL;
         Difference difference = { 0 };
-        int r;
 
-        r = sort_options(old_file, &old_options);
-        if (r == 0)
-                r = sort_options(new_file, &new_options);
-        if (r < 0)
-                return r;
-        difference.lines = calloc(old_file->n_options + new_file->n_options + 1,
-                                  sizeof(*difference.lines));
-        if (!difference.lines)
-                return -ENOMEM;
+        old_options = sort_options(old_file);
+        new_options = sort_options(new_file);
+        difference.lines = xcalloc(old_file->n_options + new_file->n_options + 1,
+                                   sizeof(*difference.lines));
 
         find_lines(old_options, new_options, &difference);
         qsort(difference.lines, difference.n_lines, sizeof(*difference.lines), compare_lines);
         *ret_difference = difference;
-        return 0;
 }
 
 bool difference_equals(const Difference *a, const Difference *b) {
@@ -102,34 +92,29 @@ bool difference_equals(const Difference *a, const Difference *b) {
         return true;
 }
 
-static int append_directive(const UnitOption *option, Buf *out) {
-        return buf_append_string(out, "[") ?: text_append_flat(out, option->section)
-               ?: buf_append_string(out, "] ") ?: text_append_flat(out, option->name)
-               ?: buf_append_string(out, "=");
+static void append_directive(const UnitOption *option, Buf *out) {
+        xbuf_append_string(out, "[");
+        text_append_flat(out, option->section);
+        xbuf_append_string(out, "] ");
+        text_append_flat(out, option->name);
+        xbuf_append_string(out, "=");
 }
 
-static int append_line(const DifferentLine *line, Buf *out) {
+static void append_line(const DifferentLine *line, Buf *out) {
         _cleanup_(freep) char *value = NULL;
-        int r = specifier_expand(line->option->value, NULL, &value); /* joins continued lines */
 
-        if (r == 0)
-                r = buf_append_string(out, line->is_new ? "+ " : "- ");
-        if (r == 0)
-                r = append_directive(line->option, out);
-        return r == 0 ? text_append_flat(out, value) : r;
+        must(specifier_expand(line->option->value, NULL, &value));
+        xbuf_append_string(out, line->is_new ? "+ " : "- ");
+        append_directive(line->option, out);
+        text_append_flat(out, value);
 }
 
-int difference_print(const Difference *difference, const char *indent, Buf *out) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < difference->n_lines; i++) {
-                r = buf_append_string(out, indent);
-                if (r == 0)
-                        r = append_line(&difference->lines[i], out);
-                if (r == 0)
-                        r = buf_append_string(out, "\n");
+void difference_print(const Difference *difference, const char *indent, Buf *out) {
+        for (size_t i = 0; i < difference->n_lines; i++) {
+                xbuf_append_string(out, indent);
+                append_line(&difference->lines[i], out);
+                xbuf_append_string(out, "\n");
         }
-        return r;
 }
 
 /* How much of the value may be shown: of Environment=KEY=VALUE the key with its '=', and of File=
@@ -145,20 +130,17 @@ static size_t count_shown(const UnitOption *option) {
         return n > 0 && option->value[n] == '=' ? n + 1 : 0;
 }
 
-int difference_print_names(const Difference *difference, const char *indent, Buf *out) {
+void difference_print_names(const Difference *difference, const char *indent, Buf *out) {
         _cleanup_(freep)
-                const UnitOption **options = calloc(difference->n_lines + 1, sizeof(*options));
+                const UnitOption **options = xcalloc(difference->n_lines + 1, sizeof(*options));
         const UnitOption *last = NULL;
-        int r = 0;
 
-        if (!options)
-                return -ENOMEM;
         /* Brings the old and the new line of each variable together. */
         for (size_t i = 0; i < difference->n_lines; i++)
                 options[i] = difference->lines[i].option;
         qsort(options, difference->n_lines, sizeof(*options), compare_options);
 
-        for (size_t i = 0; r == 0 && i < difference->n_lines; i++) {
+        for (size_t i = 0; i < difference->n_lines; i++) {
                 const UnitOption *option = options[i];
                 size_t n_shown = count_shown(option);
 
@@ -166,13 +148,10 @@ int difference_print_names(const Difference *difference, const char *indent, Buf
                     memcmp(last->value, option->value, n_shown) == 0)
                         continue;
                 last = option;
-                r = buf_append_string(out, indent);
-                if (r == 0)
-                        r = append_directive(option, out);
-                if (r == 0)
-                        r = buf_printf(out, "%.*s...\n", (int)n_shown, option->value);
+                xbuf_append_string(out, indent);
+                append_directive(option, out);
+                xbuf_printf(out, "%.*s...\n", (int)n_shown, option->value);
         }
-        return r;
 }
 
 /* --- texts, line by line --- */
@@ -207,20 +186,19 @@ static void skip_change(const char **old_text, const char **new_text) {
         }
 }
 
-static int append_lines(const char *sign, const char *text, const char *end, size_t *n_lines,
-                        Buf *out) {
-        int r = 0;
-
-        for (; r == 0 && text < end; text += line_bytes(text), (*n_lines)++)
-                r = buf_append_string(out, sign) ?: text_append(out, text, strcspn(text, "\n"), "\t") ?: buf_append_string(out, "\n");
-        return r;
+static void append_lines(const char *sign, const char *text, const char *end, size_t *n_lines,
+                         Buf *out) {
+        for (; text < end; text += line_bytes(text), (*n_lines)++) {
+                xbuf_append_string(out, sign);
+                text_append(out, text, strcspn(text, "\n"), "\t");
+                xbuf_append_string(out, "\n");
+        }
 }
 
-int text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out) {
+void text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out) {
         size_t line = 1;
-        int r = 0;
 
-        while (r == 0 && (*old_text || *new_text)) {
+        while (*old_text || *new_text) {
                 const char *removed = old_text, *added = new_text;
 
                 if (is_same_line(old_text, new_text)) {
@@ -230,9 +208,8 @@ int text_difference_print(const char *name, const char *old_text, const char *ne
                         continue;
                 }
                 skip_change(&old_text, &new_text);
-                r = buf_printf(out, "@@ %s, line %zu\n", name, line);
-                r = r ?: append_lines("- ", removed, old_text, &(size_t){ 0 }, out);
-                r = r ?: append_lines("+ ", added, new_text, &line, out);
+                xbuf_printf(out, "@@ %s, line %zu\n", name, line);
+                append_lines("- ", removed, old_text, &(size_t){ 0 }, out);
+                append_lines("+ ", added, new_text, &line, out);
         }
-        return r;
 }

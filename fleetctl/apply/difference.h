@@ -26,21 +26,22 @@ typedef struct Difference {
 /* Free the lines and zero the struct. */
 void difference_done(Difference *difference);
 
-/* Compare two files, which must outlive the result. Returns 0 or -ENOMEM. */
-int difference_find(const UnitFile *old_file, const UnitFile *new_file, Difference *ret_difference);
+/* Compare two files, which must outlive the result. */
+void difference_find(const UnitFile *old_file, const UnitFile *new_file,
+                     Difference *ret_difference);
 
 /* Are the same lines different in both? */
 bool difference_equals(const Difference *a, const Difference *b);
 
 /* Append the lines with their values as text, each after `indent` and "- " or "+ ". Control
- * characters become blanks. Errors as buf_append(). */
-int difference_print(const Difference *difference, const char *indent, Buf *out);
+ * characters become blanks. */
+void difference_print(const Difference *difference, const char *indent, Buf *out);
 
 /* Append a line after `indent` for each directive that differs, without its value; but with the
- * variable's name if it is Environment=, and the file's if it is File=. Errors as buf_append(). */
-int difference_print_names(const Difference *difference, const char *indent, Buf *out);
+ * variable's name if it is Environment=, and the file's if it is File=. */
+void difference_print_names(const Difference *difference, const char *indent, Buf *out);
 
 /* Append each place where two texts differ: a heading with `name` and the line number in the new
  * text, then the removed and the added lines, safe for a terminal. The result is correct, but not always
- * the shortest. Errors as buf_append(). */
-int text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out);
+ * the shortest. */
+void text_difference_print(const char *name, const char *old_text, const char *new_text, Buf *out);

@@ -11,9 +11,9 @@
  * The first sample does not even need the list of all machines: machine IDs are random, so those with one
  * first digit are like the others. */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "fleetctl/cli.h"
@@ -65,16 +65,16 @@ static const Machine *find_machine(const Sample *sample, const char *id) {
                        sample->machines->n_machines, sizeof(Machine), sort_machines);
 }
 
-static int take(Sample *sample, const Machine *machine) {
+static void take(Sample *sample, const Machine *machine) {
         bool *is_taken = &sample->is_taken[machine - sample->machines->machines];
 
         if (*is_taken || !machine->id)
-                return 0;
+                return;
         *is_taken = true;
-        return strlist_add(&sample->unread, machine->id);
+        xstrlist_add(&sample->unread, machine->id);
 }
 
-static int take_machine_of(Sample *sample, const char *name) {
+static void take_machine_of(Sample *sample, const char *name) {
         const Unit *unit = name ? snapshot_unit_meant(sample->part, name) : NULL;
         const UnitState *state = unit ? states_find(&sample->part->states, unit->name, NULL) : NULL;
         const char *id = unit && unit->machine_id ? unit->machine_id
@@ -82,41 +82,40 @@ static int take_machine_of(Sample *sample, const char *name) {
                                                   : NULL;
         const Machine *machine = id ? find_machine(sample, id) : NULL;
 
-        return machine ? take(sample, machine) : 0;
+        if (machine)
+                take(sample, machine);
 }
 
 /* Where the unit is, and where it would have to follow others. */
-static int take_own_machines(Sample *sample, size_t i) {
+static void take_own_machines(Sample *sample, size_t i) {
         const Prediction *item = &sample->items[i];
         _cleanup_(freep) char *activated = NULL;
-        int r = take_machine_of(sample, item->name);
 
-        if (r < 0 || !item->file || item->desired == JOB_STATE_INACTIVE)
-                return r;
-        r = requirements_new(&sample->requirements[i], item->file, item->name);
-        for (size_t k = 0; r == 0 && k < sample->requirements[i]->machine_of.n_items; k++)
-                r = take_machine_of(sample, sample->requirements[i]->machine_of.items[k]);
-        if (r == 0)
-                r = unit_activates(item->file, item->name, &activated);
-        return r < 0 ? r : take_machine_of(sample, activated);
+        take_machine_of(sample, item->name);
+        if (!item->file || item->desired == JOB_STATE_INACTIVE)
+                return;
+        must(requirements_new(&sample->requirements[i], item->file, item->name));
+        for (size_t k = 0; k < sample->requirements[i]->machine_of.n_items; k++)
+                take_machine_of(sample, sample->requirements[i]->machine_of.items[k]);
+        must(unit_activates(item->file, item->name, &activated));
+        take_machine_of(sample, activated);
 }
 
 /* Takes the first `n_each` machines that the options of each unit allow. */
-static int take_allowed(Sample *sample, size_t n_each) {
-        _cleanup_(freep) size_t *n_found = calloc(sample->n_items, sizeof(size_t));
+static void take_allowed(Sample *sample, size_t n_each) {
+        _cleanup_(freep) size_t *n_found = xcalloc(sample->n_items, sizeof(size_t));
         bool wants_more = true;
-        int r = n_found ? 0 : -ENOMEM;
 
-        for (size_t m = 0; r == 0 && wants_more && m < sample->machines->n_machines; m++) {
+        for (size_t m = 0; wants_more && m < sample->machines->n_machines; m++) {
                 const Machine *machine = &sample->machines->machines[m];
                 _cleanup_(metadata_done) Metadata merged = { 0 };
 
                 if (!machine->id || machine->is_drained || machine->is_leaving ||
                     machine->missing_since_s > 0)
                         continue;
-                r = metadata_merge(&machine->facts, &machine->metadata, &merged);
+                must(metadata_merge(&machine->facts, &machine->metadata, &merged));
                 wants_more = false;
-                for (size_t i = 0; r == 0 && i < sample->n_items; i++) {
+                for (size_t i = 0; i < sample->n_items; i++) {
                         const Requirements *requirements = sample->requirements[i];
 
                         if (!requirements || n_found[i] == n_each)
@@ -126,20 +125,19 @@ static int take_allowed(Sample *sample, size_t n_each) {
                             metadata_unmet_key(&merged, requirements))
                                 continue;
                         n_found[i]++;
-                        r = take(sample, machine);
+                        take(sample, machine);
                 }
         }
-        return r;
 }
 
 static int grow(Sample *sample, size_t n_first, size_t n_each) {
-        int r = take_allowed(sample, n_each);
+        int r;
 
-        for (size_t m = 0; r == 0 && m < n_first && m < sample->machines->n_machines; m++)
-                r = take(sample, &sample->machines->machines[m]);
-        if (r == 0)
-                r = client_select(sample->client, (Selection){ .machines = &sample->unread },
-                                  &sample->beside.units, &sample->beside.states, sample->diag);
+        take_allowed(sample, n_each);
+        for (size_t m = 0; m < n_first && m < sample->machines->n_machines; m++)
+                take(sample, &sample->machines->machines[m]);
+        r = client_select(sample->client, (Selection){ .machines = &sample->unread },
+                          &sample->beside.units, &sample->beside.states, sample->diag);
         strlist_done(&sample->unread);
         return r;
 }
@@ -177,15 +175,13 @@ static void forget_predictions(const Sample *sample) {
 /* On the machines of the sample, or with `has_outside` on all. */
 static int predict_known(const Sample *sample, bool has_outside) {
         const Snapshot *part = sample->part, *beside = &sample->beside;
-        _cleanup_(freep)
-                Unit *units = calloc(part->units.n_units + beside->units.n_units + 1, sizeof(Unit));
-        _cleanup_(freep) UnitState *states = calloc(
+        _cleanup_(freep) Unit *units = xcalloc(part->units.n_units + beside->units.n_units + 1,
+                                               sizeof(Unit));
+        _cleanup_(freep) UnitState *states = xcalloc(
                 part->states.n_states + beside->states.n_states + 1, sizeof(UnitState));
-        _cleanup_(freep) Machine *machines = calloc(sample->machines->n_machines, sizeof(Machine));
+        _cleanup_(freep) Machine *machines = xcalloc(sample->machines->n_machines, sizeof(Machine));
         Page known = { .units = units, .states = states, .machines = machines };
 
-        if (!units || !states || !machines)
-                return -ENOMEM;
         add_known(sample, part, has_outside, &known);
         add_known(sample, beside, has_outside, &known);
         for (size_t m = 0; m < sample->machines->n_machines; m++)
@@ -198,9 +194,9 @@ static int predict_known(const Sample *sample, bool has_outside) {
 
 /* Returns 1 if the items have their predictions, 0 if the sample is too small, or -ENOMEM. */
 static int judge(const Sample *sample, bool may_explain) {
-        _cleanup_(freep) bool *misfits = calloc(sample->n_items, sizeof(bool));
+        _cleanup_(freep) bool *misfits = xcalloc(sample->n_items, sizeof(bool));
         bool has_misfits = false;
-        int r = misfits ? predict_known(sample, false) : -ENOMEM;
+        int r = predict_known(sample, false);
 
         if (r < 0)
                 return r;
@@ -232,13 +228,12 @@ static bool may_need_own_machine(const Requirements *requirements) {
 static int predict_by_samples(Sample *sample, size_t n_rounds) {
         size_t n_each[N_ROUNDS] = { FIRST_MACHINES, NAMED_MACHINES + sample->n_items,
                                     LAST_MACHINES + sample->n_items };
-        int r;
+        int r = 0;
 
-        sample->requirements = calloc(sample->n_items, sizeof(Requirements *));
-        sample->is_taken = calloc(sample->machines->n_machines, sizeof(bool));
-        r = sample->requirements && sample->is_taken ? 0 : -ENOMEM;
-        for (size_t i = 0; r == 0 && i < sample->n_items; i++) {
-                r = take_own_machines(sample, i);
+        sample->requirements = xcalloc(sample->n_items, sizeof(Requirements *));
+        sample->is_taken = xcalloc(sample->machines->n_machines, sizeof(bool));
+        for (size_t i = 0; i < sample->n_items; i++) {
+                take_own_machines(sample, i);
                 n_each[0] += may_need_own_machine(sample->requirements[i]);
         }
         for (size_t round = 0; r == 0 && round < n_rounds; round++) {
@@ -275,15 +270,15 @@ static int sample_predict(Client *client, const Snapshot *part, const Page *mach
 static int read_some_machines(Client *client, const Snapshot *part, Page *ret_machines,
                               Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
-        int r = strlist_add(&prefixes, "0");
 
-        for (size_t i = 0; r == 0 && i < part->units.n_units; i++)
+        xstrlist_add(&prefixes, "0");
+        for (size_t i = 0; i < part->units.n_units; i++)
                 if (part->units.units[i].machine_id)
-                        r = strlist_add_once(&prefixes, part->units.units[i].machine_id);
-        for (size_t i = 0; r == 0 && i < part->states.n_states; i++)
+                        xstrlist_add_once(&prefixes, part->units.units[i].machine_id);
+        for (size_t i = 0; i < part->states.n_states; i++)
                 if (part->states.states[i].machine_id)
-                        r = strlist_add_once(&prefixes, part->states.states[i].machine_id);
-        return r ?: machines_read(client, (ListScope){ .machines = &prefixes }, ret_machines, diag);
+                        xstrlist_add_once(&prefixes, part->states.states[i].machine_id);
+        return machines_read(client, (ListScope){ .machines = &prefixes }, ret_machines, diag);
 }
 
 /* Tries sample_predict() without the list of all machines. Returns 1 if every item fits, 0 if only
@@ -320,14 +315,13 @@ static PodmanNeed need_of(const Change *change) {
 }
 
 /* The prediction does not show these: a unit that stays, and a global one that fits elsewhere. */
-static int warn_of_podman(const Page *machines, const Change *change, const Snapshot *cluster) {
+static void warn_of_podman(const Page *machines, const Change *change, const Snapshot *cluster) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         const PodmanNeed need = need_of(change);
 
         if (!need.version || change->why_unplaced)
-                return 0;
-        if (requirements_new(&requirements, change->file, change->name) < 0)
-                return -ENOMEM;
+                return;
+        must(requirements_new(&requirements, change->file, change->name));
         for (size_t i = 0; i < machines->n_machines; i++) {
                 _cleanup_(metadata_done) Metadata merged = { 0 };
                 const Machine *machine = &machines->machines[i];
@@ -337,8 +331,7 @@ static int warn_of_podman(const Page *machines, const Change *change, const Snap
 
                 if (!is_there && !change->is_global)
                         continue;
-                if (metadata_merge(&machine->facts, &machine->metadata, &merged) < 0)
-                        return -ENOMEM;
+                must(metadata_merge(&machine->facts, &machine->metadata, &merged));
                 version = metadata_get(&merged, "podman");
                 if (podman_is_too_old(&need, change->name, version) &&
                     !metadata_unmet_key(&merged, requirements))
@@ -349,7 +342,6 @@ static int warn_of_podman(const Page *machines, const Change *change, const Snap
                                          .text,
                                  podman_need_format(&need, version, text));
         }
-        return 0;
 }
 
 /* Returns how many there are. `items` has room for all changes. */
@@ -366,12 +358,12 @@ static size_t make_items(const Changes *changes, Prediction *items) {
 /* The warnings about podman need all machines in any case. */
 static int predict(Client *client, Changes *changes, const Snapshot *cluster, bool needs_podman,
                    Diag *diag) {
-        _cleanup_(freep) Prediction *items = calloc(changes->n_items, sizeof(*items));
-        const size_t n_items = items ? make_items(changes, items) : 0;
+        _cleanup_(freep) Prediction *items = xcalloc(changes->n_items, sizeof(*items));
+        const size_t n_items = make_items(changes, items);
         _cleanup_(page_done) Page machines = { 0 };
-        int r = items ? 0 : -ENOMEM;
+        int r = 0;
 
-        if (r == 0 && cluster->is_part && !needs_podman)
+        if (cluster->is_part && !needs_podman)
                 r = sample_fits_all(client, cluster, items, n_items, diag);
         if (r != 0)
                 return r < 0 ? r : 0;
@@ -389,34 +381,29 @@ static int predict(Client *client, Changes *changes, const Snapshot *cluster, bo
                 change->predecessors = items[i].predecessors;
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
-                r = warn_of_podman(&machines, &changes->items[i], cluster);
+                warn_of_podman(&machines, &changes->items[i], cluster);
         return r;
 }
 
-static int add_swapped_out(const Changes *changes, Change *successor) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+static void add_swapped_out(const Changes *changes, Change *successor) {
+        for (size_t i = 0; i < changes->n_items; i++)
                 if (change_is_swapped_out(&changes->items[i]))
-                        r = strlist_add(&successor->predecessors, changes->items[i].name);
-        return r;
+                        xstrlist_add(&successor->predecessors, changes->items[i].name);
 }
 
 /* After an interrupted swap the successors fit, so the prediction does not find them. They are the
  * units whose update has no recorded result, or else those that have not been requested yet. */
-static int resume_swaps(Changes *changes) {
+static void resume_swaps(Changes *changes) {
         Change *const end = changes->items + changes->n_items;
         bool are_requested = false;
-        int r = 0;
 
         for (const Change *change = changes->items; change < end; change++)
                 are_requested |= change->is_unconfirmed && change->kind != CHANGE_PRUNE;
-        for (Change *change = changes->items; r == 0 && change < end; change++)
+        for (Change *change = changes->items; change < end; change++)
                 if (change->kind > CHANGE_SET && change->kind != CHANGE_PRUNE &&
                     change->predecessors.n_items == 0 &&
                     (are_requested ? change->is_unconfirmed : needs_machine(change)))
-                        r = add_swapped_out(changes, change);
-        return r;
+                        add_swapped_out(changes, change);
 }
 
 void forecast_placement(Client *client, Changes *changes, const Snapshot *cluster) {
@@ -430,7 +417,7 @@ void forecast_placement(Client *client, Changes *changes, const Snapshot *cluste
         }
         r = is_needed || needs_podman ? predict(client, changes, cluster, needs_podman, &diag) : 0;
         if (r == 0)
-                r = resume_swaps(changes);
+                resume_swaps(changes);
         if (r < 0)
                 (void)cli_fail_because("Cannot tell whether the units fit on the machines", r,
                                        &diag);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/apart.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/scaled.h"
@@ -21,8 +22,6 @@
 #include "fleetctl/folder/set.h"
 #include "fleetctl/units/check.h"
 #include "lib/unit/unit-name.h"
-
-enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };
 
 void intent_done(Intent *intent) {
         changes_done(&intent->changes);
@@ -64,38 +63,33 @@ static int read_folder(Cli *cli, Intent *intent) {
 }
 
 /* Reports what is accepted but has no effect. Instances share the findings of their file. */
-static int warn(const Changes *changes) {
+static void warn(const Changes *changes) {
         _cleanup_(strlist_done) StrList findings = { 0 };
         const char *path = "";
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
 
                 if (change->kind < CHANGE_CONTENT || !change->file || streq(change->path, path))
                         continue;
                 path = change->path;
-                r = unit_check_spelling(change->name, change->file, &findings);
-                if (r == 0)
-                        r = unit_check_warnings(change->name, change->file, &findings);
+                unit_check_spelling(change->name, change->file, &findings);
+                unit_check_warnings(change->name, change->file, &findings);
                 for (size_t k = 0; k < findings.n_items; k++)
                         cli_warn("%s: %s", path, findings.items[k]);
                 strlist_done(&findings);
         }
-        return r;
 }
 
 /* Also for units that do not change: the other one may be new, or may have moved. */
-static int warn_of_others(Intent *intent) {
+static void warn_of_others(Intent *intent) {
         _cleanup_(strlist_done) StrList warnings = { 0 };
-        int r = apart_find(&intent->folder, &intent->cluster, &intent->changes, &warnings);
 
-        if (r == 0)
-                r = wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);
+        apart_find(&intent->folder, &intent->cluster, &intent->changes, &warnings);
+        wait_for_find_hints(&intent->changes, &intent->cluster, &warnings);
         faults_sort(&warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
                 cli_warn("%s", warnings.items[i]);
-        return r;
 }
 
 static int compare(const Cli *cli, Intent *intent) {
@@ -114,10 +108,10 @@ static int compare(const Cli *cli, Intent *intent) {
         int r = changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
                              &faults);
 
-        if (r == 0)
-                r = warn(&intent->changes);
-        if (r == 0)
-                r = warn_of_others(intent);
+        if (r == 0) {
+                warn(&intent->changes);
+                warn_of_others(intent);
+        }
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("%s", faults.items[i]);
         if (r == CHANGES_E_FAULTS)
@@ -178,9 +172,8 @@ static int pin_secrets(Client *client, Folder *folder, bool is_saved, Diag *diag
                 const FolderUnit *unit = &folder->units[i];
 
                 if (is_saved)
-                        r = unit_file_copy(unit->file, &saved);
-                if (r == 0)
-                        r = pins_set(&pins, unit->file, diag);
+                        must(unit_file_copy(unit->file, &saved));
+                r = pins_set(&pins, unit->file, diag);
                 if (r == 0 && saved && !unit_file_equals(saved, unit->file))
                         r = diag_set(
                                 diag, -ESTALE,
@@ -204,9 +197,11 @@ static bool report_unit_file(const char *path) {
 
 static int adopt_scaled(Client *client, Intent *intent, Diag *diag) {
         _cleanup_(strlist_done) StrList scaled = { 0 };
+        int r = contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag);
 
-        return contents_find_scaled(client, intent->set, &intent->cluster, &scaled, diag)
-                       ?: scaled_adopt(&intent->folder, &intent->cluster, intent->set, &scaled);
+        if (r == 0)
+                scaled_adopt(&intent->folder, &intent->cluster, intent->set, &scaled);
+        return r;
 }
 
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
@@ -254,8 +249,8 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         return r == 0 && is_saved ? plan_file_check(ret_intent) : r;
 }
 
-int intent_print(const Cli *cli, const Intent *intent) {
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+void intent_print(const Cli *cli, const Intent *intent) {
+        _cleanup_(buf_done) Buf text = xbuf_make();
         /* A saved plan lacks the units that it leaves alone. */
         const char *complete_set = intent->saved.n_units > 0 ? NULL : intent->set;
         const ShowOptions options = { .folder = intent->name,
@@ -264,13 +259,9 @@ int intent_print(const Cli *cli, const Intent *intent) {
                                       .n_strays = changes_count_strays(
                                               &intent->changes, &intent->cluster, complete_set),
                                       .with_values = cli->options.show_values };
-        int r = show_changes(&intent->changes, &options, &text);
 
-        if (r == 0)
-                r = scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
-        if (r < 0)
-                return r;
+        show_changes(&intent->changes, &options, &text);
+        scaled_print(&intent->folder, &intent->cluster, intent->name, &text);
         (void)fwrite(text.data, 1, text.n_bytes, stdout);
         (void)fflush(stdout);
-        return 0;
 }

@@ -48,8 +48,8 @@ void intent_done(Intent *intent);
  * calls intent_done(), even after an error. */
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
-/* Print the changes as text. Returns 0 or a negative errno. */
-int intent_print(const Cli *cli, const Intent *intent);
+/* Print the changes as text. */
+void intent_print(const Cli *cli, const Intent *intent);
 
 /* Read the units that the plan for a folder depends on. Of a small cluster, read all units. Of a large one, read a part (Snapshot.is_part): those of the
  * folder, of `gone`, and of `set`, which may be NULL or empty; the instances of the folder's templates;
@@ -74,5 +74,5 @@ int plan_file_read(Intent *intent, Diag *diag);
 
 /* Check that each unit still has the content and set that the plan replaces, or the new ones. The
  * intent has been compared with the cluster. Also finds their attached files, if those have moved.
- * Returns 0, or -ESTALE or -ENOMEM after printing what is wrong. */
+ * Returns 0, or -ESTALE after printing what is wrong. */
 int plan_file_check(Intent *intent);

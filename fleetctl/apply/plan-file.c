@@ -9,6 +9,7 @@
  * the units, so one that has changed since is noticed, and one that has moved with its checkout is
  * recognised. */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 
 #include <errno.h>
@@ -34,28 +35,26 @@ static const char sources_section[] = "Sources";
  * errno. */
 static int add_sources(const UnitFile *file, UnitFile **ret_copy) {
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
-        int r = 0;
 
-        for (size_t i = 0; i < file->n_options && r == 0; i++) {
+        for (size_t i = 0; i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
                 _cleanup_(freep) char *path = NULL;
 
                 if (!option->source)
                         continue;
                 path = realpath(option->source, NULL);
-                r = path ? 0 : -errno;
-                if (r == 0 && !copy)
-                        r = unit_file_copy(file, &copy);
-                if (r == 0)
-                        r = unit_file_add(copy, sources_section, option->value, path);
+                if (!path)
+                        return -errno;
+                if (!copy)
+                        must(unit_file_copy(file, &copy));
+                must(unit_file_add(copy, sources_section, option->value, path));
         }
-        if (r == 0)
-                *ret_copy = TAKE(copy);
-        return r;
+        *ret_copy = TAKE(copy);
+        return 0;
 }
 
-/* Give the options their sources back, and remove the section. Returns 0 or -ENOMEM. */
-static int take_sources(UnitFile *file) {
+/* Give the options their sources back, and remove the section. */
+static void take_sources(UnitFile *file) {
         for (size_t i = file->n_options; i > 0; i--) {
                 const UnitOption *source = &file->options[i - 1];
 
@@ -67,13 +66,10 @@ static int take_sources(UnitFile *file) {
                         if (!attached_is_option(option) || !streq(option->value, source->name))
                                 continue;
                         free(option->source);
-                        option->source = strdup(source->value);
-                        if (!option->source)
-                                return -ENOMEM;
+                        option->source = xstrdup(source->value);
                 }
         }
         unit_file_remove(file, sources_section, NULL);
-        return 0;
 }
 
 /* An empty `former` would not be saved. No set can have this name. */
@@ -103,10 +99,10 @@ static int save_unit(const Intent *intent, const Change *change, Unit *ret_unit,
 
 static int encode(const Intent *intent, Buf *out) {
         const size_t n = intent->changes.n_items + 1;
-        _cleanup_(freep) Unit *units = calloc(n, sizeof(*units));
-        _cleanup_(freep) UnitFile **copies = calloc(n, sizeof(*copies));
+        _cleanup_(freep) Unit *units = xcalloc(n, sizeof(*units));
+        _cleanup_(freep) UnitFile **copies = xcalloc(n, sizeof(*copies));
         Page page = { .units = units }; /* members are borrowed */
-        int r = units && copies ? 0 : -ENOMEM;
+        int r = 0;
 
         for (size_t i = 0; r == 0 && i < intent->changes.n_items; i++)
                 if (intent->changes.items[i].kind != CHANGE_NONE) {
@@ -116,7 +112,7 @@ static int encode(const Intent *intent, Buf *out) {
                 }
         if (r == 0)
                 r = page_encode(&page, out);
-        for (size_t i = 0; copies && i < page.n_units; i++)
+        for (size_t i = 0; i < page.n_units; i++)
                 unit_file_free(copies[i]);
         return r;
 }
@@ -159,19 +155,22 @@ static int take_saved(Unit *unit, Folder *folder, StrList *ret_gone, Diag *diag)
 
         if (!unit->name || !unit->desired_state || !unit->replaces)
                 return diag_set(diag, -EBADMSG, "it is not a plan from 'fleetctl plan --out'");
-        if (streq(unit->desired_state, gone))
-                return strlist_add(ret_gone, unit->name);
+        if (streq(unit->desired_state, gone)) {
+                xstrlist_add(ret_gone, unit->name);
+                return 0;
+        }
         desired = job_state_from_string(unit->desired_state);
         if (desired < 0 || !unit->options)
                 return diag_set(diag, -EBADMSG, "it is not a plan from 'fleetctl plan --out'");
 
         folder->n_units++;
-        *wanted = (FolderUnit){ .name = strdup(unit->name),
-                                .path = strdup(unit->name),
+        *wanted = (FolderUnit){ .name = xstrdup(unit->name),
+                                .path = xstrdup(unit->name),
                                 .file = TAKE(unit->options),
                                 .desired = desired,
                                 .keeps_set = !unit->set };
-        return wanted->name && wanted->path ? take_sources(wanted->file) : -ENOMEM;
+        take_sources(wanted->file);
+        return 0;
 }
 
 int plan_file_read(Intent *intent, Diag *diag) {
@@ -186,9 +185,7 @@ int plan_file_read(Intent *intent, Diag *diag) {
         if (r < 0)
                 return r;
 
-        intent->folder.units = calloc(saved->n_units + 1, sizeof(FolderUnit));
-        if (!intent->folder.units)
-                return -ENOMEM;
+        intent->folder.units = xcalloc(saved->n_units + 1, sizeof(FolderUnit));
         if (saved->n_units > 0)
                 qsort(saved->units, saved->n_units, sizeof(Unit), sort_units);
         for (size_t i = 0; r == 0 && i < saved->n_units; i++)
@@ -253,8 +250,8 @@ static bool find_moved(const char *start, const char *source, const char *hash,
         return false;
 }
 
-/* Points the option at a file with the planned content. Returns 0, -ENOMEM, or -ESTALE after
- * printing that there is none. */
+/* Points the option at a file with the planned content. Returns 0, or -ESTALE after printing
+ * that there is none. */
 static int find_source(const Intent *intent, const char *unit, UnitOption *option) {
         char path[PATH_MAX];
         AttachedFile file;
@@ -270,10 +267,8 @@ static int find_source(const Intent *intent, const char *unit, UnitOption *optio
                 return -ESTALE;
         }
         free(option->source);
-        option->source = strdup(path);
-        if (!option->source)
-                (void)cli_fail_because(unit, -ENOMEM, NULL);
-        return option->source ? 0 : -ENOMEM;
+        option->source = xstrdup(path);
+        return 0;
 }
 
 static int find_sources(Intent *intent) {

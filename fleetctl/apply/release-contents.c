@@ -3,26 +3,21 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-static int add(Folder *contents, const char *name, const UnitFile *file) {
-        const int r = folder_add(contents, name, name, file, JOB_STATE_INACTIVE);
-
-        if (r == 0)
-                secret_unpin(contents->units[contents->n_units - 1].file);
-        return r;
+static void add(Folder *contents, const char *name, const UnitFile *file) {
+        folder_add(contents, name, name, file, JOB_STATE_INACTIVE);
+        secret_unpin(contents->units[contents->n_units - 1].file);
 }
 
-static int add_all(Folder *contents, const Folder *folder) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
-                r = add(contents, folder->units[i].name, folder->units[i].file);
-        return r;
+static void add_all(Folder *contents, const Folder *folder) {
+        for (size_t i = 0; i < folder->n_units; i++)
+                add(contents, folder->units[i].name, folder->units[i].file);
 }
 
 int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_contents,
@@ -35,8 +30,8 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
                 const ReleaseContent *content = &record.of_one.contents[i];
 
                 is_whole = content->options;
-                for (size_t k = 0; r == 0 && is_whole && k < content->units.n_items; k++)
-                        r = add(ret_contents, content->units.items[k], content->options);
+                for (size_t k = 0; is_whole && k < content->units.n_items; k++)
+                        add(ret_contents, content->units.items[k], content->options);
         }
         folder_sort(ret_contents);
         if (r < 0 || is_whole)
@@ -47,28 +42,23 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
                         number, set);
 }
 
-int contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
-        int r = 0;
-
+void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents) {
         for (const Unit *unit = cluster->units.units;
-             r == 0 && unit && unit < cluster->units.units + cluster->units.n_units; unit++)
+             unit && unit < cluster->units.units + cluster->units.n_units; unit++)
                 if (unit->options && streq_optional(unit->set, set))
-                        r = add(ret_contents, unit->name, unit->options);
-        return r;
+                        add(ret_contents, unit->name, unit->options);
 }
 
 /* A saved plan has only the units that change, and a folder may have left some behind. */
-int contents_after(const Intent *intent, Folder *ret_contents) {
+void contents_after(const Intent *intent, Folder *ret_contents) {
         const Page *units = &intent->cluster.units;
-        int r = add_all(ret_contents, &intent->folder);
 
-        for (const Unit *unit = units->units;
-             r == 0 && unit && unit < units->units + units->n_units; unit++)
+        add_all(ret_contents, &intent->folder);
+        for (const Unit *unit = units->units; unit && unit < units->units + units->n_units; unit++)
                 if (unit->options && streq_optional(unit->set, intent->set) &&
                     !changes_get(&intent->changes, unit->name))
-                        r = add(ret_contents, unit->name, unit->options);
+                        add(ret_contents, unit->name, unit->options);
         folder_sort(ret_contents);
-        return r;
 }
 
 int contents_before(Client *client, const Intent *intent, const SetRecord *last,
@@ -77,13 +67,14 @@ int contents_before(Client *client, const Intent *intent, const SetRecord *last,
         const Page *units = &intent->cluster.units;
         int r = *last->folder ? set_log_formers(client, last, &intent->cluster, &formers, diag) : 0;
 
-        r = r ?: add_all(ret_contents, &formers);
+        if (r == 0)
+                add_all(ret_contents, &formers);
         for (const Unit *unit = units->units;
              r == 0 && unit && unit < units->units + units->n_units; unit++)
                 if (unit->options && !folder_find(&formers, unit->name) &&
                     (streq_optional(unit->set, intent->set) ||
                      changes_get(&intent->changes, unit->name)))
-                        r = add(ret_contents, unit->name, unit->options);
+                        add(ret_contents, unit->name, unit->options);
         folder_sort(ret_contents);
         return r;
 }
@@ -105,10 +96,10 @@ int contents_find_scaled(Client *client, const char *set, const Snapshot *cluste
         _cleanup_(strlist_done) StrList odd = { 0 };
         int r = 0;
 
-        for (size_t i = 0; r == 0 && *set && i < cluster->units.n_units; i++)
+        for (size_t i = 0; *set && i < cluster->units.n_units; i++)
                 if (is_odd_instance(cluster, set, &cluster->units.units[i]))
-                        r = strlist_add(&odd, cluster->units.units[i].name);
-        if (r == 0 && odd.n_items > 0)
+                        xstrlist_add(&odd, cluster->units.units[i].name);
+        if (odd.n_items > 0)
                 r = releases_get(client, set, 0, &record, diag);
         for (size_t i = 0; r == 0 && i < record.n_releases && ret_names->n_items < odd.n_items;
              i++) {
@@ -121,27 +112,23 @@ int contents_find_scaled(Client *client, const char *set, const Snapshot *cluste
 
                         if (file && secret_equals_unpinned(
                                             file, snapshot_unit(cluster, odd.items[k])->options))
-                                r = strlist_add_once(ret_names, odd.items[k]);
+                                xstrlist_add_once(ret_names, odd.items[k]);
                 }
         }
         return r == -EOPNOTSUPP ? 0 : r;
 }
 
 /* Only neighbours are compared: the units that share a content are the instances of a template. */
-int contents_group(const Folder *contents, ReleaseRecord *ret_record) {
+void contents_group(const Folder *contents, ReleaseRecord *ret_record) {
         ReleaseContent *group = NULL;
-        int r = 0;
 
-        ret_record->contents = calloc(contents->n_units + 1, sizeof(ReleaseContent));
-        if (!ret_record->contents)
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < contents->n_units; i++) {
+        ret_record->contents = xcalloc(contents->n_units + 1, sizeof(ReleaseContent));
+        for (size_t i = 0; i < contents->n_units; i++) {
                 if (!group || !unit_file_equals(group->options, contents->units[i].file))
                         group = &ret_record->contents[ret_record->n_contents++];
                 group->options = contents->units[i].file;
-                r = strlist_add(&group->units, contents->units[i].name);
+                xstrlist_add(&group->units, contents->units[i].name);
         }
-        return r;
 }
 
 void contents_ungroup(ReleaseRecord *record) {

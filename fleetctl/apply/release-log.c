@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/sets.h"
@@ -40,11 +41,12 @@ static void edit_done(Edit *edit) {
 static int put(Edit *edit) {
         _cleanup_(contents_ungroup) ReleaseRecord grouped = { 0 };
         ReleasesRecord sent = edit->record; /* borrows */
-        int r = contents_group(&edit->contents, &grouped);
+        int r;
 
+        contents_group(&edit->contents, &grouped);
         sent.serial++;
         sent.of_one = grouped;
-        r = r ?: releases_put(edit->log->cli->client, edit->log->set, &sent, &edit->diag);
+        r = releases_put(edit->log->cli->client, edit->log->set, &sent, &edit->diag);
         edit->record.serial += r == 0;
         return r;
 }
@@ -75,23 +77,23 @@ static bool is_latest(const ReleaseLog *log, const ReleasesRecord *record) {
                release_is_unfinished(record->outcome);
 }
 
-static int set_update(ReleasesRecord *record, const ReleasesRecord *update) {
+static void set_update(ReleasesRecord *record, const ReleasesRecord *update) {
         record->to = update->to;
         record->outcome = update->outcome;
         strlist_done(&record->services);
         free_text(TAKE(record->command));
-        return text_copy(update->command, &record->command)
-                       ?: strlist_copy(&update->services, &record->services);
+        must(text_copy(update->command, &record->command));
+        must(strlist_copy(&update->services, &record->services));
 }
 
 /* The units are as this release says. A rollback that went to one of the later ones would go forward. */
-static int arrive(ReleasesRecord *record, uint64_t number) {
+static void arrive(ReleasesRecord *record, uint64_t number) {
         FOREACH_IN_ARRAY (Release, release, record->releases, record->n_releases)
                 if (release->number == number)
                         release->outcome = RELEASE_COMPLETE;
                 else if (release->number > number && release->outcome != RELEASE_FAILED)
                         release->outcome = RELEASE_ROLLED_BACK;
-        return set_update(record, &(ReleasesRecord){ .to = number, .outcome = RELEASE_COMPLETE });
+        set_update(record, &(ReleasesRecord){ .to = number, .outcome = RELEASE_COMPLETE });
 }
 
 /* Returns EDIT_NEEDLESS if another command has taken over. */
@@ -140,29 +142,27 @@ static int on_wait(void *userdata, Diag *diag) {
 }
 
 /* Makes this the latest update, and keeps the record as it was. */
-static int begin_update(Edit *edit, uint64_t number) {
+static void begin_update(Edit *edit, uint64_t number) {
         ReleaseLog *log = edit->log;
         const Changes *changes = &log->intent->changes;
         _cleanup_(strlist_done) StrList services = { 0 };
-        int r = 0;
 
         log->number = number;
-        for (const Change *item = changes->items;
-             r == 0 && item && item < changes->items + changes->n_items; item++)
+        for (const Change *item = changes->items; item && item < changes->items + changes->n_items;
+             item++)
                 if (item->kind != CHANGE_NONE && item->kind != CHANGE_SET)
-                        r = strlist_add_once(&services, service_name(item->name).text);
+                        xstrlist_add_once(&services, service_name(item->name).text);
         releases_record_done(&log->before);
-        return r ?: releases_record_copy(&edit->record, &log->before)
-                       ?: set_update(&edit->record,
-                                     &(ReleasesRecord){ .to = number,
-                                                        .outcome = RELEASE_IN_PROGRESS,
-                                                        .command = log->command,
-                                                        .services = services });
+        must(releases_record_copy(&edit->record, &log->before));
+        set_update(&edit->record, &(ReleasesRecord){ .to = number,
+                                                     .outcome = RELEASE_IN_PROGRESS,
+                                                     .command = log->command,
+                                                     .services = services });
 }
 
-/* What to say if the update stops now. The caller frees it; NULL = out of memory. */
+/* What to say if the update stops now. The caller frees it. */
 static char *advise(const ReleaseLog *log, const char *heading) {
-        _cleanup_(buf_done) Buf text = buf_make(COMMAND_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         ReleasesRecord record = log->before; /* borrows */
         char *any = (char *)"";
         UpdateAdvice advice = { .how = "the same command finishes it" };
@@ -177,9 +177,9 @@ static char *advise(const ReleaseLog *log, const char *heading) {
                 (void)snprintf(advice.how, sizeof(advice.how),
                                "to finish it: %.600s; to take it back: fleetctl rollback UNIT...",
                                log->command);
-        return buf_printf(&text, "%s; ", heading) < 0 || text_append_flat(&text, advice.how) < 0
-                       ? NULL
-                       : TAKE(text.data);
+        xbuf_printf(&text, "%s; ", heading);
+        text_append_flat(&text, advice.how);
+        return TAKE(text.data);
 }
 
 void release_note_unfinished(const ReleasesRecord *record, const char *set) {
@@ -193,7 +193,7 @@ void release_note_unfinished(const ReleasesRecord *record, const char *set) {
 static void follow(ReleaseLog *log) {
         _cleanup_(freep) char *message = advise(log, "The update is interrupted");
 
-        interrupt_catch(message ?: "The update is interrupted");
+        interrupt_catch(message);
         client_set_on_wait(log->cli->client, on_wait, log);
 }
 
@@ -255,11 +255,10 @@ static int add_inherited(Edit *edit, const SetRecord *last) {
                 r = has_contents(edit, releases_complete(record, 0), &edit->contents, true);
         if (r == 0 && edit->contents.n_units > 0) {
                 releases_trim(record, 0);
-                r = releases_add(record, &(Release){ .at_s = last->at_s,
-                                                     .by = last->by,
-                                                     .outcome = RELEASE_COMPLETE })
-                            ?: put(edit)
-                            ?: -ESTALE; /* the server has completed it, so read it again */
+                must(releases_add(record, &(Release){ .at_s = last->at_s,
+                                                      .by = last->by,
+                                                      .outcome = RELEASE_COMPLETE }));
+                r = put(edit) ?: -ESTALE; /* the server has completed it, so read it again */
         }
         folder_done(&edit->contents);
         return r > 0 || r == -ENOENT ? 0 : r;
@@ -277,31 +276,35 @@ static int edit_apply(Edit *edit) {
 
         if (!is_open && !has_news) {
                 releases_record_done(&log->before);
-                return releases_record_copy(record, &log->before) ?: EDIT_NEEDLESS;
+                must(releases_record_copy(record, &log->before));
+                return EDIT_NEEDLESS;
         }
         if (has_news && (record->n_releases == 0 || (last->at_s > 0 && last->release == 0)))
                 r = add_inherited(edit, last);
-        r = r ?: contents_after(intent, &edit->contents);
+        if (r == 0)
+                contents_after(intent, &edit->contents);
         if (r == 0 && is_open)
                 r = has_contents(edit, record->releases, &edit->contents, true);
         log->is_new = r == 0;
-        if (r < 0 || (log->is_new && (!has_news || edit->contents.n_units == 0)))
-                return r ?: releases_record_copy(record, &log->before) ?: EDIT_NEEDLESS;
+        if (r < 0)
+                return r;
+        if (log->is_new && (!has_news || edit->contents.n_units == 0)) {
+                must(releases_record_copy(record, &log->before));
+                return EDIT_NEEDLESS;
+        }
 
-        r = 0;
         if (log->is_new && is_open)
                 record->releases->outcome = RELEASE_INTERRUPTED;
         if (log->is_new) {
                 releases_trim(record, 0);
-                r = releases_add(
+                must(releases_add(
                         record,
                         &(Release){ .by = log->cli->options.by ?: client_author(log->cli->client),
-                                    .commit = intent->commit });
+                                    .commit = intent->commit }));
         }
-        r = r ?: begin_update(edit, record->releases->number);
-        if (r == 0)
-                record->releases->outcome = RELEASE_IN_PROGRESS;
-        return r;
+        begin_update(edit, record->releases->number);
+        record->releases->outcome = RELEASE_IN_PROGRESS;
+        return 0;
 }
 
 void release_log_apply(ReleaseLog *log, const SetRecord *last) {
@@ -314,7 +317,8 @@ void release_log_apply(ReleaseLog *log, const SetRecord *last) {
 /* --- a rollback begins --- */
 
 static int edit_rollback(Edit *edit) {
-        return begin_update(edit, *(const uint64_t *)edit->argument);
+        begin_update(edit, *(const uint64_t *)edit->argument);
+        return 0;
 }
 
 static int edit_stop(Edit *edit) {
@@ -352,7 +356,8 @@ static int edit_refused(Edit *edit) {
                 releases_remove(&edit->record, own);
         else if (before)
                 own->outcome = before->outcome;
-        return set_update(&edit->record, &log->before);
+        set_update(&edit->record, &log->before);
+        return 0;
 }
 
 static ReleaseOutcome outcome_of(const RolloutResult *result) {
@@ -371,10 +376,12 @@ static int edit_end(Edit *edit) {
         if (r != 0 || !is_own)
                 return r;
         strlist_done(&record->services);
-        r = outcome == RELEASE_COMPLETE ? arrive(record, edit->log->number)
-                                        : strlist_copy(&result->unfinished, &record->services);
+        if (outcome == RELEASE_COMPLETE)
+                arrive(record, edit->log->number);
+        else
+                must(strlist_copy(&result->unfinished, &record->services));
         releases_trim(record, 1);
-        return r;
+        return 0;
 }
 
 void release_log_end(ReleaseLog *log, const RolloutResult *result) {
@@ -413,9 +420,8 @@ static int drop_returned(Edit *edit, const Folder *release, const Folder *presen
         const size_t n_before = services->n_items;
 
         FOREACH_IN_ARRAY (FolderUnit, unit, present->units, present->n_units)
-                if (!contents_match(release, &(Folder){ .units = unit, .n_units = 1 }, false) &&
-                    strlist_add_once(&elsewhere, service_name(unit->name).text) < 0)
-                        return -ENOMEM;
+                if (!contents_match(release, &(Folder){ .units = unit, .n_units = 1 }, false))
+                        xstrlist_add_once(&elsewhere, service_name(unit->name).text);
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items)
                 if (item->kind == CHANGE_CONTENT &&
                     !strlist_has(&elsewhere, service_name(item->name).text))
@@ -435,8 +441,10 @@ static int find_present(Edit *edit, const Folder *present) {
                     release->outcome == RELEASE_ROLLED_BACK ||
                     (release->number == record->to && edit->log->intent->name))
                         r = has_contents(edit, release, present, false);
-                if (r > 0)
-                        return arrive(record, release->number) ?: 1;
+                if (r > 0) {
+                        arrive(record, release->number);
+                        return 1;
+                }
         }
         return r;
 }
@@ -459,9 +467,12 @@ static int edit_review(Edit *edit) {
 
         if (edit->record.n_releases == 0 || edit->record.outcome == RELEASE_IN_PROGRESS)
                 return EDIT_NEEDLESS;
-        r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster, &edit->diag)
-                    ?: contents_of_cluster(&cluster, log->set, &present)
-                    ?: has_split_unit(&cluster, log->set) ? 0 : find_present(edit, &present);
+        r = scope_read(log->cli->client, &release, &(StrList){ 0 }, log->set, &cluster,
+                       &edit->diag);
+        if (r == 0) {
+                contents_of_cluster(&cluster, log->set, &present);
+                r = has_split_unit(&cluster, log->set) ? 0 : find_present(edit, &present);
+        }
         if (r != 0 || !complete)
                 return r > 0 ? 0 : r ?: EDIT_NEEDLESS;
         return contents_read(log->cli->client, log->set, complete->number, &release, &edit->diag)

@@ -21,10 +21,10 @@ int contents_read(Client *client, const char *set, uint64_t number, Folder *ret_
                   Diag *diag);
 
 /* The contents that the members of the set have. */
-int contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
+void contents_of_cluster(const Snapshot *cluster, const char *set, Folder *ret_contents);
 
 /* Those that they will have after the apply. */
-int contents_after(const Intent *intent, Folder *ret_contents);
+void contents_after(const Intent *intent, Folder *ret_contents);
 
 /* Those that they had before it, or before the unfinished apply that `last` describes. With the units
  * that it takes into the set. */
@@ -37,7 +37,7 @@ int contents_find_scaled(Client *client, const char *set, const Snapshot *cluste
                          StrList *ret_names, Diag *diag);
 
 /* Group them for the API. The result borrows from `contents`; call contents_ungroup() in any case. */
-int contents_group(const Folder *contents, ReleaseRecord *ret_record);
+void contents_group(const Folder *contents, ReleaseRecord *ret_record);
 
 /* Free what contents_group() has made, and zero the struct. */
 void contents_ungroup(ReleaseRecord *record);

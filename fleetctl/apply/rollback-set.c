@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/scaled.h"
@@ -17,19 +18,16 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 
-enum { LINE_MAX_BYTES = 64 * 1024 };
-
 /* "Back to WHAT, commit 3f2a1c9, yesterday 14:02, by anna." */
-static int print_destination(const char *what, const Release *release) {
-        _cleanup_(buf_done) Buf commit = buf_make(LINE_MAX_BYTES);
+static void print_destination(const char *what, const Release *release) {
+        _cleanup_(buf_done) Buf commit = xbuf_make();
         char when[DATE_BYTES];
-        const int r = release_append_commit(release, &commit);
 
+        must(release_append_commit(release, &commit));
         text_print_line(stdout, "Back to %s%s%s%s%s%s%s.", what, release->commit ? ", commit " : "",
                         commit.data ?: "", release->at_s > 0 ? ", " : "",
                         date_format_near(release->at_s, when), release->by ? ", by " : "",
                         release->by ?: "");
-        return r;
 }
 
 /* --- a release --- */
@@ -48,42 +46,41 @@ static bool follows(const Unit *unit, const Folder *contents, const StrList *sca
                 secret_equals_unpinned(template->options, unit->options));
 }
 
-static int print_names(const StrList *names, const char *text) {
-        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
-        const int r = names->n_items > 0
-                              ? names_print((const char **)names->items, names->n_items, &line)
-                              : 0;
+static void print_names(const StrList *names, const char *text) {
+        _cleanup_(buf_done) Buf line = xbuf_make();
 
-        if (r == 0 && names->n_items > 0)
+        if (names->n_items > 0)
+                names_print((const char **)names->items, names->n_items, &line);
+        if (names->n_items > 0)
                 (void)printf("%s %s\n", text, line.data);
-        return r;
 }
 
-static int want_contents(const Folder *contents, const StrList *scaled, const char *set,
-                         Intent *intent) {
+static void want_contents(const Folder *contents, const StrList *scaled, const char *set,
+                          Intent *intent) {
         _cleanup_(strlist_done) StrList created = { 0 }, foreign = { 0 }, gone = { 0 };
         const Snapshot *cluster = &intent->cluster;
-        int r = 0;
 
         for (const Unit *unit = cluster->units.units;
-             r == 0 && unit && unit < cluster->units.units + cluster->units.n_units; unit++) {
+             unit && unit < cluster->units.units + cluster->units.n_units; unit++) {
                 const UnitFile *file = contents_get(contents, unit->name);
 
-                if (file)
-                        r = follows(unit, contents, scaled, set, intent)
-                                    ? rollback_want(intent, unit, file)
-                                    : strlist_add(&foreign, unit->name);
-                else if (streq_optional(unit->set, set))
-                        r = strlist_add(&created, unit->name);
+                if (file) {
+                        if (follows(unit, contents, scaled, set, intent))
+                                rollback_want(intent, unit, file);
+                        else
+                                xstrlist_add(&foreign, unit->name);
+                } else if (streq_optional(unit->set, set)) {
+                        xstrlist_add(&created, unit->name);
+                }
         }
         /* Instances that were scaled away are no loss. */
-        for (size_t i = 0; r == 0 && i < contents->n_units; i++)
+        for (size_t i = 0; i < contents->n_units; i++)
                 if (!snapshot_unit(cluster, contents->units[i].name) &&
                     !snapshot_unit(cluster, service_name(contents->units[i].name).text))
-                        r = strlist_add(&gone, contents->units[i].name);
-        return r ?: print_names(&created, "Created since, and left alone ('fleetctl destroy' removes them):")
-                 ?: print_names(&foreign, "Not in the set, and left alone:")
-                 ?: print_names(&gone, "Destroyed since, and not brought back (only a folder does that):");
+                        xstrlist_add(&gone, contents->units[i].name);
+        print_names(&created, "Created since, and left alone ('fleetctl destroy' removes them):");
+        print_names(&foreign, "Not in the set, and left alone:");
+        print_names(&gone, "Destroyed since, and not brought back (only a folder does that):");
 }
 
 static int want_release(Client *client, const char *set, const Release *release, Intent *intent,
@@ -91,13 +88,21 @@ static int want_release(Client *client, const char *set, const Release *release,
         _cleanup_(folder_done) Folder contents = { 0 };
         _cleanup_(strlist_done) StrList scaled = { 0 };
         char what[UNIT_SET_MAX_BYTES + 64];
+        int r;
 
         (void)snprintf(what, sizeof(what), "release %" PRIu64 " of %s", release->number, set);
-        return contents_read(client, set, release->number, &contents, diag)
+        r = contents_read(client, set, release->number, &contents, diag)
                        ?: scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag)
                        ?: contents_find_scaled(client, set, &intent->cluster, &scaled, diag)
-                       ?: print_destination(what, release)  ?: want_contents(&contents, &scaled, set, intent)
- ?: intent->folder.n_units > 0 ? 0 : diag_set(diag, -ENOENT, "the cluster has none of its units any more: apply its folder");
+                       ;
+        if (r != 0)
+                return r;
+        print_destination(what, release);
+        want_contents(&contents, &scaled, set, intent);
+        if (intent->folder.n_units == 0)
+                return diag_set(diag, -ENOENT,
+                                "the cluster has none of its units any more: apply its folder");
+        return 0;
 }
 
 static const Release *choose(const ReleasesRecord *record, const Options *options, Diag *diag) {
@@ -146,12 +151,11 @@ static bool has_sibling(const Folder *folder, size_t n_units, const char *name) 
 }
 
 /* The other instances keep their content, but must be up before a running one is stopped. */
-static int want_siblings(Intent *intent) {
+static void want_siblings(Intent *intent) {
         const Snapshot *cluster = &intent->cluster;
         const size_t n_listed = intent->folder.n_units;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+        for (size_t i = 0; i < cluster->units.n_units; i++) {
                 const Unit *unit = &cluster->units.units[i];
                 const UnitState *state = states_find(&cluster->states, unit->name, NULL);
                 const Folder listed = { .units = intent->folder.units, .n_units = n_listed };
@@ -159,22 +163,26 @@ static int want_siblings(Intent *intent) {
                 if (state && unit->options && unit_name_is_instance(unit->name) &&
                     unit_desired(unit) == JOB_STATE_LAUNCHED && !folder_find(&listed, unit->name) &&
                     has_sibling(&listed, n_listed, unit->name))
-                        r = rollback_want(intent, unit, unit->options);
+                        rollback_want(intent, unit, unit->options);
         }
-        return r;
 }
 
 static int want_formers(Client *client, const SetRecord *record, Intent *intent, Diag *diag) {
-        const int r = snapshot_read(client, NULL, &intent->cluster, diag)
-                              ?: set_log_formers(client, record, &intent->cluster, &intent->folder, diag)
-                              ?: print_destination("before the last apply",
-                                                   &(Release){ .at_s = record->at_s, .by = record->by });
+        int r;
 
+        r = snapshot_read(client, NULL, &intent->cluster, diag);
+        if (r == 0) {
+                r = set_log_formers(client, record, &intent->cluster, &intent->folder, diag);
+                if (r == 0)
+                        print_destination("before the last apply",
+                                          &(Release){ .at_s = record->at_s, .by = record->by });
+        }
         if (r < 0)
                 return r;
         print_untouched(record, &intent->cluster);
-        return scaled_adopt(&intent->folder, &intent->cluster, "", &(StrList){ 0 })
-                       ?: want_siblings(intent);
+        scaled_adopt(&intent->folder, &intent->cluster, "", &(StrList){ 0 });
+        want_siblings(intent);
+        return 0;
 }
 
 int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag) {

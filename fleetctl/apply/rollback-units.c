@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/rollback.h"
 #include "fleetctl/apply/versions.h"
@@ -15,8 +16,6 @@
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
-
-enum { LINE_MAX_BYTES = 64 * 1024 };
 
 /* A unit that was named, or that a pattern selects. */
 typedef struct Candidate {
@@ -216,12 +215,11 @@ static bool is_behind(const Candidate *candidate, const Candidate *candidates, s
 }
 
 /* Neighbours that go to the same content share a line. */
-static int print_destinations(const Candidate *candidates, size_t n) {
-        _cleanup_(freep) const char **names = calloc(n, sizeof(*names));
-        int r = names ? 0 : -ENOMEM;
+static void print_destinations(const Candidate *candidates, size_t n) {
+        _cleanup_(freep) const char **names = xcalloc(n, sizeof(*names));
 
-        for (size_t i = 0, n_names = 0; r == 0 && i < n; i++) {
-                _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+        for (size_t i = 0, n_names = 0; i < n; i++) {
+                _cleanup_(buf_done) Buf line = xbuf_make();
                 const UnitVersion *version = candidates[i].former,
                                   *next = i + 1 < n ? candidates[i + 1].former : NULL;
                 char when[DATE_BYTES];
@@ -231,22 +229,19 @@ static int print_destinations(const Candidate *candidates, size_t n) {
                 names[n_names++] = candidates[i].unit->name;
                 if (next && streq(next->hash, version->hash))
                         continue;
-                r = buf_printf(&line, "Back to version %.*s%s%s%s", UNIT_HASH_SHORT, version->hash,
-                               version->at_s > 0 ? ", " : "", date_format_near(version->at_s, when),
-                               version->by ? ", by " : "")
-                            ?: text_append_flat(&line, version->by ?: "")
-                            ?: buf_append_string(&line, ": ") ?: names_print(names, n_names, &line);
-                if (r == 0)
-                        (void)puts(line.data);
+                xbuf_printf(&line, "Back to version %.*s%s%s%s", UNIT_HASH_SHORT, version->hash,
+                            version->at_s > 0 ? ", " : "", date_format_near(version->at_s, when),
+                            version->by ? ", by " : "");
+                text_append_flat(&line, version->by ?: "");
+                xbuf_append_string(&line, ": ");
+                names_print(names, n_names, &line);
+                (void)puts(line.data);
                 n_names = 0;
         }
-        return r;
 }
 
 static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Intent *intent,
                            Diag *diag) {
-        int r = 0;
-
         for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
                 find_canary(&candidates[i],
                             snapshot_unit(&intent->cluster, candidates[i].service.text), n == 1);
@@ -257,47 +252,45 @@ static int want_candidates(const Cli *cli, Candidate *candidates, size_t n, Inte
                 find_arrived(&candidates[i], candidates, n);
         for (size_t i = 0; !cli->options.to.is_given && i < n; i++)
                 follow_sibling(&candidates[i], candidates, n);
-        for (Candidate *candidate = candidates; r == 0 && candidate < candidates + n; candidate++) {
+        for (Candidate *candidate = candidates; candidate < candidates + n; candidate++) {
                 const Unit *unit = candidate->unit;
 
                 if (is_behind(candidate, candidates, n))
                         candidate->former = NULL;
                 else if (!candidate->former)
                         return diag_set(diag, -ENOENT, "%s", candidate->why_not.message);
-                r = rollback_want(intent, unit,
-                                  candidate->former ? candidate->former->options : unit->options);
+                rollback_want(intent, unit,
+                              candidate->former ? candidate->former->options : unit->options);
         }
         if (n == 1 && unit_name_is_template(candidates->unit->name) &&
             intent->cluster.units.n_units > 1)
                 (void)fprintf(
                         stderr, "That is only the template; for its instances too, write '%.*s*'\n",
                         (int)strcspn(candidates->unit->name, "@") + 1, candidates->unit->name);
-        return r ?: print_destinations(candidates, n);
+        print_destinations(candidates, n);
+        return 0;
 }
 
 /* Reads the units with their templates; or all, if any unit may activate or join one of them. */
 static int read_cluster(const Cli *cli, const Found *found, Snapshot *ret_cluster, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
-        int r = 0;
 
-        for (const Unit *unit = found->units;
-             r == 0 && unit && unit < found->units + found->n_units; unit++) {
+        for (const Unit *unit = found->units; unit && unit < found->units + found->n_units;
+             unit++) {
                 if (unit_desired(unit) == JOB_STATE_LOADED ||
                     quadlet_kind(unit->name) == QUADLET_POD)
                         return snapshot_read(cli->client, NULL, ret_cluster, diag);
-                r = strlist_add_bytes(&prefixes, unit->name,
-                                      strchr(unit->name, '@') ? strcspn(unit->name, "@") + 1
-                                                              : strlen(unit->name));
+                xstrlist_add_bytes(&prefixes, unit->name,
+                                   strchr(unit->name, '@') ? strcspn(unit->name, "@") + 1
+                                                           : strlen(unit->name));
         }
-        return r < 0 ? r : snapshot_read(cli->client, &prefixes, ret_cluster, diag);
+        return snapshot_read(cli->client, &prefixes, ret_cluster, diag);
 }
 
 int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag *diag) {
-        _cleanup_(freep) Candidate *candidates = calloc(found->n_units, sizeof(*candidates));
+        _cleanup_(freep) Candidate *candidates = xcalloc(found->n_units, sizeof(*candidates));
         int r = 0;
 
-        if (!candidates)
-                return -ENOMEM;
         for (size_t i = 0; r == 0 && i < found->n_units; i++)
                 r = candidate_read(cli, &found->units[i], &candidates[i], diag);
         if (r == 0)

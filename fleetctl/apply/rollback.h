@@ -15,7 +15,7 @@ int rollback_find_units(const Cli *cli, const Found *found, Intent *intent, Diag
  * unless the set's last apply has recorded none. */
 int rollback_find_set(const Cli *cli, Intent *intent, uint64_t *ret_number, Diag *diag);
 
-/* Add a unit of the cluster with this content. Returns 0 or -ENOMEM. */
-static inline int rollback_want(Intent *intent, const Unit *unit, const UnitFile *file) {
-        return folder_add(&intent->folder, unit->name, unit->name, file, unit_desired(unit));
+/* Add a unit of the cluster with this content. */
+static inline void rollback_want(Intent *intent, const Unit *unit, const UnitFile *file) {
+        folder_add(&intent->folder, unit->name, unit->name, file, unit_desired(unit));
 }

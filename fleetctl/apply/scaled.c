@@ -2,6 +2,7 @@
 
 #include "fleetctl/apply/scaled.h"
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/instances.h"
 #include "lib/unit/unit-name.h"
 
@@ -29,15 +30,14 @@ static bool is_adopted(const Unit *instance, const Unit *template, const UnitFil
 
 /* Where the folder says how many instances there are, the others only follow the template. The first
  * `n_listed` units are sorted. */
-static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
-                           const Snapshot *cluster, const char *set, const StrList *scaled) {
+static void adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
+                            const Snapshot *cluster, const char *set, const StrList *scaled) {
         const FolderUnit wanted = folder->units[i_template]; /* the array grows */
         const Unit *template = snapshot_unit(cluster, wanted.name);
         const bool has_number = strlist_has(&folder->counted, wanted.name) ||
                                 count_wanted(folder, wanted.name) > 0;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+        for (size_t i = 0; i < cluster->units.n_units; i++) {
                 const Unit *unit = &cluster->units.units[i];
                 const Folder listed = { .units = folder->units, .n_units = n_listed };
 
@@ -47,35 +47,27 @@ static int adopt_instances(Folder *folder, size_t n_listed, size_t i_template,
                     (!is_adopted(unit, template, wanted.file, set) &&
                      !strlist_has(scaled, unit->name)))
                         continue;
-                r = folder_add(folder, unit->name, wanted.path, wanted.file, unit_desired(unit));
-                if (r == 0)
-                        folder->units[folder->n_units - 1].keeps_set = has_number;
+                folder_add(folder, unit->name, wanted.path, wanted.file, unit_desired(unit));
+                folder->units[folder->n_units - 1].keeps_set = has_number;
         }
-        return r;
 }
 
-int scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, const StrList *scaled) {
-        int r = 0;
-
-        for (size_t i = 0, n = folder->n_units; r == 0 && i < n; i++)
+void scaled_adopt(Folder *folder, const Snapshot *cluster, const char *set, const StrList *scaled) {
+        for (size_t i = 0, n = folder->n_units; i < n; i++)
                 if (unit_name_is_template(folder->units[i].name))
-                        r = adopt_instances(folder, n, i, cluster, set, scaled);
+                        adopt_instances(folder, n, i, cluster, set, scaled);
         folder_sort(folder);
-        return r;
 }
 
-int scaled_print(const Folder *folder, const Snapshot *cluster, const char *source, Buf *out) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < folder->counted.n_items; i++) {
+void scaled_print(const Folder *folder, const Snapshot *cluster, const char *source, Buf *out) {
+        for (size_t i = 0; i < folder->counted.n_items; i++) {
                 const char *template = folder->counted.items[i];
                 size_t n_wanted = count_wanted(folder, template), n = 0;
 
                 for (size_t k = 0; k < cluster->units.n_units; k++)
                         n += instances_number(template, cluster->units.units[k].name) > 0;
                 if (n != n_wanted && snapshot_unit(cluster, template))
-                        r = buf_printf(out, "%s is scaled to %zu, and %s says %zu.\n", template, n,
-                                       source, n_wanted);
+                        xbuf_printf(out, "%s is scaled to %zu, and %s says %zu.\n", template, n,
+                                    source, n_wanted);
         }
-        return r;
 }

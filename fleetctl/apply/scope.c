@@ -5,9 +5,8 @@
  * for units that name a given one; but these have an effect only on its machine, and are looked for
  * there. */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
-
-#include <errno.h>
 
 #include "fleetctl/client/selection.h"
 #include "fleetctl/units/found.h"
@@ -51,113 +50,100 @@ static bool is_among(const StrList *list, size_t n_sorted, const char *text) {
 
 /* --- names --- */
 
-static int want_stem(Scope *scope, const char *name) {
-        if (unit_name_check(name, NULL) < 0)
-                return 0;
-        return strlist_add_bytes(&scope->wanted, name, (size_t)(strrchr(name, '.') - name) + 1);
+static void want_stem(Scope *scope, const char *name) {
+        if (unit_name_check(name, NULL) == 0)
+                xstrlist_add_bytes(&scope->wanted, name, (size_t)(strrchr(name, '.') - name) + 1);
 }
 
-static int want_name(Scope *scope, const char *name) {
+static void want_name(Scope *scope, const char *name) {
         const char *other;
         QuadletName room;
-        int r;
 
         if (unit_name_check(name, NULL) < 0)
-                return 0;
-        r = want_stem(scope, name) ?: want_stem(scope, quadlet_service(name, &room));
-        for (size_t i = 0; r == 0 && (other = quadlet_other_name(name, i, &room)); i++)
-                r = want_stem(scope, other);
-        if (r == 0 && unit_name_is_instance(name))
-                r = strlist_addf(&scope->wanted, "%.*s@.", (int)strcspn(name, "@"), name);
-        return r;
+                return;
+        want_stem(scope, name);
+        want_stem(scope, quadlet_service(name, &room));
+        for (size_t i = 0; (other = quadlet_other_name(name, i, &room)); i++)
+                want_stem(scope, other);
+        if (unit_name_is_instance(name))
+                xstrlist_addf(&scope->wanted, "%.*s@.", (int)strcspn(name, "@"), name);
 }
 
-static int want_instances(Scope *scope, const char *name) {
-        if (unit_name_check(name, NULL) < 0 || !unit_name_is_template(name))
-                return 0;
-        return strlist_add_bytes(&scope->wanted, name, strcspn(name, "@") + 1);
+static void want_instances(Scope *scope, const char *name) {
+        if (unit_name_check(name, NULL) == 0 && unit_name_is_template(name))
+                xstrlist_add_bytes(&scope->wanted, name, strcspn(name, "@") + 1);
 }
 
-static int read_named(const char *name, const UnitFile *file, StrList *ret_names) {
+static void read_named(const char *name, const UnitFile *file, StrList *ret_names) {
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
-        int r = quadlet_named(file, name, ret_names) == -ENOMEM ? -ENOMEM : 0;
 
-        if (r == 0)
-                r = unit_needs(file, name, &needs);
-        for (size_t i = 0; r == 0 && i < needs.to_start.n_items; i++)
-                r = strlist_add(ret_names, needs.to_start.items[i]);
-        if (r == 0)
-                r = unit_needs_after(file, name, ret_names);
-        if (r == 0)
-                r = unit_read_words(file, "Unit", "OnFailure", name, ret_names);
-        return r < 0 ? r : unit_read_words(file, "Unit", "OnSuccess", name, ret_names);
+        check_oom(quadlet_named(file, name, ret_names));
+        must(unit_needs(file, name, &needs));
+        for (size_t i = 0; i < needs.to_start.n_items; i++)
+                xstrlist_add(ret_names, needs.to_start.items[i]);
+        must(unit_needs_after(file, name, ret_names));
+        must(unit_read_words(file, "Unit", "OnFailure", name, ret_names));
+        must(unit_read_words(file, "Unit", "OnSuccess", name, ret_names));
 }
 
-static int follow(Scope *scope, const char *name, const UnitFile *file, bool is_own) {
+static void follow(Scope *scope, const char *name, const UnitFile *file, bool is_own) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         _cleanup_(strlist_done) StrList names = { 0 }, awaited = { 0 };
-        int r = read_named(name, file, &names);
 
-        if (r == 0)
-                r = wait_for_read(file, name, &awaited);
-        for (size_t i = 0; r == 0 && i < awaited.n_items; i++)
-                r = want_instances(scope, awaited.items[i]);
-        if (r == 0)
-                r = requirements_new(&requirements, file, name);
-        for (size_t i = 0; r == 0 && i < requirements->machine_of.n_items; i++)
-                r = strlist_add(&awaited, requirements->machine_of.items[i]);
+        read_named(name, file, &names);
+        must(wait_for_read(file, name, &awaited));
+        for (size_t i = 0; i < awaited.n_items; i++)
+                want_instances(scope, awaited.items[i]);
+        must(requirements_new(&requirements, file, name));
+        for (size_t i = 0; i < requirements->machine_of.n_items; i++)
+                xstrlist_add(&awaited, requirements->machine_of.items[i]);
 
-        for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = want_name(scope, names.items[i]);
-        for (size_t i = 0; r == 0 && i < awaited.n_items; i++) {
-                r = want_name(scope, awaited.items[i]);
-                if (r == 0 && is_own)
-                        r = strlist_add_once(&scope->awaited, awaited.items[i]);
+        for (size_t i = 0; i < names.n_items; i++)
+                want_name(scope, names.items[i]);
+        for (size_t i = 0; i < awaited.n_items; i++) {
+                want_name(scope, awaited.items[i]);
+                if (is_own)
+                        xstrlist_add_once(&scope->awaited, awaited.items[i]);
         }
-        return r;
 }
 
-static int follow_new_units(Scope *scope) {
+static void follow_new_units(Scope *scope) {
         const Page *units = &scope->snapshot->units;
         const size_t n_sorted = scope->followed.n_items;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < units->n_units; i++) {
+        for (size_t i = 0; i < units->n_units; i++) {
                 const Unit *unit = &units->units[i];
 
-                if (unit->options && !is_among(&scope->followed, n_sorted, unit->name))
-                        r = strlist_add(&scope->followed, unit->name)
-                                    ?: follow(scope, unit->name, unit->options, false);
+                if (unit->options && !is_among(&scope->followed, n_sorted, unit->name)) {
+                        xstrlist_add(&scope->followed, unit->name);
+                        follow(scope, unit->name, unit->options, false);
+                }
         }
         strlist_sort(&scope->followed);
-        return r;
 }
 
 /* --- rounds --- */
 
 /* Takes the wanted prefixes that neither an earlier round nor another one covers. */
-static int take_wanted(Scope *scope, StrList *ret_prefixes) {
+static void take_wanted(Scope *scope, StrList *ret_prefixes) {
         const size_t n_sorted = scope->asked.n_items;
         const char *last = NULL;
-        int r = 0;
 
         strlist_sort(&scope->wanted);
-        for (size_t i = 0; r == 0 && i < scope->wanted.n_items; i++) {
+        for (size_t i = 0; i < scope->wanted.n_items; i++) {
                 const char *prefix = scope->wanted.items[i];
-                _cleanup_(freep) char *family = strndup(prefix, strcspn(prefix, "@") + 1);
+                _cleanup_(freep) char *family = xstrndup(prefix, strcspn(prefix, "@") + 1);
 
-                if (!family)
-                        return -ENOMEM;
                 if ((last && begins_with(prefix, last)) ||
                     is_among(&scope->asked, n_sorted, prefix) ||
                     is_among(&scope->asked, n_sorted, family))
                         continue;
                 last = prefix;
-                r = strlist_add(ret_prefixes, prefix) ?: strlist_add(&scope->asked, prefix);
+                xstrlist_add(ret_prefixes, prefix);
+                xstrlist_add(&scope->asked, prefix);
         }
         strlist_sort(&scope->asked);
         strlist_done(&scope->wanted);
-        return r;
 }
 
 static int select_into(const Scope *scope, Selection selection, Snapshot *snapshot) {
@@ -168,13 +154,14 @@ static int select_into(const Scope *scope, Selection selection, Snapshot *snapsh
 static int read_wanted(Scope *scope, const char *set) {
         for (unsigned round = 0; round < ROUNDS_MAX; round++, set = NULL) {
                 _cleanup_(strlist_done) StrList prefixes = { 0 };
-                int r = take_wanted(scope, &prefixes);
+                int r;
 
-                if (r < 0 || (prefixes.n_items == 0 && !set))
-                        return r;
+                take_wanted(scope, &prefixes);
+                if (prefixes.n_items == 0 && !set)
+                        return 0;
                 r = select_into(scope, (Selection){ &prefixes, set }, scope->snapshot);
                 if (r == 0)
-                        r = follow_new_units(scope);
+                        follow_new_units(scope);
                 if (r != 0)
                         return r;
         }
@@ -200,21 +187,16 @@ static bool needs_states(const Scope *scope, const Unit *unit) {
 static int read_global_states(Scope *scope, const StrList *gone) {
         _cleanup_(strlist_done) StrList names = { 0 };
         const Page *units = &scope->snapshot->units;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < units->n_units; i++) {
+        for (size_t i = 0; i < units->n_units; i++) {
                 const Unit *unit = &units->units[i];
-                bool is_global = false;
 
-                if (unit->options && !unit->machine_id && !unit_name_is_template(unit->name))
-                        r = found_is_global(unit, &is_global);
-                if (r == 0 && is_global &&
+                if (!unit->machine_id && !unit_name_is_template(unit->name) &&
+                    found_is_global(unit) &&
                     (needs_states(scope, unit) || strlist_has(gone, unit->name)))
-                        r = strlist_add(&names, unit->name);
+                        xstrlist_add(&names, unit->name);
         }
-        return r < 0 ? r
-                     : select_into(scope, (Selection){ &names, .wants_globals = true },
-                                   scope->snapshot);
+        return select_into(scope, (Selection){ &names, .wants_globals = true }, scope->snapshot);
 }
 
 /* --- units on the same machines --- */
@@ -232,9 +214,8 @@ static bool is_own(const Scope *scope, const Unit *unit, const FolderUnit **ret_
 /* The machines of units that others may activate, or join. Of a global service, one stands for all. */
 static int find_machines(const Scope *scope, StrList *ret_machines) {
         const Snapshot *snapshot = scope->snapshot;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < snapshot->units.n_units; i++) {
+        for (size_t i = 0; i < snapshot->units.n_units; i++) {
                 const Unit *unit = &snapshot->units.units[i];
                 const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
                 const char *machine = unit->machine_id ?: state ? state->machine_id : NULL;
@@ -247,23 +228,23 @@ static int find_machines(const Scope *scope, StrList *ret_machines) {
                         return SELECTION_E_WHOLE;
                 if (is_pod || unit_desired(unit) == JOB_STATE_LOADED ||
                     (wanted && wanted->desired == JOB_STATE_LOADED))
-                        r = strlist_add_once(ret_machines, machine);
+                        xstrlist_add_once(ret_machines, machine);
         }
-        return r;
+        return 0;
 }
 
-static int want_if_attached(Scope *scope, const Unit *unit) {
+static void want_if_attached(Scope *scope, const Unit *unit) {
         _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(freep) char *activated = NULL;
         bool is_attached;
 
-        if (unit_activates(unit->options, unit->name, &activated) < 0 ||
-            quadlet_named(unit->options, unit->name, &named) == -ENOMEM)
-                return -ENOMEM;
+        must(unit_activates(unit->options, unit->name, &activated));
+        check_oom(quadlet_named(unit->options, unit->name, &named));
         is_attached = activated && snapshot_unit_meant(scope->snapshot, activated);
         for (size_t i = 0; i < named.n_items; i++)
                 is_attached |= snapshot_unit(scope->snapshot, named.items[i]) != NULL;
-        return is_attached ? want_name(scope, unit->name) : 0;
+        if (is_attached)
+                want_name(scope, unit->name);
 }
 
 static int read_attached(Scope *scope) {
@@ -275,24 +256,23 @@ static int read_attached(Scope *scope) {
                 r = select_into(scope, (Selection){ .machines = &machines }, &beside);
         for (size_t i = 0; r == 0 && i < beside.units.n_units; i++)
                 if (beside.units.units[i].options)
-                        r = want_if_attached(scope, &beside.units.units[i]);
+                        want_if_attached(scope, &beside.units.units[i]);
         return r != 0 ? r : read_wanted(scope, NULL);
 }
 
 static int read_part(Scope *scope, const StrList *gone) {
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < scope->folder->n_units; i++) {
+        for (size_t i = 0; i < scope->folder->n_units; i++) {
                 const FolderUnit *unit = &scope->folder->units[i];
 
-                r = want_name(scope, unit->name) ?: want_instances(scope, unit->name);
-                if (r == 0)
-                        r = follow(scope, unit->name, unit->file, true);
+                want_name(scope, unit->name);
+                want_instances(scope, unit->name);
+                follow(scope, unit->name, unit->file, true);
         }
-        for (size_t i = 0; r == 0 && i < gone->n_items; i++)
-                r = want_name(scope, gone->items[i]);
-        if (r == 0)
-                r = read_wanted(scope, scope->set);
+        for (size_t i = 0; i < gone->n_items; i++)
+                want_name(scope, gone->items[i]);
+        r = read_wanted(scope, scope->set);
         if (r == 0)
                 r = read_global_states(scope, gone);
         return r != 0 ? r : read_attached(scope);

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/rollout/interrupt.h"
@@ -36,12 +37,12 @@ static uint64_t find_version(const char *name, void *userdata) {
         return streq(name, target->name) ? target->version : secret_pinned(target->file, name);
 }
 
-/* Returns 1, 0 or -ENOMEM. */
-static int uses(const Unit *unit, const char *name) {
+static bool uses(const Unit *unit, const char *name) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = unit->options ? secret_names(unit->options, &names) : 0;
 
-        return r < 0 ? r : strlist_has(&names, name);
+        if (unit->options)
+                must(secret_names(unit->options, &names));
+        return strlist_has(&names, name);
 }
 
 /* --- before anything changes --- */
@@ -66,30 +67,25 @@ static int check_cluster(Client *client, const char *name, Diag *diag) {
         _cleanup_(page_done) Page page = { 0 };
         int r = client_list(client, LIST_UNITS_TO_CHANGE, (ListScope){ 0 }, &page, diag);
 
-        for (size_t i = 0; r == 0 && i < page.n_units; i++) {
-                r = page.units[i].former ? uses(&page.units[i], name) : 0;
-                if (r > 0)
+        for (size_t i = 0; r == 0 && i < page.n_units; i++)
+                if (page.units[i].former && uses(&page.units[i], name))
                         r = check_global(client, &page.units[i], diag);
-        }
         return r;
 }
 
 /* --- one rollout --- */
 
-static int want(Folder *folder, const Unit *unit, Target target) {
+static void want(Folder *folder, const Unit *unit, Target target) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        int r = uses(unit, target.name);
 
-        if (r <= 0)
-                return r;
-        r = unit_file_copy(unit->options, &file);
+        if (!uses(unit, target.name))
+                return;
+        must(unit_file_copy(unit->options, &file));
         target.file = unit->options;
-        if (r == 0 &&
-            (target.replaces == 0 || secret_pinned(unit->options, target.name) == target.replaces))
-                r = secret_pin(file, find_version, &target, NULL);
-        if (r < 0 || secret_check_pinned(file, NULL) < 0)
-                return r;
-        return folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
+        if (target.replaces == 0 || secret_pinned(unit->options, target.name) == target.replaces)
+                must(secret_pin(file, find_version, &target, NULL));
+        if (secret_check_pinned(file, NULL) >= 0)
+                folder_add(folder, unit->name, unit->name, file, unit_desired(unit));
 }
 
 /* Is there anything for a rollout to do? A unit that has the pin already and is merely down stays as it
@@ -110,7 +106,7 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
         int r = snapshot_read(client, NULL, &intent->cluster, diag);
 
         for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++)
-                r = want(&intent->folder, &intent->cluster.units.units[i], target);
+                want(&intent->folder, &intent->cluster.units.units[i], target);
         if (r < 0)
                 return r;
         folder_sort(&intent->folder);
@@ -121,18 +117,18 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
 
 /* Otherwise rollback would return to the failed value in the units that had worked with it. */
 static void mark_failed(Client *client, const Changes *changes) {
-        _cleanup_(freep) VersionVerdict *verdicts = calloc(changes->n_items + 1, sizeof(*verdicts));
+        _cleanup_(freep)
+                VersionVerdict *verdicts = xcalloc(changes->n_items + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        for (size_t i = 0; verdicts && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
 
                 if (change->kind != CHANGE_CONTENT || streq(change->replaces, change->becomes))
                         continue;
                 memcpy(verdicts[names.n_items].hash, change->replaces, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = true;
-                if (strlist_add(&names, change->name) < 0)
-                        return;
+                xstrlist_add(&names, change->name);
         }
         if (names.n_items > 0)
                 (void)client_put_verdicts(client, &names, verdicts, &(Diag){ 0 });
@@ -149,7 +145,7 @@ static int roll(const Cli *cli, Target target, RolloutResult *ret_result) {
         if (r == 0 && !leave_settled(&intent.changes))
                 return EXIT_OK;
         if (r == 0)
-                r = intent_print(cli, &intent);
+                intent_print(cli, &intent);
         if (r < 0)
                 return cli_fail_because("Error updating the units", r, &diag);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 
 #include <errno.h>
@@ -7,85 +8,72 @@
 
 #include "fleetctl/client/sets.h"
 
-enum { DIGEST_MAX_BYTES = 16 * 1024 * 1024 };
-
 void set_log_done(SetLog *log) {
         set_record_done(&log->record);
         set_record_done(&log->former);
 }
 
 /* The same for each apply of one folder, however far earlier ones got. */
-static int digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTES]) {
-        _cleanup_(buf_done) Buf text = buf_make(DIGEST_MAX_BYTES);
-        int r = buf_append_string(&text, "\n");
+static void digest_folder(const Changes *changes, char ret_digest[UNIT_HASH_BYTES]) {
+        _cleanup_(buf_done) Buf text = xbuf_make();
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+        xbuf_append_string(&text, "\n");
+        for (size_t i = 0; i < changes->n_items; i++)
                 if (changes->items[i].file)
-                        r = buf_printf(&text, "%s %s\n", changes->items[i].name,
-                                       changes->items[i].becomes);
-        if (r == 0)
-                unit_text_hash(text.data, text.n_bytes, ret_digest);
-        return r;
+                        xbuf_printf(&text, "%s %s\n", changes->items[i].name,
+                                    changes->items[i].becomes);
+        unit_text_hash(text.data, text.n_bytes, ret_digest);
 }
 
-static int add_changed(SetRecord *record, const char *unit, const char *former) {
+static void add_changed(SetRecord *record, const char *unit, const char *former) {
         SetChange *changed = &record->changed[record->n_changed++];
 
         memcpy(changed->former, former, UNIT_HASH_BYTES);
-        changed->unit = strdup(unit);
-        return changed->unit ? 0 : -ENOMEM;
+        changed->unit = xstrdup(unit);
 }
 
-static int add_change(SetRecord *record, const Change *change) {
-        if (change->kind == CHANGE_CREATE || change->kind == CHANGE_PRUNE)
-                return strlist_add(change->kind == CHANGE_CREATE ? &record->created
-                                                                 : &record->pruned,
-                                   change->name);
+static void add_change(SetRecord *record, const Change *change) {
+        if (change->kind == CHANGE_CREATE || change->kind == CHANGE_PRUNE) {
+                xstrlist_add(change->kind == CHANGE_CREATE ? &record->created : &record->pruned,
+                             change->name);
+                return;
+        }
         if (change->kind != CHANGE_CONTENT || !change->current->options)
-                return 0;
+                return;
         /* Of a global unit with two contents, the one that all machines had. */
-        return add_changed(record, change->name,
-                           change->current->former && unit_hash_is_valid(change->current->former)
-                                   ? change->current->former
-                                   : change->replaces);
+        add_changed(record, change->name,
+                    change->current->former && unit_hash_is_valid(change->current->former)
+                            ? change->current->former
+                            : change->replaces);
 }
 
-static int add_names(const StrList *names, StrList *ret_names) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < names->n_items; i++)
-                r = strlist_add_once(ret_names, names->items[i]);
-        return r;
+static void add_names(const StrList *names, StrList *ret_names) {
+        for (size_t i = 0; i < names->n_items; i++)
+                xstrlist_add_once(ret_names, names->items[i]);
 }
 
-static int add_unfinished(SetRecord *record, const SetRecord *unfinished, const Changes *changes) {
-        int r = add_names(&unfinished->created, &record->created);
-
-        if (r == 0)
-                r = add_names(&unfinished->pruned, &record->pruned);
-        for (size_t i = 0; r == 0 && i < unfinished->n_changed; i++) {
+static void add_unfinished(SetRecord *record, const SetRecord *unfinished, const Changes *changes) {
+        add_names(&unfinished->created, &record->created);
+        add_names(&unfinished->pruned, &record->pruned);
+        for (size_t i = 0; i < unfinished->n_changed; i++) {
                 const SetChange *earlier = &unfinished->changed[i];
                 const Change *change = changes_get(changes, earlier->unit);
 
                 if (change && change->kind != CHANGE_CONTENT)
-                        r = add_changed(record, earlier->unit, earlier->former);
+                        add_changed(record, earlier->unit, earlier->former);
         }
-        return r;
 }
 
-static int make_record(SetLog *log, const Changes *changes, const char *by) {
+static void make_record(SetLog *log, const Changes *changes, const char *by) {
         SetRecord *record = &log->record;
-        int r = digest_folder(changes, record->folder);
 
-        record->changed = calloc(changes->n_items + log->former.n_changed + 1, sizeof(SetChange));
-        record->by = by ? strdup(by) : NULL;
-        if (!record->changed || (by && !record->by))
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
-                r = add_change(record, &changes->items[i]);
-        return r == 0 && streq(log->former.folder, record->folder)
-                       ? add_unfinished(record, &log->former, changes)
-                       : r;
+        digest_folder(changes, record->folder);
+        record->changed = xcalloc(changes->n_items + log->former.n_changed + 1, sizeof(SetChange));
+        record->by = xstrdup_optional(by);
+        for (size_t i = 0; i < changes->n_items; i++)
+                add_change(record, &changes->items[i]);
+        if (streq(log->former.folder, record->folder))
+                add_unfinished(record, &log->former, changes);
 }
 
 static void warn(const char *set, int error, const Diag *diag) {
@@ -108,8 +96,10 @@ void set_log_read(SetLog *log, const Cli *cli, const char *set, const Changes *c
         log->client = cli->client;
         r = sets_get(log->client, set, &log->former, &diag);
         log->has_former = r == 0;
-        if (r == 0 || r == -ENOENT)
-                r = make_record(log, changes, cli->options.by);
+        if (r == 0 || r == -ENOENT) {
+                make_record(log, changes, cli->options.by);
+                r = 0;
+        }
         log->set = r == 0 ? set : NULL;
         warn(set, r, &diag);
 }
@@ -156,9 +146,11 @@ static int add_former(Client *client, const Unit *unit, const char *hash, Folder
         const int r = client_get_versions(client, unit->name, &versions, diag);
 
         for (size_t i = 0; r == 0 && i < versions.n_versions; i++)
-                if (streq(versions.versions[i].hash, hash) && versions.versions[i].options)
-                        return folder_add(formers, unit->name, unit->name,
-                                          versions.versions[i].options, unit_desired(unit));
+                if (streq(versions.versions[i].hash, hash) && versions.versions[i].options) {
+                        folder_add(formers, unit->name, unit->name, versions.versions[i].options,
+                                   unit_desired(unit));
+                        return 0;
+                }
         return r
                        ?: diag_set(diag, -ENOENT,
                                    "the cluster no longer keeps version %.*s of %s; see: fleetctl "

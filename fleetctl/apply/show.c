@@ -5,9 +5,9 @@
 
 #include "fleetctl/apply/show.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
@@ -18,10 +18,7 @@
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
 
-enum {
-        LABEL_MAX_BYTES = 1024,
-        LABEL_COLUMN = 40, /* longer names push the description to the right */
-};
+enum { LABEL_COLUMN = 40 }; /* longer names push the description to the right */
 
 /* Units that change alike. */
 typedef struct Row {
@@ -68,11 +65,9 @@ static bool is_alike(const Row *row, const Change *change, const char *family,
                 other->desired == change->desired);
 }
 
-static int row_add_name(Row *row, const char *name) {
-        if (ARRAY_RESERVE(row->names, row->n_names + 1) < 0)
-                return -ENOMEM;
+static void row_add_name(Row *row, const char *name) {
+        must(ARRAY_RESERVE(row->names, row->n_names + 1));
         row->names[row->n_names++] = name;
-        return 0;
 }
 
 /* Finds the row of this change among those of its family, which are the last ones. */
@@ -84,18 +79,14 @@ static Row *rows_find(const Rows *rows, const Change *change, const char *family
         return NULL;
 }
 
-static int rows_add(Rows *rows, const Change *change) {
+static void rows_add(Rows *rows, const Change *change) {
         _cleanup_(difference_done) Difference difference = { 0 };
         _cleanup_(freep) char *family = NULL;
         Row *row;
-        int r;
 
-        family = strdup(service_name(change->name).text);
-        r = family ? 0 : -ENOMEM;
-        if (r == 0 && change->kind == CHANGE_CONTENT && change->current->options)
-                r = difference_find(change->current->options, change->file, &difference);
-        if (r < 0)
-                return r;
+        family = xstrdup(service_name(change->name).text);
+        if (change->kind == CHANGE_CONTENT && change->current->options)
+                difference_find(change->current->options, change->file, &difference);
 
         row = rows_find(rows, change, family, &difference);
         if (row && unit_name_is_template(row->change->name)) {
@@ -109,30 +100,23 @@ static int rows_add(Rows *rows, const Change *change) {
         }
         /* The copies of a global unit have one name. */
         if (row->n_names > 0 && streq(row->names[row->n_names - 1], change->name))
-                return 0;
-        return row_add_name(row, change->name);
+                return;
+        row_add_name(row, change->name);
 }
 
-static int rows_make(const Changes *changes, Rows *ret_rows) {
-        int r = 0;
+static void rows_make(const Changes *changes, Rows *ret_rows) {
+        ret_rows->items = xcalloc(changes->n_items + 1, sizeof(*ret_rows->items));
 
-        ret_rows->items = calloc(changes->n_items + 1, sizeof(*ret_rows->items));
-        if (!ret_rows->items)
-                return -ENOMEM;
-
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
+        for (size_t i = 0; i < changes->n_items; i++)
                 if (changes->items[i].kind != CHANGE_NONE)
-                        r = rows_add(ret_rows, &changes->items[i]);
-        for (size_t i = 0; r == 0 && i < ret_rows->n_items; i++) {
+                        rows_add(ret_rows, &changes->items[i]);
+        for (size_t i = 0; i < ret_rows->n_items; i++) {
                 Row *row = &ret_rows->items[i];
-                _cleanup_(buf_done) Buf label = buf_make(LABEL_MAX_BYTES);
+                _cleanup_(buf_done) Buf label = xbuf_make();
 
-                r = names_print(row->names, row->n_names, &label);
-                row->label = r == 0 ? buf_take_string(&label) : NULL;
-                if (r == 0 && !row->label)
-                        r = -ENOMEM;
+                names_print(row->names, row->n_names, &label);
+                row->label = xbuf_take_string(&label);
         }
-        return r;
 }
 
 /* --- words --- */
@@ -219,9 +203,8 @@ static const char *describe_state(const Change *change) {
                                                                 : "does not run, started";
 }
 
-static int describe(const Change *change, size_t n_units, const ShowOptions *options, Buf *out) {
+static void describe(const Change *change, size_t n_units, const ShowOptions *options, Buf *out) {
         const char *words = NULL;
-        int r;
 
         switch (change->kind) {
         case CHANGE_NONE:
@@ -229,7 +212,8 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
                 words = "as it should be";
                 break;
         case CHANGE_LATER:
-                return buf_append_string(out, "left for the apply after the canaries");
+                xbuf_append_string(out, "left for the apply after the canaries");
+                return;
         case CHANGE_RESTART:
                 words = "runs other content than the restored store has: restarted in turn";
                 break;
@@ -247,16 +231,19 @@ static int describe(const Change *change, size_t n_units, const ShowOptions *opt
                 words = describe_new(change);
                 break;
         case CHANGE_PRUNE:
-                return buf_printf(out, "not in %s any more: destroyed", options->folder);
+                xbuf_printf(out, "not in %s any more: destroyed", options->folder);
+                return;
         }
 
-        r = buf_append_string(out, words);
-        if (r == 0 && change->runs && change->may_move)
-                r = buf_append_string(out, "; moves if its machine does not fit any more");
-        if (r < 0 || !change->changes_set || !change->current)
-                return r;
-        return options->set && options->set[0] ? buf_printf(out, "; joins the set %s", options->set)
-                                               : buf_append_string(out, "; leaves its set");
+        xbuf_append_string(out, words);
+        if (change->runs && change->may_move)
+                xbuf_append_string(out, "; moves if its machine does not fit any more");
+        if (!change->changes_set || !change->current)
+                return;
+        if (options->set && options->set[0])
+                xbuf_printf(out, "; joins the set %s", options->set);
+        else
+                xbuf_append_string(out, "; leaves its set");
 }
 
 static char mark_of(const Change *change) {
@@ -266,86 +253,79 @@ static char mark_of(const Change *change) {
 /* --- text --- */
 
 /* What stands in the way of the change. */
-static int print_obstacles(const Change *change, const char *indent, Buf *out) {
+static void print_obstacles(const Change *change, const char *indent, Buf *out) {
         const StrList *predecessors = &change->predecessors;
-        int r = 0;
 
         if (change->why_unplaced) {
-                r = buf_printf(out, "%sfits on no machine: ", indent);
-                if (r == 0)
-                        r = text_append(out, change->why_unplaced, strlen(change->why_unplaced),
-                                        "");
-                return r < 0 ? r : buf_append_string(out, "\n");
+                xbuf_printf(out, "%sfits on no machine: ", indent);
+                text_append(out, change->why_unplaced, strlen(change->why_unplaced), "");
+                xbuf_append_string(out, "\n");
+                return;
         }
         if (change->unfinished_job)
-                r = buf_printf(out, "%swaits for the job %s, which has not succeeded\n", indent,
-                               change->unfinished_job);
-        if (r == 0 && change->why_waits)
-                r = buf_printf(out, "%s%s\n", indent, change->why_waits);
-        for (size_t i = 0; r == 0 && i < predecessors->n_items; i++)
-                r = buf_printf(out,
-                               "%sfits only once %s has gone: that is stopped first, and comes "
-                               "back if this fails\n",
-                               indent, predecessors->items[i]);
-        return r;
+                xbuf_printf(out, "%swaits for the job %s, which has not succeeded\n", indent,
+                            change->unfinished_job);
+        if (change->why_waits)
+                xbuf_printf(out, "%s%s\n", indent, change->why_waits);
+        for (size_t i = 0; i < predecessors->n_items; i++)
+                xbuf_printf(out,
+                            "%sfits only once %s has gone: that is stopped first, and comes "
+                            "back if this fails\n",
+                            indent, predecessors->items[i]);
 }
 
-static int row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {
+static void row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {
         static const char indent[] = "      ";
-        int r = buf_printf(out, "%c %-*s  ", mark_of(row->change), (int)column, row->label);
 
-        if (r == 0)
-                r = describe(row->change, row->n_names, options, out);
-        if (r == 0)
-                r = buf_append_string(out, "\n");
-        if (r == 0)
-                r = print_obstacles(row->change, indent, out);
-        if (r < 0 || row->change->kind != CHANGE_CONTENT)
-                return r;
+        xbuf_printf(out, "%c %-*s  ", mark_of(row->change), (int)column, row->label);
+        describe(row->change, row->n_names, options, out);
+        xbuf_append_string(out, "\n");
+        print_obstacles(row->change, indent, out);
+        if (row->change->kind != CHANGE_CONTENT)
+                return;
         if (row->difference.n_lines == 0 && streq(row->change->replaces, row->change->becomes))
-                return 0;
+                return;
         if (row->difference.n_lines == 0)
-                return buf_printf(out, "%sthe same lines in another order\n", indent);
-        return options->with_values ? difference_print(&row->difference, indent, out)
-                                    : difference_print_names(&row->difference, indent, out);
+                xbuf_printf(out, "%sthe same lines in another order\n", indent);
+        else if (options->with_values)
+                difference_print(&row->difference, indent, out);
+        else
+                difference_print_names(&row->difference, indent, out);
 }
 
-static int print_rest(const Changes *changes, const ShowOptions *options, Buf *out) {
+static void print_rest(const Changes *changes, const ShowOptions *options, Buf *out) {
         size_t n = changes_count(changes, CHANGE_NONE);
-        int r = 0;
 
-        if (n == changes->n_items && !options->folder)
-                return buf_append_string(out, "Nothing to do.\n");
+        if (n == changes->n_items && !options->folder) {
+                xbuf_append_string(out, "Nothing to do.\n");
+                return;
+        }
         if (n == changes->n_items)
-                r = buf_printf(out, "Nothing to do: %zu unit%s as %s says.\n", n,
-                               n == 1 ? " is" : "s are", label_folder(options->folder));
+                xbuf_printf(out, "Nothing to do: %zu unit%s as %s says.\n", n,
+                            n == 1 ? " is" : "s are", label_folder(options->folder));
         else if (n > 0)
-                r = buf_printf(out, "%zu unit%s as %s should be.\n", n, n == 1 ? " is" : "s are",
-                               n == 1 ? "it" : "they");
-        if (r < 0 || options->n_strays == 0)
-                return r;
-        return buf_printf(out, "%zu unit%s of the set %s %s not in %s: --prune destroys %s.\n",
-                          options->n_strays, options->n_strays == 1 ? "" : "s", options->set,
-                          options->n_strays == 1 ? "is" : "are", options->folder,
-                          options->n_strays == 1 ? "it" : "them");
+                xbuf_printf(out, "%zu unit%s as %s should be.\n", n, n == 1 ? " is" : "s are",
+                            n == 1 ? "it" : "they");
+        if (options->n_strays > 0)
+                xbuf_printf(out, "%zu unit%s of the set %s %s not in %s: --prune destroys %s.\n",
+                            options->n_strays, options->n_strays == 1 ? "" : "s", options->set,
+                            options->n_strays == 1 ? "is" : "are", options->folder,
+                            options->n_strays == 1 ? "it" : "them");
 }
 
-int show_changes(const Changes *changes, const ShowOptions *options, Buf *out) {
+void show_changes(const Changes *changes, const ShowOptions *options, Buf *out) {
         _cleanup_(rows_done) Rows rows = { 0 };
         size_t column = 0;
-        int r;
 
-        r = rows_make(changes, &rows);
-        if (r < 0)
-                return r;
+        rows_make(changes, &rows);
         for (size_t i = 0; i < rows.n_items; i++) {
                 size_t n = strlen(rows.items[i].label);
 
                 column = n > column && n <= LABEL_COLUMN ? n : column;
         }
-        for (size_t i = 0; r == 0 && i < rows.n_items; i++)
-                r = row_print(&rows.items[i], column, options, out);
-        return r < 0 ? r : print_rest(changes, options, out);
+        for (size_t i = 0; i < rows.n_items; i++)
+                row_print(&rows.items[i], column, options, out);
+        print_rest(changes, options, out);
 }
 
 /* --- as JSON --- */
@@ -356,16 +336,16 @@ int show_changes(const Changes *changes, const ShowOptions *options, Buf *out) {
 /* Appends the lines that only the old or only the new content has, as a unit. */
 static int append_side(const Difference *difference, bool is_new, bool with_values, Buf *out) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        int r = unit_file_new(&file);
 
-        for (size_t i = 0; r == 0 && i < difference->n_lines; i++) {
+        must(unit_file_new(&file));
+        for (size_t i = 0; i < difference->n_lines; i++) {
                 const UnitOption *option = difference->lines[i].option;
 
                 if (difference->lines[i].is_new == is_new)
-                        r = unit_file_add(file, option->section, option->name,
-                                          with_values ? option->value : "");
+                        must(unit_file_add(file, option->section, option->name,
+                                           with_values ? option->value : ""));
         }
-        return r < 0 ? r : unit_encode(&(Unit){ .options = file }, out);
+        return unit_encode(&(Unit){ .options = file }, out);
 }
 
 static int append_difference(const Change *change, bool with_values, Buf *out) {
@@ -374,16 +354,15 @@ static int append_difference(const Change *change, bool with_values, Buf *out) {
 
         if (change->kind != CHANGE_CONTENT || !change->current->options)
                 return 0;
-        r = difference_find(change->current->options, change->file, &difference);
-        if (r == 0)
-                r = buf_append_string(out, "\"after\":");
-        if (r == 0)
-                r = append_side(&difference, true, with_values, out);
-        if (r == 0)
-                r = buf_append_string(out, ",\"before\":");
-        if (r == 0)
+        difference_find(change->current->options, change->file, &difference);
+        xbuf_append_string(out, "\"after\":");
+        r = append_side(&difference, true, with_values, out);
+        if (r == 0) {
+                xbuf_append_string(out, ",\"before\":");
                 r = append_side(&difference, false, with_values, out);
-        return r == 0 ? buf_append_string(out, ",") : r;
+        }
+        xbuf_append_string(out, ",");
+        return r;
 }
 
 /* The new content of a timer's service is for its next run. */
@@ -414,34 +393,35 @@ static int append_change(const Change *change, bool with_values, Buf *out) {
                 .replaces = change->replaces,
                 .why = change->why_unplaced,
         };
-        int r = buf_append_string(out, "{");
+        int r;
 
-        if (r == 0)
-                r = append_difference(change, with_values, out);
-        if (r == 0)
-                r = buf_printf(
-                        out,
-                        "\"change\":\"%s\",\"effect\":\"%s\",%s%s%s\"unit\":", kinds[change->kind],
-                        effects[effect_of(change)],
-                        change->runs && change->may_move ? "\"mayMove\":true," : "",
-                        effect_of(change) == UNIT_CHANGE_RELOAD_UNIT ? "\"reloadsUnit\":true," : "",
-                        change->predecessors.n_items > 0 ? "\"swap\":true," : "");
-        if (r == 0)
+        xbuf_append_string(out, "{");
+        r = append_difference(change, with_values, out);
+        if (r == 0) {
+                xbuf_printf(out, "\"change\":\"%s\",\"effect\":\"%s\",%s%s%s\"unit\":",
+                            kinds[change->kind], effects[effect_of(change)],
+                            change->runs && change->may_move ? "\"mayMove\":true," : "",
+                            effect_of(change) == UNIT_CHANGE_RELOAD_UNIT ? "\"reloadsUnit\":true,"
+                                                                         : "",
+                            change->predecessors.n_items > 0 ? "\"swap\":true," : "");
                 r = unit_encode(&unit, out);
-        return r == 0 ? buf_append_string(out, "}") : r;
+        }
+        xbuf_append_string(out, "}");
+        return r;
 }
 
 int plan_json(const Changes *changes, bool with_values, Buf *out) {
         const char *separator = "";
-        int r = buf_append_string(out, "[");
+        int r = 0;
 
+        xbuf_append_string(out, "[");
         for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
                 if (changes->items[i].kind == CHANGE_NONE)
                         continue;
-                r = buf_append_string(out, separator);
-                if (r == 0)
-                        r = append_change(&changes->items[i], with_values, out);
+                xbuf_append_string(out, separator);
+                r = append_change(&changes->items[i], with_values, out);
                 separator = ",";
         }
-        return r == 0 ? buf_append_string(out, "]\n") : r;
+        xbuf_append_string(out, "]\n");
+        return r;
 }

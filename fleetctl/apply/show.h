@@ -18,8 +18,8 @@ typedef struct ShowOptions {
 } ShowOptions;
 
 /* Append a line for each change, with the directives that differ below it, and how many units stay as
- * they are. Instances of a template that change alike share a line. Errors as buf_append(). */
-int show_changes(const Changes *changes, const ShowOptions *options, Buf *out);
+ * they are. Instances of a template that change alike share a line. */
+void show_changes(const Changes *changes, const ShowOptions *options, Buf *out);
 
 /* For programs (docs/api.md): append a JSON array with an object for each change, and a newline. `before` and `after` have the
  * directives that differ, with values only if `with_values`. Errors as buf_append(). */

@@ -4,16 +4,17 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/service-name.h"
 #include "lib/unit/unit-name.h"
 
 int versions_read(Client *client, const char *word, UnitVersions *ret_versions, Diag *diag) {
         _cleanup_(freep) char *name = NULL, *template = NULL;
         bool exists = false;
-        int r = unit_name_mangle(word, &name);
+        int r;
 
-        if (r == 0)
-                r = unit_name_check(name, diag);
+        must(unit_name_mangle(word, &name));
+        r = unit_name_check(name, diag);
         if (r == 0)
                 r = client_get_versions(client, name, ret_versions, diag);
         if (r == -ENOENT)

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/model/readiness.h"
@@ -15,26 +16,25 @@ static const Change *find_change(const Changes *changes, const char *name) {
         return changes->n_items > 0 ? changes_get(changes, name) : NULL;
 }
 
-int wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-                         StrList *ret_faults) {
+void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                          StrList *ret_faults) {
         _cleanup_(start_order_done) StartOrder order = { 0 };
         const char *name = NULL;
         Diag diag = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
-                r = start_order_add(&order, folder->units[i].name, folder->units[i].file, true);
-        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++) {
+        for (size_t i = 0; i < folder->n_units; i++)
+                must(start_order_add(&order, folder->units[i].name, folder->units[i].file, true));
+        for (size_t i = 0; i < cluster->units.n_units; i++) {
                 const Unit *unit = &cluster->units.units[i];
 
                 if (!find_change(changes, unit->name))
-                        r = start_order_add(&order, unit->name, unit->options, false);
+                        must(start_order_add(&order, unit->name, unit->options, false));
         }
-        if (r == 0)
-                r = start_order_check(&order, &name, &diag);
-        return r == -ELOOP
-                       ? faults_add(ret_faults, folder_find(folder, name)->path, "%s", diag.message)
-                       : r;
+        r = start_order_check(&order, &name, &diag);
+        check_oom(r);
+        if (r == -ELOOP)
+                faults_add(ret_faults, folder_find(folder, name)->path, "%s", diag.message);
 }
 
 /* A unit that the folder does not have. Its machine may yet start it again, unless it is a job. */
@@ -72,12 +72,12 @@ static Readiness foresee(const Changes *changes, const Snapshot *cluster, const 
         return best;
 }
 
-static int find_hint(const Changes *changes, const Snapshot *cluster, Change *change,
-                     StrList *ret_warnings) {
+static void find_hint(const Changes *changes, const Snapshot *cluster, Change *change,
+                      StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = wait_for_read(change->file, change->name, &names);
 
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+        must(wait_for_read(change->file, change->name, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
                 const Readiness readiness = foresee(changes, cluster, names.items[i]);
                 char text[WAIT_FOR_TEXT_BYTES];
 
@@ -85,19 +85,16 @@ static int find_hint(const Changes *changes, const Snapshot *cluster, Change *ch
                         continue;
                 wait_for_format(WAIT_FOR_UNLIMITED, names.items[i], readiness, text);
                 if (change->kind < CHANGE_AWAIT)
-                        return faults_add(ret_warnings, change->path, "its next start %s", text);
-                change->why_waits = strdup(text);
-                return change->why_waits ? 0 : -ENOMEM;
+                        faults_add(ret_warnings, change->path, "its next start %s", text);
+                else
+                        change->why_waits = xstrdup(text);
+                return;
         }
-        return r;
 }
 
-int wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings) {
-        int r = 0;
-
-        for (Change *change = changes->items;
-             r == 0 && change && change < changes->items + changes->n_items; change++)
+void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings) {
+        for (Change *change = changes->items; change && change < changes->items + changes->n_items;
+             change++)
                 if (change->file && change->desired != JOB_STATE_INACTIVE)
-                        r = find_hint(changes, cluster, change, ret_warnings);
-        return r;
+                        find_hint(changes, cluster, change, ret_warnings);
 }

@@ -7,10 +7,10 @@
 #include "fleetctl/rollout/change.h"
 
 /* Append "PATH: fault" if the folder has a circle, alone or with the units of `cluster` that `changes`
- * do not prune; both may be empty. Returns 0 or -ENOMEM. */
-int wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
-                         StrList *ret_faults);
+ * do not prune; both may be empty.  */
+void wait_for_find_circle(const Folder *folder, const Snapshot *cluster, const Changes *changes,
+                          StrList *ret_faults);
 
 /* Set `why_waits` of the changes that start a unit which would wait in vain. Append "PATH: warning" for
- * the units that stay as they are, and would do so at their next start. Returns 0 or -ENOMEM. */
-int wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings);
+ * the units that stay as they are, and would do so at their next start. */
+void wait_for_find_hints(Changes *changes, const Snapshot *cluster, StrList *ret_warnings);

@@ -19,9 +19,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/backup/pages.h"
 #include "lib/base/buf.h"
-#include "lib/base/text.h"
 #include "lib/model/record/versions.h"
 
 enum {
@@ -39,7 +39,7 @@ char *author_name(void) {
         if (gethostname(host, sizeof(host) - 1) < 0)
                 host[0] = '\0';
         (void)snprintf(text, sizeof(text), "%s@%s", user, host);
-        return strdup(text);
+        return xstrdup(text);
 }
 
 int api_append_parameter(Buf *path, const char *name, const char *value) {
@@ -56,8 +56,8 @@ static int unit_path(const char *route, const char *name, char **ret_path) {
         if (r < 0)
                 return r == -ENOBUFS ? -ENAMETOOLONG : r;
 
-        *ret_path = buf_take_string(&path);
-        return *ret_path ? 0 : -ENOMEM;
+        *ret_path = xbuf_take_string(&path);
+        return 0;
 }
 
 /* Advice to add to a message of the API. This message is worded as in fleet 1.0, which does not say
@@ -170,9 +170,7 @@ static int requests_new(const char *method, const char *route, const StrList *na
                         HttpRequest **ret_requests) {
         HttpRequest *requests;
 
-        requests = calloc(names->n_items, sizeof(*requests));
-        if (!requests)
-                return -ENOMEM;
+        requests = xcalloc(names->n_items, sizeof(*requests));
 
         for (size_t i = 0; i < names->n_items; i++) {
                 char *path = NULL;
@@ -207,11 +205,11 @@ static int api_get_units(Client *client, const StrList *names, Unit *ret_units, 
         for (size_t i = 0; r == 0 && i < names->n_items; i++)
                 if (reports_damage(&requests[i])) {
                         damaged = &requests[i];
-                        ret_units[i].name = strdup(names->items[i]);
-                        r = ret_units[i].name ? 0 : -ENOMEM;
-                } else if (requests[i].status != HTTP_STATUS_NOT_FOUND)
+                        ret_units[i].name = xstrdup(names->items[i]);
+                } else if (requests[i].status != HTTP_STATUS_NOT_FOUND) {
                         r = api_reply_check(&requests[i], diag)
                                     ?: API_DECODE(unit_decode, &requests[i], &ret_units[i], diag);
+                }
         if (r == 0 && damaged) {
                 (void)api_reply_check(damaged, diag);
                 r = -ENODATA;
@@ -222,8 +220,10 @@ static int api_get_units(Client *client, const StrList *names, Unit *ret_units, 
 }
 
 int client_get_units(Client *client, const StrList *names, Unit *ret_units, Diag *diag) {
-        if (client_is_local(client))
-                return local_get_units(&client->local, names, ret_units);
+        if (client_is_local(client)) {
+                local_get_units(&client->local, names, ret_units);
+                return 0;
+        }
         return names->n_items == 0 ? 0 : client->vtable->get_units(client, names, ret_units, diag);
 }
 
@@ -234,16 +234,13 @@ int client_get_unit(Client *client, const char *name, Unit *ret_unit, Diag *diag
 }
 
 /* Makes each DELETE conditional on the unit's content. */
-static int requests_add_replaces(HttpRequest *requests, const StrList *replaces) {
+static void requests_add_replaces(HttpRequest *requests, const StrList *replaces) {
         for (size_t i = 0; i < replaces->n_items; i++) {
-                char *path = text_format("%s?replaces=%s", requests[i].path, replaces->items[i]);
+                char *path = xformat("%s?replaces=%s", requests[i].path, replaces->items[i]);
 
-                if (!path)
-                        return -ENOMEM;
                 free_text(requests[i].path);
                 requests[i].path = path;
         }
-        return 0;
 }
 
 int client_delete_units(Client *client, const StrList *names, const StrList *replaces,
@@ -260,9 +257,8 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
                 return r;
 
         if (replaces)
-                r = requests_add_replaces(requests, replaces);
-        if (r == 0)
-                r = http_run(client->http, requests, names->n_items, diag);
+                requests_add_replaces(requests, replaces);
+        r = http_run(client->http, requests, names->n_items, diag);
         for (size_t i = 0; r == 0 && i < names->n_items; i++)
                 if (requests[i].status != HTTP_STATUS_NOT_FOUND)
                         (void)change_check(&requests[i], &ret_diags[i]);
@@ -273,13 +269,13 @@ int client_delete_units(Client *client, const StrList *names, const StrList *rep
 
 int client_put_verdicts(Client *client, const StrList *names, const VersionVerdict *verdicts,
                         Diag *diag) {
-        _cleanup_(freep) Buf *bodies = calloc(names->n_items, sizeof(*bodies));
+        _cleanup_(freep) Buf *bodies = xcalloc(names->n_items, sizeof(*bodies));
         HttpRequest *requests = NULL;
         int r;
 
         if (names->n_items == 0)
                 return 0;
-        r = bodies ? requests_new("PUT", "versions", names, &requests) : -ENOMEM;
+        r = requests_new("PUT", "versions", names, &requests);
         if (r < 0)
                 return r;
         for (size_t i = 0; r == 0 && i < names->n_items; i++) {
@@ -327,11 +323,9 @@ static char *message_within(Diag *diag) {
 
 /* Writes the body of POST units. New content is sent with the name of its author. */
 static int encode_units(const Client *client, const Unit *units, size_t n_units, Buf *body) {
-        _cleanup_(freep) Unit *signed_units = calloc(n_units, sizeof(*signed_units));
+        _cleanup_(freep) Unit *signed_units = xcalloc(n_units, sizeof(*signed_units));
         const Page page = { .units = signed_units, .n_units = n_units };
 
-        if (!signed_units)
-                return -ENOMEM;
         for (size_t i = 0; i < n_units; i++) {
                 signed_units[i] = units[i];
                 if (units[i].options && !units[i].by)
@@ -519,28 +513,26 @@ static int driver_check(const char *driver, Diag *diag) {
 }
 
 /* For the history of a cluster that does not know its clients. */
-static int name_author(Client *client) {
+static void name_author(Client *client) {
         char header[sizeof("Fleet-Author: ") + VERSION_BY_MAX_BYTES];
 
         client->author = author_name();
-        if (!client->author)
-                return 0;
         (void)snprintf(header, sizeof(header), "Fleet-Author: %s", client->author);
         for (char *c = header; *c; c++)
                 if (iscntrl((unsigned char)*c))
                         *c = '?';
-        return http_add_header(client->http, header);
+        http_add_header(client->http, header);
 }
 
 int client_new(const Options *options, HttpTunnel *relay, Client **ret_client, Diag *diag) {
         static const ClientVtable vtable = { api_get_units, api_read_events, api_send };
-        _cleanup_(client_freep) Client *client = calloc(1, sizeof(*client));
-        int r = client ? driver_check(options->driver, diag) : -ENOMEM;
+        _cleanup_(client_freep) Client *client = xcalloc(1, sizeof(*client));
+        int r = driver_check(options->driver, diag);
 
         if (r == 0)
                 r = http_new(options, relay, &client->http, diag);
         if (r == 0)
-                r = name_author(client);
+                name_author(client);
         if (r < 0)
                 return r;
 

@@ -48,7 +48,7 @@ int api_not_understood(const HttpRequest *request, int error, Diag *diag);
 int api_reply_check(const HttpRequest *request, Diag *diag);
 
 /* The user who runs fleetctl, for the history of units: "anna@laptop". Under sudo(8), the user who
- * ran sudo. At most VERSION_BY_MAX_BYTES bytes. The caller frees it; NULL = unknown. */
+ * ran sudo. At most VERSION_BY_MAX_BYTES bytes. The caller frees it. */
 char *author_name(void);
 
 /* Upload the files attached to units (File=), each content once. Files without a source are in the
@@ -63,6 +63,6 @@ int api_read_events(Client *client, const EventsQuery *query, ClientListener *li
 int lines_split(Buf *line, const char *bytes, size_t n_bytes, int (*on_line)(Buf *line));
 
 /* client_list(), client_get_states() (`unit` is not NULL) and client_get_units() of a local
- * client. Return 0 or -ENOMEM. */
-int local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page);
-int local_get_units(const Page *local, const StrList *names, Unit *ret_units);
+ * client. */
+void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page);
+void local_get_units(const Page *local, const StrList *names, Unit *ret_units);

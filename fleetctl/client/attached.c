@@ -2,6 +2,7 @@
 
 /* Uploads the files that are attached to units, before the units themselves, and reads them. */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 
 #include <errno.h>
@@ -44,7 +45,7 @@ static int send_of_unit(Client *client, const UnitFile *file, StrList *sent, Dia
                         continue;
                 r = send_one(client, option->source, attached.hash, diag);
                 if (r == 0)
-                        r = strlist_add(sent, attached.hash);
+                        xstrlist_add(sent, attached.hash);
         }
         return r;
 }

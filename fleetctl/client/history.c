@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
-#include "lib/base/collections/array.h"
 #include "lib/model/machine-name.h"
 
 enum {
@@ -56,7 +56,7 @@ static bool is_full(const HistoryQuery *query, const HistoryPage *all) {
         return query->limit > 0 && all->n_events == query->limit;
 }
 
-static int take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage *all) {
+static void take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage *all) {
         if (!all->next_token) {
                 all->first_ms = page->first_ms;
                 all->recorded = page->recorded;
@@ -71,13 +71,10 @@ static int take_page(const HistoryQuery *query, HistoryPage *page, HistoryPage *
 
                 if (event->kind == EVENT_UNKNOWN || !history_query_matches(query, event))
                         continue;
-                slot = ARRAY_APPEND(all->events, all->n_events);
-                if (!slot)
-                        return -ENOMEM;
+                slot = XARRAY_APPEND(all->events, all->n_events);
                 *slot = *event;
                 *event = (Event){ 0 };
         }
-        return 0;
 }
 
 static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all, Diag *diag) {
@@ -92,7 +89,10 @@ static int read_page(Client *client, const HistoryQuery *query, HistoryPage *all
         if (r < 0)
                 return call.request.status == HTTP_STATUS_GONE ? -ESTALE : r;
         r = API_DECODE(history_page_decode, &call.request, &page, diag);
-        return r < 0 ? r : take_page(query, &page, all);
+        if (r < 0)
+                return r;
+        take_page(query, &page, all);
+        return 0;
 }
 
 /* Events of one revision and time keep the order in which they were written, which is the reverse of
@@ -103,14 +103,10 @@ static int compare_in_place(const void *a, const void *b) {
         return history_event_compare(x, y) ?: (x < y) - (x > y);
 }
 
-static int sort_events(HistoryPage *all) {
-        _cleanup_(freep) const Event **order = calloc(all->n_events, sizeof(const Event *));
-        Event *sorted = calloc(all->n_events, sizeof(*sorted));
+static void sort_events(HistoryPage *all) {
+        _cleanup_(freep) const Event **order = xcalloc(all->n_events, sizeof(const Event *));
+        Event *sorted = xcalloc(all->n_events, sizeof(*sorted));
 
-        if (!order || !sorted) {
-                free(sorted);
-                return -ENOMEM;
-        }
         for (size_t i = 0; i < all->n_events; i++)
                 order[i] = &all->events[i];
         qsort(order, all->n_events, sizeof(const Event *), compare_in_place);
@@ -118,7 +114,6 @@ static int sort_events(HistoryPage *all) {
                 sorted[i] = *order[i];
         free(all->events);
         all->events = sorted;
-        return 0;
 }
 
 int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag) {
@@ -132,7 +127,10 @@ int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_p
                         r = read_page(client, query, ret_page, diag);
                 while (r == 0 && ret_page->next_token && !is_full(query, ret_page));
         }
-        return r < 0 || ret_page->n_events < 2 ? r : sort_events(ret_page);
+        if (r < 0 || ret_page->n_events < 2)
+                return r;
+        sort_events(ret_page);
+        return 0;
 }
 
 /* A machine with a host name. Borrows. */
@@ -145,14 +143,11 @@ static int compare_named(const void *a, const void *b) {
 }
 
 /* Append the host names that several machines have. */
-static int find_shared(const HistoryPage *page, const Page *known, StrList *shared) {
+static void find_shared(const HistoryPage *page, const Page *known, StrList *shared) {
         _cleanup_(freep)
-                Named *all = calloc(2 * page->n_events + known->n_machines + 1, sizeof(*all));
+                Named *all = xcalloc(2 * page->n_events + known->n_machines + 1, sizeof(*all));
         size_t n = 0;
-        int r = 0;
 
-        if (!all)
-                return -ENOMEM;
         for (size_t i = 0; i < page->n_events; i++) {
                 const Event *event = &page->events[i];
 
@@ -167,37 +162,32 @@ static int find_shared(const HistoryPage *page, const Page *known, StrList *shar
                                             known->machines[i].id };
 
         qsort(all, n, sizeof(*all), compare_named);
-        for (size_t i = 1; r == 0 && i < n; i++)
+        for (size_t i = 1; i < n; i++)
                 if (compare_named(&all[i - 1], &all[i]) == 0 && !streq(all[i - 1].id, all[i].id))
-                        r = strlist_add_once(shared, all[i].hostname);
-        return r;
+                        xstrlist_add_once(shared, all[i].hostname);
 }
 
-static int name_machine(const StrList *shared, const char *id, const char **hostname) {
+static void name_machine(const StrList *shared, const char *id, const char **hostname) {
         bool is_shared = false;
         char *name;
 
         if (!id)
-                return 0;
+                return;
         for (size_t i = 0; i < shared->n_items && !is_shared; i++)
                 is_shared = machine_hostnames_equal(shared->items[i], *hostname);
-        name = strdup(machine_name(id, *hostname, is_shared).text);
-        if (!name)
-                return -ENOMEM;
+        name = xstrdup(machine_name(id, *hostname, is_shared).text);
         free_text(*hostname);
         *hostname = name;
-        return 0;
 }
 
-int history_name_machines(HistoryPage *page, const Page *known) {
+void history_name_machines(HistoryPage *page, const Page *known) {
         _cleanup_(strlist_done) StrList shared = { 0 };
-        int r = find_shared(page, known, &shared);
 
-        for (size_t i = 0; r == 0 && i < page->n_events; i++) {
+        find_shared(page, known, &shared);
+        for (size_t i = 0; i < page->n_events; i++) {
                 Event *event = &page->events[i];
 
-                r = name_machine(&shared, event->machine, &event->hostname);
-                r = r ?: name_machine(&shared, event->from, &event->from_hostname);
+                name_machine(&shared, event->machine, &event->hostname);
+                name_machine(&shared, event->from, &event->from_hostname);
         }
-        return r;
 }

@@ -12,5 +12,5 @@
 int client_history(Client *client, const HistoryQuery *query, HistoryPage *ret_page, Diag *diag);
 
 /* For text: replace the host names in the events by those of machine_name(). A name is shared if another
- * machine has it in these events or in `known`. Returns 0 or -ENOMEM. */
-int history_name_machines(HistoryPage *page, const Page *known);
+ * machine has it in these events or in `known`. */
+void history_name_machines(HistoryPage *page, const Page *known);

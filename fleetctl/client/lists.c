@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/base/collections/array.h"
 #include "lib/model/machine-name.h"
@@ -86,35 +87,25 @@ static int add_parameter(Buf *path, const char *name, const char *value) {
 }
 
 /* Moves `*n_more` items of `size` bytes each to the end of the array that `slot` points to. */
-static int array_move(void *slot, size_t *n_items, void *more, size_t *n_more, size_t size) {
+static void array_move(void *slot, size_t *n_items, void *more, size_t *n_more, size_t size) {
         if (*n_more == 0)
-                return 0;
-        if (array_reserve(slot, *n_items + *n_more, size) < 0)
-                return -ENOMEM;
+                return;
+        must(array_reserve(slot, *n_items + *n_more, size));
 
         memcpy(*(char **)slot + *n_items * size, more, *n_more * size);
         *n_items += *n_more;
         *n_more = 0;
-        return 0;
 }
 
 /* Moves all entries of `page` to the end of `all`, and its page token as well. */
-static int page_append(Page *all, Page *page) {
-        int r;
-
-        r = array_move(&all->units, &all->n_units, page->units, &page->n_units, sizeof(Unit));
-        if (r == 0)
-                r = array_move(&all->states, &all->n_states, page->states, &page->n_states,
-                               sizeof(UnitState));
-        if (r == 0)
-                r = array_move(&all->machines, &all->n_machines, page->machines, &page->n_machines,
-                               sizeof(Machine));
-        if (r < 0)
-                return r;
+static void page_append(Page *all, Page *page) {
+        array_move(&all->units, &all->n_units, page->units, &page->n_units, sizeof(Unit));
+        array_move(&all->states, &all->n_states, page->states, &page->n_states, sizeof(UnitState));
+        array_move(&all->machines, &all->n_machines, page->machines, &page->n_machines,
+                   sizeof(Machine));
 
         free_text(all->next_page_token);
         all->next_page_token = TAKE(page->next_page_token);
-        return 0;
 }
 
 /* The pages of one query. Each is decoded while the server prepares the next, if possible. */
@@ -138,8 +129,10 @@ static int decode_held(HttpRequest *request) {
         int r = page_decode(paging->held.data, paging->held.n_bytes, &page, paging->diag);
 
         buf_done(&paging->held);
-        return r < 0 ? api_not_understood(request, r, paging->diag)
-                     : page_append(paging->all, &page);
+        if (r < 0)
+                return api_not_understood(request, r, paging->diag);
+        page_append(paging->all, &page);
+        return 0;
 }
 
 static int take_reply(const Query *query, Paging *paging) {
@@ -210,8 +203,10 @@ int client_get_states(Client *client, const char *unit, Page *ret_page, Diag *di
                               .value = unit,
                               .wants_facts = client->wants_facts };
 
-        return client_is_local(client) ? local_list(&client->local, LIST_STATES, unit, ret_page)
-                                       : read_pages(&query, ret_page, diag);
+        if (!client_is_local(client))
+                return read_pages(&query, ret_page, diag);
+        local_list(&client->local, LIST_STATES, unit, ret_page);
+        return 0;
 }
 
 /* --- current states, for units that were listed with states=false (docs/api.md) --- */
@@ -259,8 +254,7 @@ static int current_fill_in(Page *units, Page *states, Diag *diag) {
 
                 if (!lacks_state(unit))
                         continue;
-                unit->current_state = strdup(job_state_to_string(JOB_STATE_INACTIVE));
-                r = unit->current_state ? 0 : -ENOMEM;
+                unit->current_state = xstrdup(job_state_to_string(JOB_STATE_INACTIVE));
         }
         return r;
 }
@@ -297,24 +291,21 @@ static void keep_placed(Page *page, const Unit *units) {
 /* A unit that has just moved may still run on its former machine, which then reports it too. Of such a
  * unit, this keeps only the state of the machine that it is placed on. A global unit keeps all its
  * states, and so does a unit that cannot be read. The states must be sorted by unit. */
-static int surplus_drop(Client *client, Page *page) {
+static void surplus_drop(Client *client, Page *page) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(freep) Unit *units = NULL;
 
         for (size_t i = 0, n; i < page->n_states; i += n) {
                 n = count_copies(page, i);
-                if (n > 1 && strlist_add(&names, page->states[i].name) < 0)
-                        return -ENOMEM;
+                if (n > 1)
+                        xstrlist_add(&names, page->states[i].name);
         }
-        units = calloc(names.n_items + 1, sizeof(*units));
-        if (!units)
-                return -ENOMEM;
+        units = xcalloc(names.n_items + 1, sizeof(*units));
 
         (void)client_get_units(client, &names, units, &(Diag){ 0 });
         keep_placed(page, units);
         for (size_t i = 0; i < names.n_items; i++)
                 unit_done(&units[i]);
-        return 0;
 }
 
 /* --- prefixes --- */
@@ -328,27 +319,27 @@ static size_t common_bytes(const char *a, const char *b) {
 }
 
 /* The prefixes to ask for, at least one. None begins with another, so no entry comes twice. */
-static int choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
+static void choose_prefixes(const StrList *wanted, StrList *ret_chosen) {
         _cleanup_(strlist_done) StrList sorted = { 0 };
         size_t n = wanted ? wanted->n_items : 0;
-        int r;
 
-        if (n == 0)
-                return strlist_add(ret_chosen, "");
-        r = strlist_copy(wanted, &sorted);
-        if (r < 0)
-                return r;
+        if (n == 0) {
+                xstrlist_add(ret_chosen, "");
+                return;
+        }
+        must(strlist_copy(wanted, &sorted));
 
         strlist_sort(&sorted);
-        if (n > QUERIES_MAX)
-                return strlist_add_bytes(ret_chosen, sorted.items[0],
-                                         common_bytes(sorted.items[0], sorted.items[n - 1]));
-        for (size_t i = 0; r == 0 && i < n; i++)
+        if (n > QUERIES_MAX) {
+                xstrlist_add_bytes(ret_chosen, sorted.items[0],
+                                   common_bytes(sorted.items[0], sorted.items[n - 1]));
+                return;
+        }
+        for (size_t i = 0; i < n; i++)
                 if (i == 0 ||
                     !begins_with(sorted.items[i], ret_chosen->items[ret_chosen->n_items - 1]))
-                        r = strlist_add_bytes(ret_chosen, sorted.items[i],
-                                              strnlen(sorted.items[i], UNIT_NAME_MAX_BYTES));
-        return r;
+                        xstrlist_add_bytes(ret_chosen, sorted.items[i],
+                                           strnlen(sorted.items[i], UNIT_NAME_MAX_BYTES));
 }
 
 static bool is_outside(const char *text, const char *prefix) {
@@ -420,11 +411,13 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
                         .wants_facts = client->wants_facts && kind == LIST_STATES,
                         .hosts = are_few(scope.hosts) ? scope.hosts : NULL,
                         .parameter = is_by_machine ? "machinePrefix=" : "unitPrefix=" };
-        int r;
+        int r = 0;
 
-        if (client_is_local(client))
-                return local_list(&client->local, kind, NULL, ret_page);
-        r = choose_prefixes(is_by_machine ? scope.machines : scope.units, &prefixes);
+        if (client_is_local(client)) {
+                local_list(&client->local, kind, NULL, ret_page);
+                return 0;
+        }
+        choose_prefixes(is_by_machine ? scope.machines : scope.units, &prefixes);
         for (size_t i = 0; r == 0 && !is_whole && i < prefixes.n_items; i++) {
                 _cleanup_(page_done) Page part = { 0 };
 
@@ -441,10 +434,11 @@ int client_list(Client *client, ListKind kind, ListScope scope, Page *ret_page, 
                 if (is_whole)
                         page_done(ret_page);
                 if (r == 0)
-                        r = page_append(ret_page, &part);
+                        page_append(ret_page, &part);
         }
         if (r < 0)
                 return r;
         sort_page(ret_page);
-        return surplus_drop(client, ret_page);
+        surplus_drop(client, ret_page);
+        return 0;
 }

@@ -2,8 +2,8 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
-#include "lib/base/collections/array.h"
 
 /* A store that hangs leaves a request unanswered until fleetd has noticed. Only the text tells that
  * from a machine that is not there. */
@@ -38,54 +38,44 @@ int client_go_local(Client *client, Diag *diag) {
 }
 
 /* The server sends no other members. */
-static int copy_unit(const Unit *unit, Unit *ret_copy) {
-        const char *const from[] = { unit->name, unit->desired_state, unit->current_state,
-                                     unit->machine_id, unit->why };
-        const char **const to[] = { &ret_copy->name, &ret_copy->desired_state,
-                                    &ret_copy->current_state, &ret_copy->machine_id,
-                                    &ret_copy->why };
-
-        for (size_t i = 0; i < ELEMENTSOF(from); i++) {
-                *to[i] = from[i] ? strdup(from[i]) : NULL;
-                if (from[i] && !*to[i])
-                        return -ENOMEM;
-        }
-        return 0;
+static void copy_unit(const Unit *unit, Unit *ret_copy) {
+        ret_copy->name = xstrdup_optional(unit->name);
+        ret_copy->desired_state = xstrdup_optional(unit->desired_state);
+        ret_copy->current_state = xstrdup_optional(unit->current_state);
+        ret_copy->machine_id = xstrdup_optional(unit->machine_id);
+        ret_copy->why = xstrdup_optional(unit->why);
 }
 
-int local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page) {
+void local_list(const Page *local, ListKind kind, const char *unit, Page *ret_page) {
         const bool wants_machines = kind == LIST_MACHINES || kind == LIST_MACHINES_AND_FACTS;
-        int r = 0;
 
         if (wants_machines) {
-                Machine *copy = ARRAY_APPEND(ret_page->machines, ret_page->n_machines);
+                Machine *copy = XARRAY_APPEND(ret_page->machines, ret_page->n_machines);
 
-                return copy ? schema_copy(&machine_schema, local->machines, copy) : -ENOMEM;
+                must(schema_copy(&machine_schema, local->machines, copy));
+                return;
         }
-        for (size_t i = 0; r == 0 && kind == LIST_STATES && i < local->n_states; i++) {
+        for (size_t i = 0; kind == LIST_STATES && i < local->n_states; i++) {
                 UnitState *copy;
 
                 if (unit && !streq_optional(local->states[i].name, unit))
                         continue;
-                copy = ARRAY_APPEND(ret_page->states, ret_page->n_states);
-                r = copy ? schema_copy(&unit_state_schema, &local->states[i], copy) : -ENOMEM;
+                copy = XARRAY_APPEND(ret_page->states, ret_page->n_states);
+                must(schema_copy(&unit_state_schema, &local->states[i], copy));
         }
-        for (size_t i = 0; r == 0 && kind != LIST_STATES && i < local->n_units; i++) {
-                Unit *copy = ARRAY_APPEND(ret_page->units, ret_page->n_units);
+        for (size_t i = 0; kind != LIST_STATES && i < local->n_units; i++) {
+                Unit *copy = XARRAY_APPEND(ret_page->units, ret_page->n_units);
 
-                r = copy ? copy_unit(&local->units[i], copy) : -ENOMEM;
+                copy_unit(&local->units[i], copy);
         }
-        return r;
 }
 
-int local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && local->n_units > 0 && i < names->n_items; i++) {
+void local_get_units(const Page *local, const StrList *names, Unit *ret_units) {
+        for (size_t i = 0; local->n_units > 0 && i < names->n_items; i++) {
                 const Unit *unit = bsearch(&(Unit){ .name = names->items[i] }, local->units,
                                            local->n_units, sizeof(*unit), sort_units);
 
-                r = unit ? copy_unit(unit, &ret_units[i]) : 0;
+                if (unit)
+                        copy_unit(unit, &ret_units[i]);
         }
-        return r;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/login.h"
 
 #include <fcntl.h>
@@ -11,7 +12,6 @@
 
 #include "fleetctl/client/access.h"
 #include "lib/base/env.h"
-#include "lib/base/text.h"
 #include "lib/pki/client.h"
 #include "lib/pki/files.h"
 
@@ -64,18 +64,16 @@ static bool is_usable(const char *api) {
 }
 
 /* Those that are known come first, so that the list changes only when machines do. */
-static int choose_endpoints(const Login *login, const Page *machines, StrList *chosen) {
-        int r = strlist_add(chosen, login->endpoints.items[0]);
-
+static void choose_endpoints(const Login *login, const Page *machines, StrList *chosen) {
+        xstrlist_add(chosen, login->endpoints.items[0]);
         for (int pass = 0; pass < 2; pass++)
-                for (size_t i = 0; r == 0 && i < machines->n_machines; i++) {
+                for (size_t i = 0; i < machines->n_machines; i++) {
                         const char *api = machines->machines[i].api;
 
                         if (chosen->n_items < LOGIN_ENDPOINTS_MAX && is_usable(api) &&
                             (pass == 1 || strlist_has(&login->endpoints, api)))
-                                r = strlist_add_once(chosen, api);
+                                xstrlist_add_once(chosen, api);
                 }
-        return r;
 }
 
 /* Every member of a replicated store renews certificates. An older server does not know the route. */
@@ -84,9 +82,10 @@ static void learn_authorities(const Login *login, Client *client) {
         _cleanup_(strlist_done) StrList authorities = { 0 };
 
         if (client_get_cluster(client, &cluster, &(Diag){ 0 }) == 0 && cluster.n_members > 0 &&
-            login_read_lines(login->directory, LOGIN_AUTHORITIES, &authorities, NULL) == 0 &&
-            cluster_record_authorities(&cluster, &authorities) == 0)
+            login_read_lines(login->directory, LOGIN_AUTHORITIES, &authorities, NULL) == 0) {
+                must(cluster_record_authorities(&cluster, &authorities));
                 (void)login_write_lines(login->directory, LOGIN_AUTHORITIES, &authorities, NULL);
+        }
 }
 
 int login_learn_endpoints(const Login *login, const Options *options, Diag *diag) {
@@ -100,10 +99,10 @@ int login_learn_endpoints(const Login *login, const Options *options, Diag *diag
         r = client_new(&own, NULL, &client, diag);
         if (r == 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ 0 }, &machines, diag);
-        if (r == 0)
+        if (r == 0) {
                 learn_authorities(login, client);
-        if (r == 0)
-                r = choose_endpoints(login, &machines, &chosen);
+                choose_endpoints(login, &machines, &chosen);
+        }
         return r < 0 ? r : login_write_lines(login->directory, LOGIN_ENDPOINTS, &chosen, diag);
 }
 
@@ -149,10 +148,10 @@ static bool is_time(const Login *login) {
 /* The process ends afterwards, which releases the lock. The login is read again under it: another process
  * may have renewed or replaced it. */
 static void refresh(const Options *options) {
-        _cleanup_(freep) char *stamp = text_format("%llu\n", (unsigned long long)now_s());
+        _cleanup_(freep) char *stamp = xformat("%llu\n", (unsigned long long)now_s());
         _cleanup_(login_freep) Login *login = NULL;
 
-        if (!stamp || lock(options->login->directory, LOCK_NB) < 0 ||
+        if (lock(options->login->directory, LOCK_NB) < 0 ||
             login_load(options->login->name, &login, &(Diag){ 0 }) < 0 || !login ||
             !is_time(login) ||
             pki_file_write(login->directory, LOGIN_REFRESHED, stamp, 0600, NULL) < 0)

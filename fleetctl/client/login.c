@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/date.h"
 #include "lib/base/buf.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
-#include "lib/base/text.h"
 #include "lib/pki/files.h"
 
 #define DEFAULT_FILE "default-cluster"
@@ -40,15 +40,15 @@ int login_path(const char *below, char **ret_path, Diag *diag) {
         const char *folder = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 
         if (folder && *folder == '/')
-                *ret_path = text_format("%s/fleet%s", folder, below);
+                *ret_path = xformat("%s/fleet%s", folder, below);
         else if (home && *home == '/')
-                *ret_path = text_format("%s/.config/fleet%s", home, below);
+                *ret_path = xformat("%s/.config/fleet%s", home, below);
         else {
                 (void)diag_set(diag, 0,
                                "logins are kept in the home directory, but HOME is not set");
                 return -ENOENT;
         }
-        return *ret_path ? 0 : -ENOMEM;
+        return 0;
 }
 
 int login_name_check(const char *name, Diag *diag) {
@@ -76,7 +76,7 @@ int login_read_lines(const char *directory, const char *file, StrList *lines, Di
 
         for (char *rest = text, *line; r == 0 && (line = strsep(&rest, "\n"));)
                 if (*(line = text_trim(line)))
-                        r = strlist_add_once(lines, line);
+                        xstrlist_add_once(lines, line);
         return r;
 }
 
@@ -113,16 +113,14 @@ static int read_endpoints(Login *login, Diag *diag) {
                                 login->directory);
 
         (void)login_read_lines(login->directory, LOGIN_LAST, &last, NULL);
-        login->last = strdup(last.n_items > 0 && strlist_has(all, last.items[0]) ? last.items[0]
-                                                                                 : all->items[0]);
-        if (!login->last)
-                return -ENOMEM;
+        login->last = xstrdup(last.n_items > 0 && strlist_has(all, last.items[0]) ? last.items[0]
+                                                                                  : all->items[0]);
         r = buf_append_string(&list, login->last);
         for (size_t i = 0; r == 0 && i < all->n_items; i++)
                 if (!streq(all->items[i], login->last))
                         r = buf_printf(&list, ",%s", all->items[i]);
-        login->endpoint_list = buf_take_string(&list);
-        return r == 0 && !login->endpoint_list ? -ENOMEM : r;
+        login->endpoint_list = xbuf_take_string(&list);
+        return r;
 }
 
 static int read_files(Login *login, Diag *diag) {
@@ -143,9 +141,7 @@ static int find_directory(const char *name, char **ret_directory, Diag *diag) {
                 r = login_path("/clusters", &clusters, diag);
         if (r < 0)
                 return r;
-        *ret_directory = text_format("%s/%s", clusters, name);
-        if (!*ret_directory)
-                return -ENOMEM;
+        *ret_directory = xformat("%s/%s", clusters, name);
         if (access(*ret_directory, F_OK) < 0 && errno == ENOENT)
                 return diag_set(diag, -ENOENT,
                                 "there is no login for a cluster called %s; see: fleetctl "
@@ -155,11 +151,9 @@ static int find_directory(const char *name, char **ret_directory, Diag *diag) {
 }
 
 int login_load(const char *name, Login **ret_login, Diag *diag) {
-        _cleanup_(login_freep) Login *login = calloc(1, sizeof(*login));
+        _cleanup_(login_freep) Login *login = xcalloc(1, sizeof(*login));
         int r;
 
-        if (!login)
-                return -ENOMEM;
         login->refresh_fd = -1;
         login->pid = getpid();
         r = find_directory(name, &login->directory, diag);
@@ -167,37 +161,34 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
                 return r;
 
         login->is_ours = is_ours(login->directory);
-        login->name = strdup(name);
-        login->ca_file = text_format("%s/" LOGIN_CA, login->directory);
-        login->cert_file = text_format("%s/" LOGIN_CERTIFICATE, login->directory);
-        login->key_file = text_format("%s/" LOGIN_KEY, login->directory);
-        if (!login->name || !login->ca_file || !login->cert_file || !login->key_file)
-                return -ENOMEM;
+        login->name = xstrdup(name);
+        login->ca_file = xformat("%s/" LOGIN_CA, login->directory);
+        login->cert_file = xformat("%s/" LOGIN_CERTIFICATE, login->directory);
+        login->key_file = xformat("%s/" LOGIN_KEY, login->directory);
         r = read_files(login, diag);
+        check_oom(r);
         if (r < 0)
-                return r == -ENOMEM ? r
-                                    : diag_wrap(diag, -EBADMSG,
-                                                "the login for %s is unusable (log in again, or "
-                                                "run: fleetctl logout %s)",
-                                                name, name);
+                return diag_wrap(diag, -EBADMSG,
+                                 "the login for %s is unusable (log in again, or "
+                                 "run: fleetctl logout %s)",
+                                 name, name);
         *ret_login = TAKE(login);
         return 0;
 }
 
 static int list_folder(const char *path, StrList *names, Diag *diag) {
         DIR *folder = opendir(path);
-        int r = 0;
 
         if (!folder)
                 return errno == ENOENT
                                ? 0
                                : diag_set(diag, -EIO, "cannot read %s: %s", path, strerror(errno));
-        for (const struct dirent *entry; r == 0 && (entry = readdir(folder));)
+        for (const struct dirent *entry; (entry = readdir(folder));)
                 if (login_name_check(entry->d_name, NULL) == 0)
-                        r = strlist_add(names, entry->d_name);
+                        xstrlist_add(names, entry->d_name);
         (void)closedir(folder);
         strlist_sort(names);
-        return r;
+        return 0;
 }
 
 int login_list(StrList *names, Diag *diag) {
@@ -208,10 +199,8 @@ int login_list(StrList *names, Diag *diag) {
 }
 
 static int remove_file(const char *directory, const char *file, Diag *diag) {
-        _cleanup_(freep) char *path = text_format("%s/%s", directory, file);
+        _cleanup_(freep) char *path = xformat("%s/%s", directory, file);
 
-        if (!path)
-                return -ENOMEM;
         if (remove(path) < 0 && errno != ENOENT)
                 return diag_set(diag, -EIO, "cannot remove %s: %s", path, strerror(errno));
         return 0;
@@ -239,7 +228,7 @@ char *login_default(void) {
         if (login_path("/" DEFAULT_FILE, &path, NULL) < 0 || !is_ours(path) ||
             file_read(path, LIST_MAX_BYTES, &text, NULL) < 0)
                 return NULL;
-        return strdup(text_trim(text));
+        return xstrdup(text_trim(text));
 }
 
 int login_set_default(const char *name, Diag *diag) {
@@ -268,7 +257,7 @@ int login_check_expiry(const Login *login, Diag *diag) {
 void login_note_answer(Login *login, const char *endpoint) {
         char *copy;
 
-        if (!login->is_ours || streq(login->last, endpoint) || !(copy = strdup(endpoint)))
+        if (!login->is_ours || streq(login->last, endpoint) || !(copy = xstrdup(endpoint)))
                 return;
         free(login->last);
         login->last = copy;

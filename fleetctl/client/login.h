@@ -48,8 +48,8 @@ typedef struct Login {
 Login *login_free(Login *login);
 DEFINE_CLEANUP(Login, login_free)
 
-/* The path of ~/.config/fleet, followed by `below`; the caller frees it. Returns 0, or -ENOENT or
- * -ENOMEM with a message. */
+/* The path of ~/.config/fleet, followed by `below`; the caller frees it. Returns 0, or -ENOENT with
+ * a message. */
 int login_path(const char *below, char **ret_path, Diag *diag);
 
 /* Check the name of a cluster. Returns 0, or -EINVAL with a message. */

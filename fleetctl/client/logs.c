@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/print/text.h"
@@ -75,14 +76,12 @@ static int make_path(const Fetch *fetch, Buf *path) {
 }
 
 static int pass_on(const char *text, FILE *file) {
-        _cleanup_(buf_done) Buf plain = buf_make(4 * (size_t)LINE_MAX_BYTES);
-        int r;
+        _cleanup_(buf_done) Buf plain = xbuf_make();
 
         if (!text)
                 return 0;
-        r = isatty(fileno(file)) ? text_append(&plain, text, strlen(text), "\t\n") : 0;
-        if (r < 0)
-                return r;
+        if (isatty(fileno(file)))
+                text_append(&plain, text, strlen(text), "\t\n");
         return fputs(plain.data ? plain.data : text, file) < 0 || fflush(file) != 0 ? -errno : 0;
 }
 
@@ -91,8 +90,7 @@ static int on_entry(Buf *text) {
         Fetch *fetch = container_of(text, Fetch, entry);
         int r = journal_entry_decode(text->data, text->n_bytes, fetch->logs.units, &entry, NULL);
 
-        if (r == -ENOMEM)
-                return r;
+        check_oom(r);
         if (r == 0) {
                 free_text(fetch->cursor);
                 fetch->cursor = TAKE(entry.cursor);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/system/file.h"
@@ -46,14 +47,15 @@ int machines_resolve(const Page *machines, const char *word, StrList *prefixes, 
 
         for (size_t k = 0; k < ELEMENTSOF(rules) && !is_listed_id(word); k++) {
                 for (size_t i = 0; i < machines->n_machines; i++)
-                        if (rules[k](&machines->machines[i], word) &&
-                            strlist_add(prefixes, machines->machines[i].id) < 0)
-                                return -ENOMEM;
+                        if (rules[k](&machines->machines[i], word))
+                                xstrlist_add(prefixes, machines->machines[i].id);
                 if (prefixes->n_items > n_before)
                         return 0;
         }
-        if (n_id_bytes > 0)
-                return strlist_add_bytes(prefixes, word, n_id_bytes);
+        if (n_id_bytes > 0) {
+                xstrlist_add_bytes(prefixes, word, n_id_bytes);
+                return 0;
+        }
         return diag_set(diag, -ENXIO,
                         "no machine is called %.100s; see: fleetctl list-machines "
                         "--fields=machine,hostname,ip",
@@ -98,14 +100,13 @@ bool machines_include(const StrList *prefixes, const char *id) {
         return prefixes->n_items == 0;
 }
 
-int machines_take(Page *machines, Machine *more, size_t n_more) {
+void machines_take(Page *machines, Machine *more, size_t n_more) {
         size_t n_sorted = machines->n_machines;
         Machine *all;
 
         if (n_more == 0)
-                return 0;
-        if (ARRAY_RESERVE(machines->machines, n_sorted + n_more) < 0)
-                return -ENOMEM;
+                return;
+        must(ARRAY_RESERVE(machines->machines, n_sorted + n_more));
         all = machines->machines;
         for (size_t i = 0; i < n_more; i++) {
                 if (bsearch(&more[i], all, n_sorted, sizeof(*all), sort_machines))
@@ -114,14 +115,16 @@ int machines_take(Page *machines, Machine *more, size_t n_more) {
                 more[i] = (Machine){ 0 };
         }
         sort_page(machines);
-        return 0;
 }
 
 int machines_add_missing(Client *client, Page *machines, Diag *diag) {
         _cleanup_(pause_record_done) PauseRecord retained = { 0 };
         int r = client_retained(client, &retained, diag);
 
-        return r < 0 ? r : machines_take(machines, retained.machines, retained.n_machines);
+        if (r < 0)
+                return r;
+        machines_take(machines, retained.machines, retained.n_machines);
+        return 0;
 }
 
 int machines_read(Client *client, ListScope scope, Page *machines, Diag *diag) {
@@ -168,10 +171,11 @@ MachineName machine_names_get(MachineNames *names, const char *id) {
         return machine_name_among(names->machines.machines, names->machines.n_machines, id);
 }
 
-int machine_names_append(MachineNames *names, const char *id, Buf *out) {
+void machine_names_append(MachineNames *names, const char *id, Buf *out) {
         const MachineName name = machine_names_get(names, id);
 
-        return streq(name.text, machine_name(id, NULL, false).text)
-                       ? label_append_id(out, id, false)
-                       : buf_append_string(out, name.text);
+        if (streq(name.text, machine_name(id, NULL, false).text))
+                label_append_id(out, id, false);
+        else
+                xbuf_append_string(out, name.text);
 }

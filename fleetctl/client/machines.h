@@ -15,11 +15,11 @@ bool machine_is_local(const char *id);
 size_t machine_word_id_bytes(const char *word);
 
 /* Append the IDs of the machines that have this name or address, or else the word as an ID prefix.
- * Pure. Returns 0, -ENOMEM, or -ENXIO with a message if the word is none of these. */
+ * Pure. Returns 0, or -ENXIO with a message if the word is none of these. */
 int machines_resolve(const Page *machines, const char *word, StrList *prefixes, Diag *diag);
 
 /* Find the one machine that the word means, by the same rules. A prefix of an ID needs `min_digits`,
- * since a mistyped name such as "db" may be one. Returns 0, -ENOMEM, or with a message -ENXIO for none
+ * since a mistyped name such as "db" may be one. Returns 0, or with a message -ENXIO for none
  * and -ENOTUNIQ for several. */
 int machines_find_one(const Page *machines, const char *word, size_t min_digits,
                       const Machine **ret_machine, Diag *diag);
@@ -27,9 +27,8 @@ int machines_find_one(const Page *machines, const char *word, size_t min_digits,
 /* Does the ID, which may be NULL, begin with one of the prefixes? An empty list matches all. */
 bool machines_include(const StrList *prefixes, const char *id);
 
-/* Move the machines of `more` that the sorted list lacks into it, and zero them in `more`. Returns 0 or
- * -ENOMEM. */
-int machines_take(Page *machines, Machine *more, size_t n_more);
+/* Move the machines of `more` that the sorted list lacks into it, and zero them in `more`. */
+void machines_take(Page *machines, Machine *more, size_t n_more);
 
 /* Add the missing machines that keep their units to a list of machines. Errors as client_list(). */
 int machines_add_missing(Client *client, Page *machines, Diag *diag);
@@ -61,5 +60,5 @@ void machine_names_done(MachineNames *names);
 /* The machine's name, or its short ID. May make requests, so not for a callback of a reply. */
 MachineName machine_names_get(MachineNames *names, const char *id);
 
-/* Append that name or, if no host name is known, the ID as lists show it. Errors as buf_append(). */
-int machine_names_append(MachineNames *names, const char *id, Buf *out);
+/* Append that name or, if no host name is known, the ID as lists show it. */
+void machine_names_append(MachineNames *names, const char *id, Buf *out);

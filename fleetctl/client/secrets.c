@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/unit/options/secret.h"
 
@@ -45,7 +46,7 @@ int secrets_set(Client *client, const char *name, const Buf *value, const char *
         _cleanup_(client_call_done) ClientCall call = { "PUT", "secrets", name };
         _cleanup_(buf_done) Buf query = buf_make(PATH_MAX_BYTES);
         _cleanup_(freep) char *author = by ? NULL : author_name();
-        int r = by || author ? api_append_parameter(&query, "?by=", by ?: author) : 0;
+        int r = api_append_parameter(&query, "?by=", by ?: author);
 
         call.query = query.data;
         call.request = (HttpRequest){ .body = value->data,
@@ -129,8 +130,11 @@ static uint64_t find_present(const char *name, void *userdata) {
 }
 
 int pins_keep(Pins *pins, UnitFile *file, const UnitFile *present, Diag *diag) {
-        return pins_read(pins, file, diag)
-                       ?: secret_pin(file, find_present, &(Present){ &pins->list, present }, NULL);
+        int r = pins_read(pins, file, diag);
+
+        if (r == 0)
+                must(secret_pin(file, find_present, &(Present){ &pins->list, present }, NULL));
+        return r;
 }
 
 int pins_set(Pins *pins, UnitFile *file, Diag *diag) {
@@ -142,7 +146,6 @@ typedef struct Repair {
         Pins *pins;
         const UnitFile *file; /* as it was */
         StrList *gone;
-        int error;
 } Repair;
 
 static uint64_t find_kept(const char *name, void *userdata) {
@@ -154,8 +157,7 @@ static uint64_t find_kept(const char *name, void *userdata) {
         if (version == 0 ||
             (entry && strlist_has(&entry->versions, secret_version_format(version, room))))
                 return version;
-        if (strlist_add_once(repair->gone, name) < 0)
-                repair->error = -ENOMEM;
+        xstrlist_add_once(repair->gone, name);
         return entry ? entry->current.version : 0;
 }
 
@@ -167,27 +169,29 @@ int pins_repair(Pins *pins, UnitFile *file, StrList *ret_gone, Diag *diag) {
         if (!secret_is_used(file))
                 return 0;
         r = pins_read(pins, file, diag);
-        if (r == 0)
-                r = unit_file_copy(file, &before);
+        if (r < 0)
+                return r;
+        must(unit_file_copy(file, &before));
         repair.file = before;
-        if (r == 0)
-                r = secret_pin(file, find_kept, &repair, NULL);
-        return r < 0 ? r : repair.error;
+        must(secret_pin(file, find_kept, &repair, NULL));
+        return 0;
 }
 
 int pins_check(const UnitFile *file, Diag *diag) {
         _cleanup_(secret_uses_done) SecretUses uses = { 0 };
         _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(buf_done) Buf others = buf_make(2 * SECRET_USES_MAX * PATH_MAX_BYTES);
+        _cleanup_(buf_done) Buf others = xbuf_make();
         int r = secret_uses_read(file, &uses, diag);
 
-        for (size_t i = 0; r == 0 && i < uses.n_items; i++)
-                if (uses.items[i].version == 0 && strlist_add_once(&names, uses.items[i].name) < 0)
-                        r = -ENOMEM;
-        for (size_t i = 1; r == 0 && i < names.n_items; i++)
-                r = buf_printf(&others, ", nor %s", names.items[i]);
-        if (r < 0 || names.n_items == 0)
+        if (r < 0)
                 return r;
+        for (size_t i = 0; i < uses.n_items; i++)
+                if (uses.items[i].version == 0)
+                        xstrlist_add_once(&names, uses.items[i].name);
+        for (size_t i = 1; i < names.n_items; i++)
+                xbuf_printf(&others, ", nor %s", names.items[i]);
+        if (names.n_items == 0)
+                return 0;
         return diag_set(diag, -EINVAL,
                         "the cluster has no secret %s%s; run: fleetctl secret set %s",
                         names.items[0], others.data ?: "", names.items[0]);

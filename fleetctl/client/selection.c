@@ -2,8 +2,7 @@
 
 #include "fleetctl/client/selection.h"
 
-#include <errno.h>
-
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
@@ -14,12 +13,11 @@ enum {
 };
 
 /* Moves the entries that the lists lack. */
-static int take_page(Page *page, Page *units, Page *states) {
+static void take_page(Page *page, Page *units, Page *states) {
         const size_t n_units = units->n_units, n_states = states->n_states;
 
-        if (ARRAY_RESERVE(units->units, n_units + page->n_units + 1) < 0 ||
-            ARRAY_RESERVE(states->states, n_states + page->n_states + 1) < 0)
-                return -ENOMEM;
+        must(ARRAY_RESERVE(units->units, n_units + page->n_units + 1));
+        must(ARRAY_RESERVE(states->states, n_states + page->n_states + 1));
         for (size_t i = 0; i < page->n_units; i++) {
                 if (!page->units[i].name ||
                     bsearch(&page->units[i], units->units, n_units, sizeof(Unit), sort_units))
@@ -36,7 +34,6 @@ static int take_page(Page *page, Page *units, Page *states) {
         }
         sort_page(units);
         sort_page(states);
-        return 0;
 }
 
 static int ask(Client *client, const char *query, Page *units, Page *states, Diag *diag) {
@@ -51,7 +48,10 @@ static int ask(Client *client, const char *query, Page *units, Page *states, Dia
         if (call.request.status != HTTP_STATUS_OK)
                 return SELECTION_E_WHOLE;
         r = API_DECODE(page_decode, &call.request, &page, diag);
-        return r < 0 ? r : take_page(&page, units, states);
+        if (r < 0)
+                return r;
+        take_page(&page, units, states);
+        return 0;
 }
 
 int client_select(Client *client, Selection selection, Page *units, Page *states, Diag *diag) {
@@ -109,11 +109,9 @@ static int read_part(Client *client, const char *route, const char *unit, const 
                      Page *ret_page, Diag *diag) {
         _cleanup_(client_call_done) ClientCall call = { "GET", route };
         _cleanup_(buf_done) Buf query = buf_make(PATH_MAX_BYTES);
-        _cleanup_(freep) char *prefix = strndup(unit, strcspn(unit, "@") + 1);
+        _cleanup_(freep) char *prefix = xstrndup(unit, strcspn(unit, "@") + 1);
         int r;
 
-        if (!prefix)
-                return -ENOMEM;
         r = unit_name_is_template(unit) ? api_append_parameter(&query, "?unitPrefix=", prefix)
                                         : api_append_parameter(&query, "?unitName=", unit);
         if (r == 0 && machine)

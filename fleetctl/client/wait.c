@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/client/deadline.h"
 #include "lib/base/env.h"
@@ -186,9 +187,7 @@ int client_wait_units(Client *client, const WaitRequest *request, ClientWaiter *
 
         if (request->n_units == 0)
                 return 0;
-        wait.open = calloc(request->n_units, sizeof(*wait.open));
-        if (!wait.open)
-                return -ENOMEM;
+        wait.open = xcalloc(request->n_units, sizeof(*wait.open));
         memcpy(wait.open, request->units, request->n_units * sizeof(*wait.open));
 
         for (;;) {

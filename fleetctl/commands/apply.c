@@ -57,11 +57,8 @@ static int run(Cli *cli) {
                 return EXIT_FAILED;
 
         if (cli->options.canary.is_given)
-                r = canaries_choose(&intent.changes, cli->options.canary.value);
-        if (r == 0)
-                r = intent_print(cli, &intent);
-        if (r < 0)
-                return cli_fail_because("Error applying", r, NULL);
+                canaries_choose(&intent.changes, cli->options.canary.value);
+        intent_print(cli, &intent);
         return carry_out(cli, &intent);
 }
 

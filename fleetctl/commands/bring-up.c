@@ -106,14 +106,14 @@ static ChangeKind kind_of(const PlanEntry *entry, JobState desired) {
 }
 
 /* A unit that is replaced without being brought up, by submit or as a template, was inactive before. */
-static int add_entry(Work *work, const PlanEntry *entry) {
+static void add_entry(Work *work, const PlanEntry *entry) {
         const bool is_up = is_brought_up(work, entry);
         const JobState desired = is_up ? job_state_from_string(work->how->target)
                                        : JOB_STATE_INACTIVE;
 
         if (!is_up && entry->action == PLAN_KEEP)
-                return 0;
-        return changes_add(
+                return;
+        changes_add(
                 &work->changes,
                 &(Change){
                         .name = entry->name,
@@ -127,26 +127,25 @@ static int add_entry(Work *work, const PlanEntry *entry) {
 }
 
 /* Instances keep the desired states that they have. */
-static int add_instance(Work *work, const PlanInstance *instance) {
-        return changes_add(&work->changes, &(Change){
-                                                   .name = instance->unit->name,
-                                                   .kind = CHANGE_CONTENT,
-                                                   .current = instance->unit,
-                                                   .file = instance->template->content,
-                                                   .desired = unit_desired(instance->unit),
-                                                   .news = "replaced",
-                                           });
+static void add_instance(Work *work, const PlanInstance *instance) {
+        changes_add(&work->changes, &(Change){
+                                            .name = instance->unit->name,
+                                            .kind = CHANGE_CONTENT,
+                                            .current = instance->unit,
+                                            .file = instance->template->content,
+                                            .desired = unit_desired(instance->unit),
+                                            .news = "replaced",
+                                    });
 }
 
-static int gather_changes(Work *work, bool takes_instances) {
+static void gather_changes(Work *work, bool takes_instances) {
         const Plan *plan = &work->plan;
-        int r = changes_make(plan->n_entries + plan->n_instances, &work->changes);
 
-        for (size_t i = 0; r == 0 && i < plan->n_entries; i++)
-                r = add_entry(work, &plan->entries[i]);
-        for (size_t i = 0; r == 0 && takes_instances && i < plan->n_instances; i++)
-                r = add_instance(work, &plan->instances[i]);
-        return r;
+        changes_make(plan->n_entries + plan->n_instances, &work->changes);
+        for (size_t i = 0; i < plan->n_entries; i++)
+                add_entry(work, &plan->entries[i]);
+        for (size_t i = 0; takes_instances && i < plan->n_instances; i++)
+                add_instance(work, &plan->instances[i]);
 }
 
 static int bring_up_planned(Work *work, Diag *diag) {
@@ -160,15 +159,15 @@ static int bring_up_planned(Work *work, Diag *diag) {
         RolloutPolicy policy = rollout_policy(options);
         _cleanup_(rollout_result_done) RolloutResult result = { 0 };
         bool takes_instances;
-        int r, code;
+        int r = 0, code;
 
         print_findings(&work->plan);
         takes_instances = offer_instances(&work->plan);
-        r = gather_changes(work, takes_instances);
-        if (r == 0 && options->replace && !options->no_block)
+        gather_changes(work, takes_instances);
+        if (options->replace && !options->no_block)
                 r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
         if (r == 0)
-                r = changes_examine(&work->changes, &work->snapshot);
+                changes_examine(&work->changes, &work->snapshot);
         if (r < 0)
                 return cli_fail_because(work->how->error, r, diag);
 

@@ -6,21 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
 #include "fleetctl/units/found.h"
 #include "lib/unit/unit-name.h"
 
-enum { PRINT_MAX_BYTES = 4 * UNIT_FILE_MAX_BYTES }; /* at worst, one header per option */
-
 static int print_unit(const Unit *unit) {
-        _cleanup_(buf_done) Buf text = buf_make(PRINT_MAX_BYTES);
-        int r;
+        _cleanup_(buf_done) Buf text = xbuf_make();
 
         if (!unit->options)
                 return EXIT_OK;
-        r = unit_file_print(unit->options, &text);
-        if (r < 0)
-                return cli_fail("Error printing unit %s: %s", unit->name, strerror(-r));
+        must(unit_file_print(unit->options, &text));
 
         (void)fwrite(text.data, 1, text.n_bytes, stdout);
         return EXIT_OK;
@@ -31,8 +27,7 @@ static int fail_not_found(const Cli *cli) {
 
         if (unit_pattern_is_one(cli->args.items[0]))
                 return EXIT_FAILED; /* already reported */
-        if (unit_name_mangle(cli->args.items[0], &name) < 0)
-                return cli_fail("Out of memory");
+        must(unit_name_mangle(cli->args.items[0], &name));
         return cli_fail("Unit %s not found", name);
 }
 

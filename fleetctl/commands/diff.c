@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/apply/versions.h"
 #include "fleetctl/cli.h"
@@ -12,8 +13,6 @@
 #include "fleetctl/folder/beside.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/options/attached.h"
-
-enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 
 static const Flag rows[] = {
         TO_FLAG("Compare with this version of 'fleetctl history'"),
@@ -32,17 +31,17 @@ static int read_attached(Client *client, const UnitOption *option, const char *h
         } else {
                 r = attached_fetch(client, hash, &content, diag);
                 n_bytes = content.n_bytes;
-                *ret_text = strndup(content.data ?: "", n_bytes);
+                *ret_text = xstrndup(content.data ?: "", n_bytes);
         }
-        if (r < 0 || !*ret_text)
-                return r ?: -ENOMEM;
+        if (r < 0)
+                return r;
         return strlen(*ret_text) == n_bytes ? 0 : diag_set(diag, -EILSEQ, "it is not text");
 }
 
 /* If the two lines are File= of one name, appends what has changed in that file. Not every role may
  * read it, so the hashes must do after an error. */
-static int append_attached(Client *client, const UnitOption *before, const UnitOption *after,
-                           Buf *out) {
+static void append_attached(Client *client, const UnitOption *before, const UnitOption *after,
+                            Buf *out) {
         _cleanup_(freep) char *name = NULL, *old_text = NULL, *new_text = NULL;
         AttachedFile old_file, new_file;
         Diag diag = { 0 };
@@ -53,38 +52,32 @@ static int append_attached(Client *client, const UnitOption *before, const UnitO
             attached_read(after, &new_file, NULL) < 0 ||
             old_file.n_name_bytes != new_file.n_name_bytes ||
             memcmp(old_file.name, new_file.name, old_file.n_name_bytes) != 0)
-                return 0;
-        name = strndup(new_file.name, new_file.n_name_bytes);
-        if (!name)
-                return -ENOMEM;
+                return;
+        name = xstrndup(new_file.name, new_file.n_name_bytes);
         r = read_attached(client, before, old_file.hash, &old_text, &diag);
         r = r ?: read_attached(client, after, new_file.hash, &new_text, &diag);
         if (r == 0)
-                return text_difference_print(name, old_text, new_text, out);
-        cli_warn("the change in %s is not shown: %s", name,
-                 *diag.message ? diag.message : strerror(-r));
-        return 0;
+                text_difference_print(name, old_text, new_text, out);
+        else
+                cli_warn("the change in %s is not shown: %s", name,
+                         *diag.message ? diag.message : strerror(-r));
 }
 
-static int print(Client *client, const UnitFile *old_file, const UnitFile *new_file) {
+static void print(Client *client, const UnitFile *old_file, const UnitFile *new_file) {
         _cleanup_(difference_done) Difference difference = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
-        int r = difference_find(old_file, new_file, &difference);
+        _cleanup_(buf_done) Buf text = xbuf_make();
 
-        if (r == 0)
-                r = difference_print(&difference, "", &text);
+        difference_find(old_file, new_file, &difference);
+        difference_print(&difference, "", &text);
         for (size_t i = 0; i < difference.n_lines; i++)
-                for (size_t k = i + 1; r == 0 && k < difference.n_lines; k++)
+                for (size_t k = i + 1; k < difference.n_lines; k++)
                         if (!difference.lines[i].is_new && difference.lines[k].is_new)
-                                r = append_attached(client, difference.lines[i].option,
-                                                    difference.lines[k].option, &text);
-        if (r < 0)
-                return r;
+                                append_attached(client, difference.lines[i].option,
+                                                difference.lines[k].option, &text);
         if (text.n_bytes > 0)
                 (void)fwrite(text.data, 1, text.n_bytes, stdout);
         else if (!unit_file_equals(old_file, new_file))
                 (void)puts("The same lines in another order");
-        return 0;
 }
 
 /* Compares the cluster's content with a file's. */
@@ -102,7 +95,10 @@ static int compare_file(Client *client, const char *path, const UnitVersions *ve
                 return diag_set(diag, -ENOENT, "there is no file %s", path);
         if (r == 0)
                 r = pins_set(&pins, file, diag);
-        return r < 0 ? r : print(client, present, file);
+        if (r < 0)
+                return r;
+        print(client, present, file);
+        return 0;
 }
 
 static int compare_versions(Client *client, const UnitVersions *versions, size_t number,
@@ -110,7 +106,10 @@ static int compare_versions(Client *client, const UnitVersions *versions, size_t
         UnitFile *present = versions_get(versions, 0, diag);
         UnitFile *former = present ? versions_get(versions, number, diag) : NULL;
 
-        return former ? print(client, former, present) : -ENOENT;
+        if (!former)
+                return -ENOENT;
+        print(client, former, present);
+        return 0;
 }
 
 static int run(Cli *cli) {

@@ -6,20 +6,19 @@
 
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 
-enum { JSON_MAX_BYTES = 64 * 1024 * 1024 };
-
 /* Prints text from other sources, with control characters replaced so that they cannot affect the
  * terminal. */
 static void print_text(const char *text) {
-        _cleanup_(buf_done) Buf safe = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf safe = xbuf_make();
 
-        if (*text)
-                (void)fputs(text_append_flat(&safe, text) < 0 ? "?" : safe.data, stdout);
+        text_append_flat(&safe, text);
+        (void)fputs(safe.data ?: "", stdout);
 }
 
 static void print_finding(const Finding *finding) {
@@ -51,7 +50,7 @@ static void print_check(const DoctorOutcome *outcome, const CheckResult *check) 
 }
 
 static int print_json(const DoctorOutcome *outcome) {
-        _cleanup_(buf_done) Buf out = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf out = xbuf_make();
         int r = doctor_outcome_encode(outcome, &out);
 
         if (r < 0)

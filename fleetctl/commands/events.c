@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
@@ -20,7 +21,6 @@
 #include "lib/base/env.h"
 
 enum {
-        LINE_MAX_BYTES = 16 * 1024 * 1024,
         LOOK_BACK_EVENTS = 100,
         REVISIONS_PER_EVENT =
                 20,        /* a guess: many revisions have no event, or none that is wanted */
@@ -50,27 +50,35 @@ static void printer_done(Printer *printer) {
 }
 
 /* `picture` is NULL for an event of the history. */
-static int append_words(Buf *line, const Picture *picture, const Event *event) {
-        _cleanup_(buf_done) Buf raw = buf_make(LINE_MAX_BYTES);
+static void append_words(Buf *line, const Picture *picture, const Event *event) {
+        _cleanup_(buf_done) Buf raw = xbuf_make();
         _cleanup_(news_done) News news = { 0 };
         char when[NEWS_TIME_BYTES];
-        int r = picture ? news_make(picture, event, &news) : news_of_history(event, &news);
 
+        if (picture)
+                news_make(picture, event, &news);
+        else
+                news_of_history(event, &news);
         if (news.text)
-                r = buf_printf(&raw, "%-7" PRIu64 " %-15s  %-24s %s", news.revision,
-                               news_time(news.at_ms, when), news.subject, news.text);
-        return r < 0 ? r : text_append(line, raw.data, raw.n_bytes, "");
+                xbuf_printf(&raw, "%-7" PRIu64 " %-15s  %-24s %s", news.revision,
+                            news_time(news.at_ms, when), news.subject, news.text);
+        text_append(line, raw.data, raw.n_bytes, "");
 }
 
 static int print_event(Printer *printer, const Picture *picture, const Event *event) {
-        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
-        int r = printer->is_json ? event_encode(event, &line) : append_words(&line, picture, event);
+        _cleanup_(buf_done) Buf line = xbuf_make();
+        int r = 0;
 
+        if (printer->is_json)
+                r = event_encode(event, &line);
+        else
+                append_words(&line, picture, event);
         if (r < 0 || line.n_bytes == 0)
                 return r;
         if (printer->n_last > 0)
-                return strlist_add(&printer->held, line.data);
-        (void)puts(line.data);
+                xstrlist_add(&printer->held, line.data);
+        else
+                (void)puts(line.data);
         return 0;
 }
 
@@ -116,7 +124,10 @@ static int on_event(Feed *feed, Event *event) {
         if (feed->state != FEED_STARTING && printer->n_last > 0)
                 print_held(printer);
         r = is_wanted(printer, event) ? print_event(printer, &printer->picture, event) : 0;
-        return r < 0 || !feed->query.lists ? r : picture_apply(&printer->picture, event);
+        if (r < 0 || !feed->query.lists)
+                return r;
+        picture_apply(&printer->picture, event);
+        return 0;
 }
 
 static int on_tick(Feed *feed) {
@@ -182,9 +193,9 @@ static int query_init(Printer *printer, const Options *options, Diag *diag) {
         r = read_times(&printer->query, options, diag);
         r = r ?: filter_read_list("by", options->by, &printer->authors, diag);
         for (size_t i = 0; r == 0 && i < filter->n_names; i++) {
-                r = strlist_add(&printer->globs, filter->names[i].glob);
-                if (r == 0 && filter->names[i].service)
-                        r = strlist_add(&printer->globs, filter->names[i].service);
+                xstrlist_add(&printer->globs, filter->names[i].glob);
+                if (filter->names[i].service)
+                        xstrlist_add(&printer->globs, filter->names[i].service);
         }
         return r;
 }
@@ -218,18 +229,15 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
 
 /* The history knows a machine by ID and host name, even if it is gone. Only the list of machines knows
  * what an address or a few digits stand for. */
-static int add_machine(const Page *known, const char *word, StrList *words) {
+static void add_machine(const Page *known, const char *word, StrList *words) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         const size_t n_digits = machine_word_id_bytes(word);
-        int r = machines_resolve(known, word, &prefixes, &(Diag){ 0 });
 
-        if (r == -ENOMEM)
-                return r;
-        r = strlist_add_bytes(words, word, n_digits ?: strlen(word));
-        for (size_t i = 0; r == 0 && prefixes.n_items > 0 && i < known->n_machines; i++)
+        (void)machines_resolve(known, word, &prefixes, &(Diag){ 0 });
+        xstrlist_add_bytes(words, word, n_digits ?: strlen(word));
+        for (size_t i = 0; prefixes.n_items > 0 && i < known->n_machines; i++)
                 if (machines_include(&prefixes, known->machines[i].id))
-                        r = strlist_add_once(words, known->machines[i].id);
-        return r;
+                        xstrlist_add_once(words, known->machines[i].id);
 }
 
 /* Does it continue the start or stop that the unit's previous event has shown? Those take several steps
@@ -261,7 +269,7 @@ static int read_history(Printer *printer, Client *client, const Page *known, His
                 char when[NEWS_TIME_BYTES];
 
                 if (r == 0 && !printer->is_json)
-                        r = history_name_machines(page, known);
+                        history_name_machines(page, known);
                 if (r == 0 && printer->has_history && !printer->is_json &&
                     page->first_ms > query.since_ms && query.limit == printer->query.limit)
                         (void)fprintf(stderr, "-- The history begins at %s --\n",
@@ -277,13 +285,11 @@ static int read_history(Printer *printer, Client *client, const Page *known, His
         }
 }
 
-static int print_warning(const char *warning) {
-        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
-        int r = text_append(&line, warning, strlen(warning), "");
+static void print_warning(const char *warning) {
+        _cleanup_(buf_done) Buf line = xbuf_make();
 
-        if (r == 0)
-                (void)fprintf(stderr, "WARNING: %s\n", line.data);
-        return r;
+        text_append(&line, warning, strlen(warning), "");
+        (void)fprintf(stderr, "WARNING: %s\n", line.data);
 }
 
 /* Continues where the history ends, a moment ago. If that revision is compacted, then the cluster has
@@ -337,7 +343,7 @@ static int run_history(Printer *printer, const Cli *cli) {
         int r = machines_read_all(cli->client, &known, diag);
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
-                r = add_machine(&known, words->items[i], &printer->machines);
+                add_machine(&known, words->items[i], &printer->machines);
         if (r == 0 && wants_past)
                 r = read_history(printer, cli->client, &known, &page);
         print_held(printer);
@@ -347,7 +353,7 @@ static int run_history(Printer *printer, const Cli *cli) {
                                     : "-- No history: does the leader have disable_history? --\n",
                             stderr);
         if (r == 0 && page.warning)
-                r = print_warning(page.warning);
+                print_warning(page.warning);
         if (r < 0 || !cli->options.follow)
                 return r;
         return continue_history(printer, cli->client, page.recorded,

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/changes.h"
 #include "fleetctl/apply/scaled.h"
 #include "fleetctl/apply/show.h"
@@ -17,13 +18,9 @@
 #include "fleetctl/export/set.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/set.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
-#include "lib/base/text.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
-
-enum { TEXT_MAX_BYTES = 256 * 1024 * 1024 };
 
 static const Flag rows[] = {
         { .name = "set",
@@ -74,8 +71,8 @@ static int find_parts(Run *run, const char *only, Diag *diag) {
                         return -EBADMSG;
                 while (k < run->n_parts && !streq(run->parts[k].set, set))
                         k++;
-                if (k == run->n_parts && !ARRAY_APPEND(run->parts, run->n_parts))
-                        return -ENOMEM;
+                if (k == run->n_parts)
+                        (void)XARRAY_APPEND(run->parts, run->n_parts);
                 run->parts[k].set = set;
                 run->parts[k].n_units++;
         }
@@ -91,7 +88,7 @@ static int find_parts(Run *run, const char *only, Diag *diag) {
 
 /* A folder is one set, and hidden subfolders are no part of it. */
 static char *path_of(const Run *run, const char *top, size_t i) {
-        return i == 0 ? strdup(top) : text_format("%s/.sets/%s", top, run->parts[i].set);
+        return i == 0 ? xstrdup(top) : xformat("%s/.sets/%s", top, run->parts[i].set);
 }
 
 /* What is there already would become part of the exported folder. */
@@ -116,19 +113,16 @@ static int check_target(const char *path, Diag *diag) {
 }
 
 static int write_parts(Run *run, Diag *diag) {
-        _cleanup_(freep) char *hidden = text_format("%s/.export-XXXXXX", run->folder);
+        _cleanup_(freep) char *hidden = xformat("%s/.export-XXXXXX", run->folder);
         int r = 0;
 
-        if (!hidden)
-                return -ENOMEM;
         if (!mkdtemp(hidden))
                 return -errno;
         for (size_t i = 0; r == 0 && i < run->n_parts; i++) {
                 _cleanup_(freep) char *path = path_of(run, hidden, i);
 
-                r = path ? export_set(&run->export, &run->cluster, run->parts[i].set, path,
-                                      &run->parts[i].n_units, diag)
-                         : -ENOMEM;
+                r = export_set(&run->export, &run->cluster, run->parts[i].set, path,
+                               &run->parts[i].n_units, diag);
                 if (r == 0)
                         *diag = (Diag){ 0 }; /* why a unit was left out */
         }
@@ -149,7 +143,7 @@ static int write_folder(Run *run, Diag *diag) {
 
 /* --- what the folder does not say --- */
 
-static int note_scaled(Run *run, const Unit *template) {
+static void note_scaled(Run *run, const Unit *template) {
         const Page *units = &run->cluster.units;
         size_t n_all = 0, n_left = 0;
 
@@ -158,72 +152,68 @@ static int note_scaled(Run *run, const Unit *template) {
                         n_all++;
                         n_left += !export_set_of(&run->cluster, unit);
                 }
-        if (n_left == 0)
-                return 0;
-        return strlist_addf(&run->export.notes,
-                            "%zu of the %zu numbered instances of %s belong%s to no set and %s "
-                            "left to scale; in another cluster, run: fleetctl scale %s=%zu",
-                            n_left, n_all, template->name, n_left == 1 ? "s" : "",
-                            n_left == 1 ? "is" : "are", template->name, n_all);
+        if (n_left > 0)
+                xstrlist_addf(&run->export.notes,
+                              "%zu of the %zu numbered instances of %s belong%s to no set and %s "
+                              "left to scale; in another cluster, run: fleetctl scale %s=%zu",
+                              n_left, n_all, template->name, n_left == 1 ? "s" : "",
+                              n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
 /* With --set, too: the store does not know the set of a unit that it lacks. */
-static int note_lacking(Run *run) {
+static void note_lacking(Run *run) {
         const Page *states = &run->cluster.states;
         const char *last = NULL;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < states->n_states; i++) {
+        for (size_t i = 0; i < states->n_states; i++) {
                 const UnitState *state = &states->states[i];
                 const Unit *unit = state->name ? snapshot_unit(&run->cluster, state->name) : NULL;
 
                 if (!state->name || !state->is_differing || streq_optional(last, state->name))
                         continue;
                 last = state->name;
-                r = strlist_addf(&run->export.notes,
-                                 "%s runs, but the restored store %s; to keep what runs, start it "
-                                 "from its file, and export again",
-                                 state->name,
-                                 unit ? "has an earlier content or state of it"
-                                      : "lacks it, so it is not exported");
+                xstrlist_addf(&run->export.notes,
+                              "%s runs, but the restored store %s; to keep what runs, start it "
+                              "from its file, and export again",
+                              state->name,
+                              unit ? "has an earlier content or state of it"
+                                   : "lacks it, so it is not exported");
         }
-        return r;
 }
 
-static int add_notes(Run *run, const char *only) {
+static void add_notes(Run *run, const char *only) {
         _cleanup_(strlist_done) StrList secrets = { 0 };
         const Page *units = &run->cluster.units;
-        int r = note_lacking(run);
 
-        for (const Unit *unit = units->units;
-             r == 0 && unit && unit < units->units + units->n_units; unit++) {
+        note_lacking(run);
+        for (const Unit *unit = units->units; unit && unit < units->units + units->n_units;
+             unit++) {
                 if (!unit->options || (only && !streq(unit->set ? unit->set : "", only)))
                         continue;
                 if (unit_name_is_template(unit->name))
-                        r = note_scaled(run, unit);
-                for (size_t i = 0; r == 0 && i < unit->options->n_options; i++) {
+                        note_scaled(run, unit);
+                for (size_t i = 0; i < unit->options->n_options; i++) {
                         SecretPin pin;
 
                         if (secret_pin_read(&unit->options->options[i], &pin))
-                                r = strlist_add_once(&secrets, pin.name);
+                                xstrlist_add_once(&secrets, pin.name);
                 }
         }
-        for (size_t i = 0; r == 0 && i < secrets.n_items; i++)
-                r = strlist_addf(&run->export.notes,
-                                 "the value of the secret %s is not exported; in another cluster, "
-                                 "run: fleetctl secret set %s",
-                                 secrets.items[i], secrets.items[i]);
-        if (r == 0 && run->export.has_files)
-                r = strlist_add(&run->export.notes,
-                                "attached files are written as they are: look for passwords in "
-                                "them before you commit the folder");
-        return r;
+        for (size_t i = 0; i < secrets.n_items; i++)
+                xstrlist_addf(&run->export.notes,
+                              "the value of the secret %s is not exported; in another cluster, "
+                              "run: fleetctl secret set %s",
+                              secrets.items[i], secrets.items[i]);
+        if (run->export.has_files)
+                xstrlist_add(&run->export.notes,
+                             "attached files are written as they are: look for passwords in "
+                             "them before you commit the folder");
 }
 
 /* Compares as plan does. Returns 0, a negative errno, or a positive value if plan would refuse. */
 static int show_plan(const Run *run, const char *set, const char *path, Diag *diag) {
         _cleanup_(pins_done) Pins pins = { .client = run->export.client };
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(strlist_done) StrList faults = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
         _cleanup_(changes_done) Changes changes = { 0 };
@@ -231,24 +221,23 @@ static int show_plan(const Run *run, const char *set, const char *path, Diag *di
 
         for (size_t i = 0; r == 0 && i < folder.n_units; i++)
                 r = pins_set(&pins, folder.units[i].file, diag);
-        if (r == 0)
-                r = scaled_adopt(&folder, &run->cluster, set, &(StrList){ 0 });
-        if (r == 0)
+        if (r == 0) {
+                scaled_adopt(&folder, &run->cluster, set, &(StrList){ 0 });
                 r = changes_find(&folder, &run->cluster,
                                  &(ChangesOptions){ .set = set, .has_gates = true }, &changes,
                                  &faults);
+        }
         for (size_t i = 0; i < faults.n_items; i++)
                 (void)cli_fail("plan refuses %s: %s", path, faults.items[i]);
         if (r != 0 || changes_are_none(&changes))
                 return r;
 
-        r = show_changes(&changes, &(ShowOptions){ .folder = path, .set = set, .runs_jobs = true },
-                         &text);
-        if (r == 0)
-                (void)printf("A folder cannot say all about these units, and apply would act on "
-                             "them:\n%s",
-                             text.data);
-        return r;
+        show_changes(&changes, &(ShowOptions){ .folder = path, .set = set, .runs_jobs = true },
+                     &text);
+        (void)printf("A folder cannot say all about these units, and apply would act on "
+                     "them:\n%s",
+                     text.data);
+        return 0;
 }
 
 static int report_part(const Run *run, size_t i) {
@@ -257,8 +246,6 @@ static int report_part(const Run *run, size_t i) {
         Diag diag = { 0 };
         int r;
 
-        if (!path)
-                return cli_fail("Out of memory");
         if (part->n_units == 0)
                 return EXIT_OK;
         (void)printf("Wrote %zu unit%s%s%s to %s%s\n", part->n_units, part->n_units == 1 ? "" : "s",
@@ -313,7 +300,8 @@ static int run_export(Cli *cli) {
                 r = write_folder(&run, &diag);
         if (r < 0)
                 return cli_fail_because(context, r, &diag);
-        return add_notes(&run, only) < 0 ? cli_fail("Out of memory") : report(&run);
+        add_notes(&run, only);
+        return report(&run);
 }
 
 const Command cmd_export = {

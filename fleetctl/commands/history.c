@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/difference.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/versions.h"
@@ -16,10 +17,7 @@
 #include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 
-enum {
-        TEXT_MAX_BYTES = 64 * 1024 * 1024,
-        CHANGES_MAX_BYTES = 256, /* of the column that says what a version changed */
-};
+enum { CHANGES_MAX_BYTES = 256 }; /* of the column that says what a version changed */
 
 /* --- a unit --- */
 
@@ -35,61 +33,63 @@ static const UnitVersion *version_of(const void *row) {
         return &self->versions->versions[self->number];
 }
 
-static int append_version(Buf *cell, const void *row, const void *context) {
+static void append_version(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%zu", ((const Row *)row)->number);
+        xbuf_printf(cell, "%zu", ((const Row *)row)->number);
 }
 
-static int append_when(Buf *cell, const void *row, const void *context) {
+static void append_when(Buf *cell, const void *row, const void *context) {
         char text[DATE_BYTES];
 
         (void)context;
-        return buf_append_string(cell, date_format_exact(version_of(row)->at_s, text));
+        xbuf_append_string(cell, date_format_exact(version_of(row)->at_s, text));
 }
 
-static int append_by(Buf *cell, const void *row, const void *context) {
+static void append_by(Buf *cell, const void *row, const void *context) {
         const char *by = version_of(row)->by;
 
         (void)context;
-        return by ? buf_append_string(cell, by) : 0;
+        if (by)
+                xbuf_append_string(cell, by);
 }
 
-static int append_hash(Buf *cell, const void *row, const void *context) {
+static void append_hash(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%.*s", UNIT_HASH_SHORT, version_of(row)->hash);
+        xbuf_printf(cell, "%.*s", UNIT_HASH_SHORT, version_of(row)->hash);
 }
 
 /* The directives that differ from the version before, as many as fit. */
-static int append_changed(Buf *cell, const void *row, const void *context) {
+static void append_changed(Buf *cell, const void *row, const void *context) {
         const Row *self = row;
         const UnitFile *file = version_of(row)->options, *before;
         _cleanup_(difference_done) Difference difference = { 0 };
         const UnitOption *last = NULL;
-        int r;
 
         (void)context;
         if (self->number + 1 == self->versions->n_versions)
-                return 0;
+                return;
         before = self->versions->versions[self->number + 1].options;
         if (!file || !before)
-                return 0;
-        r = difference_find(before, file, &difference);
-        for (size_t i = 0; r == 0 && i < difference.n_lines; i++) {
+                return;
+        difference_find(before, file, &difference);
+        for (size_t i = 0; i < difference.n_lines; i++) {
                 const UnitOption *option = difference.lines[i].option;
 
                 if (last && streq(last->name, option->name))
                         continue;
-                if (cell->n_bytes > CHANGES_MAX_BYTES)
-                        return buf_append_string(cell, ", ...");
-                r = buf_printf(cell, "%s%s", last ? ", " : "", option->name);
+                if (cell->n_bytes > CHANGES_MAX_BYTES) {
+                        xbuf_append_string(cell, ", ...");
+                        return;
+                }
+                xbuf_printf(cell, "%s%s", last ? ", " : "", option->name);
                 last = option;
         }
-        return r;
 }
 
-static int append_result(Buf *cell, const void *row, const void *context) {
+static void append_result(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return version_of(row)->has_failed ? buf_append_string(cell, "failed") : 0;
+        if (version_of(row)->has_failed)
+                xbuf_append_string(cell, "failed");
 }
 
 static const Column columns[] = {
@@ -97,19 +97,17 @@ static const Column columns[] = {
         { "hash", append_hash },       { "changed", append_changed }, { "result", append_result },
 };
 
-static int print_request(const UnitVersions *versions) {
-        _cleanup_(buf_done) Buf by = buf_make(TEXT_MAX_BYTES);
+static void print_request(const UnitVersions *versions) {
+        _cleanup_(buf_done) Buf by = xbuf_make();
         JobState desired;
-        int r;
 
         if (!versions->asked_by || !*versions->asked_by || !versions->asked_for)
-                return 0;
+                return;
 
         desired = job_state_from_string(versions->asked_for);
-        r = text_append(&by, versions->asked_by, strlen(versions->asked_by), "");
-        if (r == 0 && desired >= 0)
+        text_append(&by, versions->asked_by, strlen(versions->asked_by), "");
+        if (desired >= 0)
                 (void)printf("\nLast request: %s, by %s\n", job_state_to_string(desired), by.data);
-        return r;
 }
 
 static int print_table(const UnitVersions *versions, Diag *diag) {
@@ -121,15 +119,17 @@ static int print_table(const UnitVersions *versions, Diag *diag) {
                 if (versions->versions[i].has_failed)
                         fields = "version,when,by,hash,changed,result";
         r = table_init(&table, columns, ELEMENTSOF(columns), fields, diag);
-        for (size_t i = 0; r == 0 && i < versions->n_versions; i++)
-                r = table_add_row(&table, &(Row){ versions, i }, NULL);
-        if (r == 0)
-                table_print(&table, true, stdout);
-        return r < 0 ? r : print_request(versions);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < versions->n_versions; i++)
+                table_add_row(&table, &(Row){ versions, i }, NULL);
+        table_print(&table, true, stdout);
+        print_request(versions);
+        return 0;
 }
 
 static int print_json(const Schema *schema, const void *value) {
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         int r = schema_append(schema, value, &text);
 
         if (r == 0)
@@ -147,26 +147,26 @@ static int show_unit(const Cli *cli, Diag *diag) {
 
 /* --- a set --- */
 
-static int append_release(Buf *cell, const void *row, const void *context) {
+static void append_release(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%" PRIu64, ((const Release *)row)->number);
+        xbuf_printf(cell, "%" PRIu64, ((const Release *)row)->number);
 }
 
-static int append_begin(Buf *cell, const void *row, const void *context) {
+static void append_begin(Buf *cell, const void *row, const void *context) {
         char text[DATE_BYTES];
 
         (void)context;
-        return buf_append_string(cell, date_format_exact(((const Release *)row)->at_s, text));
+        xbuf_append_string(cell, date_format_exact(((const Release *)row)->at_s, text));
 }
 
-static int append_commit(Buf *cell, const void *row, const void *context) {
+static void append_commit(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return release_append_commit(row, cell);
+        must(release_append_commit(row, cell));
 }
 
-static int append_outcome(Buf *cell, const void *row, const void *context) {
+static void append_outcome(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_append_string(cell, release_outcome_to_string(((const Release *)row)->outcome));
+        xbuf_append_string(cell, release_outcome_to_string(((const Release *)row)->outcome));
 }
 
 static const Column release_columns[] = {
@@ -193,13 +193,13 @@ static int show_set(const Cli *cli, Diag *diag) {
                 return r ?: print_json(&releases_record_schema, &record);
         r = table_init(&table, release_columns, ELEMENTSOF(release_columns),
                        "release,when,by,commit,outcome", diag);
-        for (size_t i = 0; r == 0 && i < record.n_releases; i++)
-                r = table_add_row(&table, &record.releases[i], NULL);
-        if (r == 0)
-                table_print(&table, true, stdout);
-        if (r == 0)
-                release_note_unfinished(&record, set);
-        return r;
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < record.n_releases; i++)
+                table_add_row(&table, &record.releases[i], NULL);
+        table_print(&table, true, stdout);
+        release_note_unfinished(&record, set);
+        return 0;
 }
 
 static int run(Cli *cli) {

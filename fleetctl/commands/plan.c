@@ -4,14 +4,12 @@
 
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/release.h"
 #include "fleetctl/apply/show.h"
 #include "fleetctl/client/sets.h"
 
-enum {
-        JSON_MAX_BYTES = 256 * 1024 * 1024,
-        EXIT_CHANGES = 3, /* with --exit-code: there is something to do */
-};
+enum { EXIT_CHANGES = 3 }; /* with --exit-code: there is something to do */
 
 static const Flag rows[] = {
         PRUNE_FLAG,
@@ -32,7 +30,7 @@ static const Flag rows[] = {
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 static int print_json(const Cli *cli, const Intent *intent) {
-        _cleanup_(buf_done) Buf text = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         int r = plan_json(&intent->changes, cli->options.show_values, &text);
 
         if (r == 0)
@@ -44,12 +42,15 @@ static int run(Cli *cli) {
         _cleanup_(releases_record_done) ReleasesRecord releases = { 0 };
         _cleanup_(intent_done) Intent intent = { 0 };
         Diag diag = { 0 };
-        int r;
+        int r = 0;
 
         if (intent_read(cli, false, &intent) < 0)
                 return EXIT_FAILED;
 
-        r = cli->options.is_json ? print_json(cli, &intent) : intent_print(cli, &intent);
+        if (cli->options.is_json)
+                r = print_json(cli, &intent);
+        else
+                intent_print(cli, &intent);
         if (r == 0 && cli->options.out)
                 r = plan_file_write(&intent, cli->options.out, &diag);
         if (r < 0)

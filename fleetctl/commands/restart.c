@@ -47,15 +47,14 @@ static void work_done(Work *work) {
 }
 
 /* Adds a unit or, with `machine`, one copy of a global unit. */
-static int add_change(Work *work, const Unit *unit, const char *machine) {
-        return changes_add(&work->changes,
-                           &(Change){ .name = unit->name,
-                                      .machine = machine,
-                                      .kind = CHANGE_RESTART,
-                                      .current = unit,
-                                      .file = unit->options,
-                                      .desired = JOB_STATE_LAUNCHED,
-                                      .is_triggered = work->cli->options.no_block });
+static void add_change(Work *work, const Unit *unit, const char *machine) {
+        changes_add(&work->changes, &(Change){ .name = unit->name,
+                                               .machine = machine,
+                                               .kind = CHANGE_RESTART,
+                                               .current = unit,
+                                               .file = unit->options,
+                                               .desired = JOB_STATE_LAUNCHED,
+                                               .is_triggered = work->cli->options.no_block });
 }
 
 /* Reports a unit that cannot be restarted, unless only a pattern selected it. */
@@ -68,62 +67,52 @@ static void refuse(Work *work, size_t i, const char *why) {
         (void)cli_fail("Unable to restart unit %s %s", work->found.units[i].name, why);
 }
 
-static int add_copies(Work *work, size_t i) {
+static void add_copies(Work *work, size_t i) {
         const Unit *unit = &work->found.units[i];
         const bool is_launched = unit_desired(unit) == JOB_STATE_LAUNCHED;
         size_t n_before = work->changes.n_items, n_states;
         const UnitState *states = states_of_unit(&work->snapshot.states, unit->name, &n_states);
-        int r = 0;
 
         if (!is_launched && work->cli->options.machine) {
                 refuse(work, i, "on one machine: it is not launched, and can only be as a whole");
-                return 0;
+                return;
         }
 
-        for (size_t k = 0; r == 0 && is_launched && k < n_states; k++)
+        for (size_t k = 0; is_launched && k < n_states; k++)
                 if (filter_keeps_state(&work->filter, &states[k]))
-                        r = add_change(work, unit, states[k].machine_id);
-        if (r < 0 || work->changes.n_items > n_before)
-                return r;
+                        add_change(work, unit, states[k].machine_id);
+        if (work->changes.n_items > n_before)
+                return;
 
-        if (work->cli->options.machine) {
+        if (work->cli->options.machine)
                 refuse(work, i, "on that machine: it is not there");
-                return 0;
-        }
-        return add_change(work, unit, NULL);
+        else
+                add_change(work, unit, NULL);
 }
 
-static int add_unit(Work *work, size_t i) {
+static void add_unit(Work *work, size_t i) {
         const Options *options = &work->cli->options;
         const Unit *unit = &work->found.units[i];
-        bool is_global;
-        int r;
-
-        r = found_is_global(unit, &is_global);
-        if (r < 0)
-                return r;
+        const bool is_global = found_is_global(unit);
 
         if (!unit->desired_state ||
-            streq(unit->desired_state, job_state_to_string(JOB_STATE_INACTIVE))) {
+            streq(unit->desired_state, job_state_to_string(JOB_STATE_INACTIVE)))
                 refuse(work, i, "in state inactive");
-                return 0;
-        }
-        if (is_global && (options->machine || !options->no_block))
-                return add_copies(work, i);
-        if (!is_global && !filter_keeps_unit(&work->filter, unit)) {
+        else if (is_global && (options->machine || !options->no_block))
+                add_copies(work, i);
+        else if (!is_global && !filter_keeps_unit(&work->filter, unit))
                 refuse(work, i, "on that machine: it is not there");
-                return 0;
-        }
-        return add_change(work, unit, NULL);
+        else
+                add_change(work, unit, NULL);
 }
 
 static int read_snapshot(Work *work, Diag *diag) {
-        int r = changes_make(work->found.n_units, &work->changes);
+        int r;
 
-        for (size_t i = 0; r == 0 && i < work->found.n_units; i++)
-                r = add_change(work, &work->found.units[i], NULL);
-        if (r == 0)
-                r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
+        changes_make(work->found.n_units, &work->changes);
+        for (size_t i = 0; i < work->found.n_units; i++)
+                add_change(work, &work->found.units[i], NULL);
+        r = changes_read_snapshot(work->cli->client, &work->changes, &work->snapshot, diag);
         changes_done(&work->changes);
         return r;
 }
@@ -131,12 +120,13 @@ static int read_snapshot(Work *work, Diag *diag) {
 static int gather_changes(Work *work, Diag *diag) {
         int r = read_snapshot(work, diag);
 
-        if (r == 0)
-                r = changes_make(work->found.n_units + work->snapshot.states.n_states,
-                                 &work->changes);
-        for (size_t i = 0; r == 0 && i < work->found.n_units; i++)
-                r = add_unit(work, i);
-        return r < 0 ? r : changes_examine(&work->changes, &work->snapshot);
+        if (r < 0)
+                return r;
+        changes_make(work->found.n_units + work->snapshot.states.n_states, &work->changes);
+        for (size_t i = 0; i < work->found.n_units; i++)
+                add_unit(work, i);
+        changes_examine(&work->changes, &work->snapshot);
+        return 0;
 }
 
 static int restart_all(const Work *work) {

@@ -4,6 +4,7 @@
  * apply would. */
 
 #include "fleetctl/apply/rollback.h"
+#include "fleetctl/alloc/alloc.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -91,9 +92,12 @@ static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
                                     &faults);
         if (r == CHANGES_E_FAULTS)
                 return diag_set(diag, -EINVAL, "%s", faults.items[0]);
-        if (r == 0 && changes_are_none(&intent->changes))
+        if (r != 0)
+                return r;
+        if (changes_are_none(&intent->changes))
                 (void)puts("The units are there already.");
-        return r ?: intent_print(cli, intent);
+        intent_print(cli, intent);
+        return 0;
 }
 
 /* Units that are named may be all that a release has changed. */
@@ -104,7 +108,7 @@ static void review_sets(const Cli *cli, const Intent *intent) {
                 const Unit *unit = intent->changes.items[i].current;
 
                 if (unit && unit->set && *unit->set)
-                        (void)strlist_add_once(&sets, unit->set);
+                        xstrlist_add_once(&sets, unit->set);
         }
         for (size_t i = 0; i < sets.n_items; i++)
                 release_log_review(cli, sets.items[i], intent);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/intent.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/folder/instances.h"
@@ -50,10 +51,9 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
         if (count > INSTANCES_MAX)
                 return diag_set(diag, -EINVAL, "%.300s: the maximum is %d", word, INSTANCES_MAX);
 
-        left = strndup(word, (size_t)(sign - word));
-        if (!left || unit_name_mangle(left, &name) == -ENOMEM)
-                return -ENOMEM;
-        if (!name || unit_name_check(name, NULL) < 0 || !unit_name_is_template(name))
+        left = xstrndup(word, (size_t)(sign - word));
+        must(unit_name_mangle(left, &name));
+        if (unit_name_check(name, NULL) < 0 || !unit_name_is_template(name))
                 return diag_set(diag, -EINVAL,
                                 "%.300s: only a template can be scaled, as in web@.service=5",
                                 word);
@@ -61,9 +61,9 @@ static int read_word(Scale *scale, const char *word, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s is named twice", name);
 
         scale->counts[scale->templates.n_items] = count;
-        if (strlist_add(&scale->templates, name) < 0)
-                return -ENOMEM;
-        return strlist_add_bytes(&scale->prefixes, name, strcspn(name, "@") + 1);
+        xstrlist_add(&scale->templates, name);
+        xstrlist_add_bytes(&scale->prefixes, name, strcspn(name, "@") + 1);
+        return 0;
 }
 
 /* An instance that exists keeps its content. */
@@ -77,33 +77,33 @@ static int want_instances(Intent *intent, const char *name, size_t count, Diag *
                                 name);
 
         r = instances_up_to(name, count, &names, diag);
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < names.n_items; i++) {
                 const Unit *unit = snapshot_unit(&intent->cluster, names.items[i]);
 
-                r = folder_add(&intent->folder, names.items[i], name,
-                               unit && unit->options ? unit->options : template->options,
-                               JOB_STATE_LAUNCHED);
+                folder_add(&intent->folder, names.items[i], name,
+                           unit && unit->options ? unit->options : template->options,
+                           JOB_STATE_LAUNCHED);
         }
-        for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++)
+        for (size_t i = 0; i < intent->cluster.units.n_units; i++)
                 if (instances_number(name, intent->cluster.units.units[i].name) > count)
-                        r = strlist_add(&intent->gone, intent->cluster.units.units[i].name);
-        return r;
+                        xstrlist_add(&intent->gone, intent->cluster.units.units[i].name);
+        return 0;
 }
 
 /* As in a folder, what a timer, socket or path starts is only loaded. */
-static int load_activated(Intent *intent) {
+static void load_activated(Intent *intent) {
         Folder *folder = &intent->folder;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++)
-                r = folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
-        for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++) {
+        for (size_t i = 0; i < folder->n_units; i++)
+                folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
+        for (size_t i = 0; i < intent->cluster.units.n_units; i++) {
                 const Unit *unit = &intent->cluster.units.units[i];
 
                 if (unit->options && unit_desired(unit) == JOB_STATE_LAUNCHED)
-                        r = folder_load_activated(folder, unit->name, unit->options);
+                        folder_load_activated(folder, unit->name, unit->options);
         }
-        return r;
 }
 
 /* Reads the templates and their instances, and the units that these are After=, since some may be
@@ -113,21 +113,23 @@ static int read_cluster(Client *client, Scale *scale, Diag *diag) {
         _cleanup_(strlist_done) StrList after = { 0 };
         int r = snapshot_read(client, &scale->prefixes, cluster, diag);
 
-        for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++)
-                if (cluster->units.units[i].options)
-                        r = unit_needs_after(cluster->units.units[i].options,
-                                             cluster->units.units[i].name, &after);
-        if (r < 0 || after.n_items == 0)
+        if (r < 0)
                 return r;
+        for (size_t i = 0; i < cluster->units.n_units; i++)
+                if (cluster->units.units[i].options)
+                        must(unit_needs_after(cluster->units.units[i].options,
+                                              cluster->units.units[i].name, &after));
+        if (after.n_items == 0)
+                return 0;
 
-        for (size_t i = 0; r == 0 && i < after.n_items; i++) {
+        for (size_t i = 0; i < after.n_items; i++) {
                 /* Without the type, since a container is named as a service. */
                 after.items[i][strcspn(after.items[i], "@.")] = '\0';
                 if (after.items[i][0])
-                        r = strlist_add_once(&scale->prefixes, after.items[i]);
+                        xstrlist_add_once(&scale->prefixes, after.items[i]);
         }
         snapshot_done(cluster);
-        return r < 0 ? r : snapshot_read(client, &scale->prefixes, cluster, diag);
+        return snapshot_read(client, &scale->prefixes, cluster, diag);
 }
 
 static int find_changes(Client *client, Scale *scale, Diag *diag) {
@@ -141,13 +143,11 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
                 return r;
 
         folder_sort(&intent->folder);
-        r = load_activated(intent);
-        if (r == 0)
-                r = changes_find(&intent->folder, &intent->cluster,
-                                 &(ChangesOptions){ .gone = &intent->gone,
-                                                    .has_gates = true,
-                                                    .starts_ended = true },
-                                 &intent->changes, &faults);
+        load_activated(intent);
+        r = changes_find(
+                &intent->folder, &intent->cluster,
+                &(ChangesOptions){ .gone = &intent->gone, .has_gates = true, .starts_ended = true },
+                &intent->changes, &faults);
         return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
 }
 
@@ -181,9 +181,10 @@ static int scale_carry_out(const Cli *cli, const Scale *scale) {
 }
 
 static int run(Cli *cli) {
-        _cleanup_(scale_done) Scale scale = { .counts = calloc(cli->args.n_items, sizeof(size_t)) };
+        _cleanup_(scale_done)
+                Scale scale = { .counts = xcalloc(cli->args.n_items, sizeof(size_t)) };
         Diag diag = { 0 };
-        int r = scale.counts ? rollout_check_flags(&cli->options, &diag) : -ENOMEM;
+        int r = rollout_check_flags(&cli->options, &diag);
 
         for (size_t i = 0; r == 0 && i < cli->args.n_items; i++)
                 r = read_word(&scale, cli->args.items[i], &diag);

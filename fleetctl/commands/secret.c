@@ -12,6 +12,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/secret-update.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/commands/list/listing.h"
@@ -20,10 +21,7 @@
 #include "fleetctl/rollout/policy.h"
 #include "lib/unit/options/secret.h"
 
-enum {
-        TEXT_MAX_BYTES = 64 * 1024 * 1024,
-        LINE_MAX_BYTES = 4095, /* a terminal drops the rest of a line (termios(3)) */
-};
+enum { LINE_MAX_BYTES = 4095 }; /* a terminal drops the rest of a line (termios(3)) */
 
 static const Flag rows[] = { UPDATE_FLAGS, LISTING_NO_LEGEND_FLAG, OUTPUT_FLAG(OUTPUT_HELP) };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
@@ -115,13 +113,11 @@ static int read_value(const char *name, const char *path, Buf *value, Diag *diag
 }
 
 static int run_set(Cli *cli, const char *name) {
-        _cleanup_(freep) char *room = malloc(SECRET_VALUE_MAX_BYTES + 1);
+        _cleanup_(freep) char *room = xmalloc(SECRET_VALUE_MAX_BYTES + 1);
         Buf value = { .data = room };
         Diag diag = { 0 };
         int r, code = EXIT_FAILED;
 
-        if (!room)
-                return cli_fail("Out of memory");
         /* The server refuses that, too, but only after the value has crossed the network. */
         if (cli->options.endpoint && strcasestr(cli->options.endpoint, "http://"))
                 return cli_fail(
@@ -140,29 +136,27 @@ static int run_set(Cli *cli, const char *name) {
 
 /* --- list --- */
 
-static int append_version(Buf *cell, const void *row, const void *context) {
+static void append_version(Buf *cell, const void *row, const void *context) {
         const SecretEntry *entry = row;
 
         (void)context;
-        return entry->current.version > 0 ? buf_printf(cell, "%" PRIu64, entry->current.version)
-                                          : 0;
+        if (entry->current.version > 0)
+                xbuf_printf(cell, "%" PRIu64, entry->current.version);
 }
 
-static int append_when(Buf *cell, const void *row, const void *context) {
+static void append_when(Buf *cell, const void *row, const void *context) {
         char text[DATE_BYTES];
 
         (void)context;
-        return buf_append_string(cell, date_format_exact(((const SecretEntry *)row)->at_s, text));
+        xbuf_append_string(cell, date_format_exact(((const SecretEntry *)row)->at_s, text));
 }
 
-static int append_units(Buf *cell, const void *row, const void *context) {
+static void append_units(Buf *cell, const void *row, const void *context) {
         const StrList *units = &((const SecretEntry *)row)->units;
-        int r = 0;
 
         (void)context;
-        for (size_t i = 0; r == 0 && i < units->n_items; i++)
-                r = buf_printf(cell, "%s%s", i > 0 ? "," : "", units->items[i]);
-        return r;
+        for (size_t i = 0; i < units->n_items; i++)
+                xbuf_printf(cell, "%s%s", i > 0 ? "," : "", units->items[i]);
 }
 
 static const Column columns[] = {
@@ -183,24 +177,24 @@ static int read_list(Client *client, SecretList *list, StrList *ret_behind, Diag
         for (size_t i = 0; r == 0 && i < page.n_units; i++) {
                 const Unit *unit = &page.units[i];
 
-                for (size_t k = 0; r == 0 && unit->options && k < unit->options->n_options; k++) {
+                for (size_t k = 0; unit->options && k < unit->options->n_options; k++) {
                         SecretPin pin;
                         SecretEntry *entry = secret_pin_read(&unit->options->options[k], &pin)
                                                      ? secret_list_find(list, pin.name)
                                                      : NULL;
 
                         if (entry)
-                                r = strlist_add(&entry->units, unit->name);
-                        if (r == 0 && entry && pin.version != entry->current.version)
-                                r = strlist_addf(ret_behind, "%s has another version of %s",
-                                                 unit->name, pin.name);
+                                xstrlist_add(&entry->units, unit->name);
+                        if (entry && pin.version != entry->current.version)
+                                xstrlist_addf(ret_behind, "%s has another version of %s",
+                                              unit->name, pin.name);
                 }
         }
         return r;
 }
 
 static int print_list(const Cli *cli, const SecretList *list, Diag *diag) {
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(table_done) Table table = { 0 };
         int r;
 
@@ -212,7 +206,7 @@ static int print_list(const Cli *cli, const SecretList *list, Diag *diag) {
         }
         r = table_init(&table, columns, ELEMENTSOF(columns), "name,version,when,by,units", diag);
         for (size_t i = 0; r == 0 && i < list->n_items; i++)
-                r = table_add_row(&table, &list->items[i], NULL);
+                table_add_row(&table, &list->items[i], NULL);
         if (r == 0)
                 table_print(&table, !cli->options.no_legend, stdout);
         return r;

@@ -12,14 +12,14 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
 #include "lib/base/system/keyring.h"
-#include "lib/base/text.h"
 
-enum { PARALLEL = 32, LABEL_MAX_BYTES = 1024 };
+enum { PARALLEL = 32 };
 
 /* One subcommand, on all machines. */
 typedef struct Round {
@@ -59,7 +59,7 @@ static int run_job(Fan *fan, size_t job) {
         const Round *round = container_of(fan, Round, fan);
         const bool imports = streq(round->subcommand, "import");
         const Place place = place_of(round, job);
-        _cleanup_(freep) char *command = text_format(
+        _cleanup_(freep) char *command = xformat(
                 "$(test \"$(id -u)\" = 0 || echo sudo -n) fleetd secrets-key %s",
                 round->subcommand);
         const SshJob ssh_job = { .address = place.address,
@@ -68,7 +68,7 @@ static int run_job(Fan *fan, size_t job) {
                                  .leaves_stdin = !imports };
         Diag diag = { 0 };
         Ssh *ssh = NULL;
-        int r = command ? place_check(&place, &diag) : -ENOMEM;
+        int r = place_check(&place, &diag);
 
         if (r == 0 && imports)
                 r = set_input(&round->keyring);
@@ -81,11 +81,12 @@ static int run_job(Fan *fan, size_t job) {
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
         const Round *round = container_of(fan, Round, fan);
-        _cleanup_(buf_done) Buf label = buf_make(LABEL_MAX_BYTES);
+        _cleanup_(buf_done) Buf label = xbuf_make();
         const Place place = place_of(round, job);
-        int r = place_append_label(&place, &label);
 
-        return r < 0 ? r : fan_print(stderr, label.data, line);
+        place_append_label(&place, &label);
+        fan_print(stderr, label.data, line);
+        return 0;
 }
 
 /* Other lines are those of a shell's start-up files. None is printed: it might be part of a key. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/place.h"
 #include "fleetctl/remote/remote.h"
@@ -18,8 +19,6 @@
 #include "lib/unit/unit-name.h"
 
 /* ---- ssh --all: a command on many machines, in parallel. */
-
-enum { LABEL_MAX_BYTES = 1024 };
 
 typedef struct Target {
         Place place;
@@ -51,11 +50,13 @@ static int run_target(Fan *fan, size_t job) {
 }
 
 static int on_out(Fan *fan, size_t job, const Buf *line) {
-        return fan_print(stdout, container_of(fan, All, fan)->targets[job].label.data, line);
+        fan_print(stdout, container_of(fan, All, fan)->targets[job].label.data, line);
+        return 0;
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        return fan_print(stderr, container_of(fan, All, fan)->targets[job].label.data, line);
+        fan_print(stderr, container_of(fan, All, fan)->targets[job].label.data, line);
+        return 0;
 }
 
 static void on_end(Fan *fan, size_t job, int code) {
@@ -76,9 +77,7 @@ static int compare_targets(const void *a, const void *b) {
 static int choose_targets(All *all, Diag *diag) {
         const Page *machines = &all->places.machines;
 
-        all->targets = calloc(machines->n_machines + 1, sizeof(Target));
-        if (!all->targets)
-                return -ENOMEM;
+        all->targets = xcalloc(machines->n_machines + 1, sizeof(Target));
         for (size_t i = 0; i < machines->n_machines; i++) {
                 Target *target;
 
@@ -86,9 +85,8 @@ static int choose_targets(All *all, Diag *diag) {
                         continue;
                 target = &all->targets[all->fan.n_jobs++];
                 target->place = places_get(&all->places, machines->machines[i].id);
-                target->label = buf_make(LABEL_MAX_BYTES);
-                if (place_append_label(&target->place, &target->label) < 0)
-                        return -ENOMEM;
+                target->label = xbuf_make();
+                place_append_label(&target->place, &target->label);
         }
         qsort(all->targets, all->fan.n_jobs, sizeof(Target), compare_targets);
         return all->fan.n_jobs > 0 ? 0 : diag_set(diag, -ENOENT, "no machine matches");
@@ -171,11 +169,10 @@ static int read_unit(Cli *cli, const char *word, Unit *ret_unit) {
         Diag diag = { 0 };
         int r;
 
-        r = unit_name_mangle(word, &name);
-        if (r == 0 && unit_name_check(name, NULL) < 0)
+        must(unit_name_mangle(word, &name));
+        if (unit_name_check(name, NULL) < 0)
                 return 0;
-        if (r == 0)
-                r = client_get_unit(cli->client, name, ret_unit, &diag);
+        r = client_get_unit(cli->client, name, ret_unit, &diag);
         if (r < 0)
                 (void)cli_fail_because("Error retrieving units", r, &diag);
         return r;
@@ -183,11 +180,7 @@ static int read_unit(Cli *cli, const char *word, Unit *ret_unit) {
 
 /* Finds the machine of a unit. Returns EXIT_OK, or an exit code after printing an error. */
 static int choose_by_unit(Cli *cli, const Unit *unit, Places *places, Place *ret_place) {
-        bool is_global;
-
-        if (found_is_global(unit, &is_global) < 0)
-                return cli_fail("Out of memory");
-        if (is_global)
+        if (found_is_global(unit))
                 return fail_to_proceed("global units unsupported, name a machine");
         if (places_of_unit(cli, unit, places) < 0)
                 return EXIT_FAILED;

@@ -3,10 +3,10 @@
 /* status: shows what systemd reports about units, on their machines (section 3 of
  * tests/compatibility.md). */
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/remote/remote.h"
@@ -15,10 +15,7 @@
 
 /* ---- status as JSON, for programs: what the cluster knows, without asking systemd on the machines. */
 
-enum {
-        JSON_MAX_BYTES = 256 * 1024 * 1024,
-        EXIT_NOT_ACTIVE = 3, /* systemctl(1) */
-};
+enum { EXIT_NOT_ACTIVE = 3 }; /* systemctl(1) */
 
 /* The requested units, in their order, and all reported states. */
 typedef struct Status {
@@ -38,10 +35,11 @@ static void status_done(Status *status) {
 
 static int status_read(Status *status, Client *client, Diag *diag) {
         const char *machine = status->cli->options.machine;
-        int r = machine && *machine ? strlist_add(&status->machines, machine) : 0;
+        int r;
 
-        if (r == 0)
-                r = machines_look_up(client, &status->machines, diag);
+        if (machine && *machine)
+                xstrlist_add(&status->machines, machine);
+        r = machines_look_up(client, &status->machines, diag);
         if (r < 0 || status->resolved.names.n_items == 0)
                 return r;
         return client_list(client, LIST_STATES, (ListScope){ .units = &status->resolved.names },
@@ -65,9 +63,8 @@ static int append_states(Status *status, const Unit *unit, Buf *out) {
                 if (!is_of(status, state, unit))
                         continue;
                 is_active |= active_state_is_up(state->active);
-                r = buf_append_string(out, n++ > 0 ? "," : "");
-                if (r == 0)
-                        r = unit_state_encode(state, out);
+                xbuf_append_string(out, n++ > 0 ? "," : "");
+                r = unit_state_encode(state, out);
         }
         if (!is_active && status->code == EXIT_OK)
                 status->code = EXIT_NOT_ACTIVE;
@@ -78,32 +75,36 @@ static int append_unit(Status *status, Unit *unit, Buf *out) {
         int r;
 
         unit->options = unit_file_free(unit->options);
-        r = buf_append_string(out, "{\"states\":[");
-        if (r == 0)
-                r = append_states(status, unit, out);
-        if (r == 0)
-                r = buf_append_string(out, "],\"unit\":");
-        if (r == 0)
+        xbuf_append_string(out, "{\"states\":[");
+        r = append_states(status, unit, out);
+        if (r == 0) {
+                xbuf_append_string(out, "],\"unit\":");
                 r = unit_encode(unit, out);
-        return r < 0 ? r : buf_append_string(out, "}");
+        }
+        if (r < 0)
+                return r;
+        xbuf_append_string(out, "}");
+        return 0;
 }
 
 static int append_all(Status *status, Buf *out) {
         size_t n = 0;
-        int r;
+        int r = 0;
 
-        r = buf_append_string(out, "[");
+        xbuf_append_string(out, "[");
         for (size_t i = 0; r == 0 && i < status->resolved.names.n_items; i++) {
                 if (!status->resolved.units[i].name) {
                         status->code = remote_fail_unknown(status->cli,
                                                            status->resolved.names.items[i]);
                         continue;
                 }
-                r = buf_append_string(out, n++ > 0 ? "," : "");
-                if (r == 0)
-                        r = append_unit(status, &status->resolved.units[i], out);
+                xbuf_append_string(out, n++ > 0 ? "," : "");
+                r = append_unit(status, &status->resolved.units[i], out);
         }
-        return r < 0 ? r : buf_append_string(out, "]\n");
+        if (r < 0)
+                return r;
+        xbuf_append_string(out, "]\n");
+        return 0;
 }
 
 /* Print a JSON array with an object for each unit that the command's arguments mean: the API's
@@ -111,7 +112,7 @@ static int append_all(Status *status, Buf *out) {
  * anywhere, as for systemctl, or 1 if a unit does not exist. */
 static int status_print_json(Cli *cli) {
         _cleanup_(status_done) Status status = { .cli = cli };
-        _cleanup_(buf_done) Buf out = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf out = xbuf_make();
         Diag diag = { 0 };
         int r;
 

@@ -6,9 +6,9 @@
  * desired state, not on its current one, so a unit that never found a machine can be stopped and
  * unloaded like any other. */
 
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/service-name.h"
 #include "fleetctl/units/wait.h"
@@ -16,10 +16,7 @@
 #include "lib/model/job-state.h"
 #include "lib/unit/unit-name.h"
 
-enum {
-        NAMES_MAX_BYTES = 64 * 1024 * 1024,
-        REQUEST_MAX_UNITS = 4096, /* docs/api.md */
-};
+enum { REQUEST_MAX_UNITS = 4096 }; /* docs/api.md */
 
 /* How stop and unload differ. */
 typedef struct TakeDown {
@@ -100,39 +97,28 @@ static void sort_one(Unit *unit, bool is_global, bool is_match, const TakeDown *
         }
 }
 
-static int sort_out(const Found *found, const TakeDown *how, Sorted *ret_sorted) {
-        bool is_global;
-        int r;
+static void sort_out(const Found *found, const TakeDown *how, Sorted *ret_sorted) {
+        ret_sorted->changed = xcalloc(found->n_units, sizeof(Unit));
+        ret_sorted->is_global = xcalloc(found->n_units, sizeof(bool));
+        ret_sorted->awaited = xcalloc(found->n_units, sizeof(Unit));
 
-        ret_sorted->changed = calloc(found->n_units, sizeof(Unit));
-        ret_sorted->is_global = calloc(found->n_units, sizeof(bool));
-        ret_sorted->awaited = calloc(found->n_units, sizeof(Unit));
-        if (!ret_sorted->changed || !ret_sorted->is_global || !ret_sorted->awaited)
-                return -ENOMEM;
-
-        for (size_t i = 0; i < found->n_units; i++) {
-                r = found_is_global(&found->units[i], &is_global);
-                if (r < 0)
-                        return r;
-                sort_one(&found->units[i], is_global, found->is_match[i], how, ret_sorted);
-        }
-        return 0;
+        for (size_t i = 0; i < found->n_units; i++)
+                sort_one(&found->units[i], found_is_global(&found->units[i]), found->is_match[i],
+                         how, ret_sorted);
 }
 
 /* "[a.service b.service]", as Go prints a list (section 3 of tests/compatibility.md, stop). */
-static int format_names(const Unit *units, size_t n_units, Buf *out) {
-        int r = buf_append_string(out, "[");
-
-        for (size_t i = 0; r == 0 && i < n_units; i++)
-                r = buf_printf(out, "%s%s", i > 0 ? " " : "", units[i].name);
-        return r == 0 ? buf_append_string(out, "]") : r;
+static void format_names(const Unit *units, size_t n_units, Buf *out) {
+        xbuf_append_string(out, "[");
+        for (size_t i = 0; i < n_units; i++)
+                xbuf_printf(out, "%s%s", i > 0 ? " " : "", units[i].name);
+        xbuf_append_string(out, "]");
 }
 
 static int conclude(const Sorted *sorted, const TakeDown *how, int r, const Diag *diag) {
-        _cleanup_(buf_done) Buf names = buf_make(NAMES_MAX_BYTES);
+        _cleanup_(buf_done) Buf names = xbuf_make();
 
-        if (format_names(sorted->awaited, sorted->n_awaited, &names) < 0)
-                return cli_fail("Out of memory");
+        format_names(sorted->awaited, sorted->n_awaited, &names);
 
         if (r != 0)
                 return cli_fail("Failed to %s units %s. err: %s", how->verb, names.data,
@@ -169,9 +155,8 @@ static int take_down_found(const Cli *cli, const Found *found, const TakeDown *h
         Diag diag = { 0 };
         int r;
 
-        r = sort_out(found, how, &sorted);
-        if (r == 0)
-                r = send_all(cli->client, &sorted, &diag);
+        sort_out(found, how, &sorted);
+        r = send_all(cli->client, &sorted, &diag);
         if (r < 0)
                 return conclude(&sorted, how, r, &diag);
 

@@ -29,9 +29,10 @@ typedef struct Top {
         bool was_store_full;
 } Top;
 
-static int top_draw(Top *top) {
+static void top_draw(Top *top) {
         _cleanup_(strlist_done) StrList lines = { 0 };
-        int r = frame_draw(&top->live, &top->view, &lines);
+
+        frame_draw(&top->live, &top->view, &lines);
 
         /* While the connection is in trouble, the ssh of a tunnel may say so on our screen. */
         if (!top->was_current)
@@ -41,7 +42,6 @@ static int top_draw(Top *top) {
         top->n_drawn_changes = top->live.n_changes;
         top->was_store_full = top->live.feed.is_store_full;
         top->was_current = top->live.feed.state == FEED_CURRENT;
-        return r;
 }
 
 static bool top_is_due(const Top *top) {
@@ -58,13 +58,10 @@ static bool top_is_due(const Top *top) {
 static int top_act(Top *top) {
         View *view = &top->view;
         const Action action = view->action;
-        int r = 0;
 
         /* Otherwise the action is for the row that the user saw, not for what is there now. */
         if (view->must_seek)
-                r = top_draw(top);
-        if (r < 0)
-                return r;
+                top_draw(top);
         if (action == ACTION_JOURNAL) {
                 terminal_say(view, "Reading the journal... ");
                 terminal_lend(&top->terminal);
@@ -101,7 +98,7 @@ static int on_tick(Feed *feed) {
         if (top->view.mode == VIEW_CLOSED)
                 return CLOSED;
         if (r == 0 && (must_draw || top_is_due(top)))
-                r = top_draw(top);
+                top_draw(top);
         return r < 0 ? r : live_tick(&top->live, top->cli->client);
 }
 
@@ -124,11 +121,12 @@ static int top_print_once(Top *top, Client *client) {
         top->live.feed.query = (EventsQuery){ .lists = true };
         top->view.n_columns = PRINTED_COLUMNS;
         r = feed_run(&top->live.feed, client);
-        if (r == 0)
-                r = frame_draw(&top->live, &top->view, &lines);
-        for (size_t i = 0; r == 0 && i < lines.n_items; i++)
+        if (r < 0)
+                return r;
+        frame_draw(&top->live, &top->view, &lines);
+        for (size_t i = 0; i < lines.n_items; i++)
                 (void)puts(lines.items[i]);
-        return r;
+        return 0;
 }
 
 static int run(Cli *cli) {

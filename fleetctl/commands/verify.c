@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/apply/apart.h"
 #include "fleetctl/apply/wait-for.h"
 #include "fleetctl/cli.h"
@@ -35,16 +36,14 @@ typedef struct Report {
 
 enum { FOLDER_OUTPUT_MAX_BYTES = 1024 * 1024 }; /* output of systemd-analyze */
 
-static int check_unit(const FolderUnit *unit,
-                      int (*check)(const char *, const UnitFile *, StrList *),
-                      StrList *ret_findings) {
+static void check_unit(const FolderUnit *unit,
+                       void (*check)(const char *, const UnitFile *, StrList *),
+                       StrList *ret_findings) {
         _cleanup_(strlist_done) StrList findings = { 0 };
-        int r;
 
-        r = check(unit->name, unit->file, &findings);
-        for (size_t i = 0; r == 0 && i < findings.n_items; i++)
-                r = faults_add(ret_findings, unit->path, "%s", findings.items[i]);
-        return r;
+        check(unit->name, unit->file, &findings);
+        for (size_t i = 0; i < findings.n_items; i++)
+                faults_add(ret_findings, unit->path, "%s", findings.items[i]);
 }
 
 /* Is the complaint only about a missing program or unit, which the cluster's machines may have? */
@@ -52,45 +51,46 @@ static bool is_about_missing(const char *line) {
         return strstr(line, " is not executable: ") || strstr(line, " not found.");
 }
 
-static int add_lines(char *text, const Services *services, const Folder *folder, Report *report) {
+static void add_lines(char *text, const Services *services, const Folder *folder, Report *report) {
         char *line;
-        int r = 0;
 
-        while (r == 0 && (line = strsep(&text, "\n")))
+        while ((line = strsep(&text, "\n")))
                 if (*line && !is_about_missing(line))
-                        r = services_report(services, folder, line,
-                                            analyze_is_warning(line) ? &report->warnings
-                                                                     : &report->findings);
-        return r;
+                        services_report(services, folder, line,
+                                        analyze_is_warning(line) ? &report->warnings
+                                                                 : &report->findings);
 }
 
 /* Only the checks by podman and systemd, for a folder that has been read. */
-static int verify_services(const char *path, const Folder *folder, Report *report) {
+static void verify_services(const char *path, const Folder *folder, Report *report) {
         _cleanup_(buf_done) Buf text = buf_make(FOLDER_OUTPUT_MAX_BYTES);
         _cleanup_(services_done) Services services = { 0 };
         Diag diag = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
+        for (size_t i = 0; i < folder->n_units; i++) {
                 const FolderUnit *unit = &folder->units[i];
                 _cleanup_(freep) char *own = NULL;
 
-                if (quadlet_kind(unit->name) != QUADLET_NONE)
-                        r = services_add(&services, folder, unit, &report->findings);
-                else if ((r = unit_args_path(unit->path, unit->name, &own)) == 0)
-                        r = strlist_add(&services.paths, own);
+                if (quadlet_kind(unit->name) != QUADLET_NONE) {
+                        services_add(&services, folder, unit, &report->findings);
+                } else {
+                        own = unit_args_path(unit->path, unit->name);
+                        xstrlist_add(&services.paths, own);
+                }
         }
         report->lacks_generator |= services.lacks_generator;
         faults_sort(&report->findings);
         faults_sort(&report->warnings);
-        if (r < 0 || services.paths.n_items == 0)
-                return r;
+        if (services.paths.n_items == 0)
+                return;
 
         r = analyze_units(&services.paths, &folder->drop_in_places, &text, &diag);
         report->lacks_systemd |= r == ANALYZE_E_ABSENT;
-        if (r < 0 && r != -ENOMEM)
-                return faults_add(&report->findings, path, "%s", diag.message);
-        return r < 0 ? r : add_lines(text.data, &services, folder, report);
+        if (r < 0)
+                faults_add(&report->findings, path, "%s", diag.message);
+        else
+                add_lines(text.data, &services, folder, report);
 }
 
 /* Are the two instances of one template? */
@@ -100,11 +100,10 @@ static bool are_siblings(const char *a, const char *b) {
 }
 
 /* Units may share a name in DNS on purpose, as in a change from a service to containers. */
-static int check_shared_names(const Folder *folder, StrList *ret_warnings) {
+static void check_shared_names(const Folder *folder, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList seen = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
+        for (size_t i = 0; i < folder->n_units; i++) {
                 const char *name = folder->units[i].name, *other = NULL;
                 EndpointLabels own, labels;
 
@@ -116,41 +115,36 @@ static int check_shared_names(const Folder *folder, StrList *ret_warnings) {
                                 other = seen.items[k];
                 if (other && are_siblings(name, other))
                         continue;
-                r = strlist_add(&seen, name);
-                if (r == 0 && other)
-                        r = strlist_addf(ret_warnings,
-                                         "%s and %s share the name %s." ENDPOINT_DOMAIN
-                                         ": its clients reach both",
-                                         other, name, own.name);
+                xstrlist_add(&seen, name);
+                if (other)
+                        xstrlist_addf(ret_warnings,
+                                      "%s and %s share the name %s." ENDPOINT_DOMAIN
+                                      ": its clients reach both",
+                                      other, name, own.name);
         }
-        return r;
 }
 
 /* Add everything that is wrong in the folder at `path`. Missing programs and units are not reported,
- * because the cluster's machines may have them. Returns 0 or -ENOMEM. */
-static int verify_folder(const char *path, Report *report) {
+ * because the cluster's machines may have them. */
+static void verify_folder(const char *path, Report *report) {
         StrList *ret_findings = &report->findings, *ret_warnings = &report->warnings;
         _cleanup_(folder_done) Folder folder = { 0 };
-        int r;
+        int r = folder_read(path, &folder, ret_findings);
 
-        r = folder_read(path, &folder, ret_findings);
-        for (size_t i = 0; r >= 0 && i < folder.warnings.n_items; i++)
-                if (strlist_add(ret_warnings, folder.warnings.items[i]) < 0)
-                        return -ENOMEM;
-        if (r == 0 && folder.n_units == 0)
-                return faults_add(ret_findings, path, "there are no unit files here");
-        for (size_t i = 0; r >= 0 && i < folder.n_units; i++) {
-                r = check_unit(&folder.units[i], unit_check, ret_findings);
-                if (r == 0)
-                        r = check_unit(&folder.units[i], unit_check_warnings, ret_warnings);
+        for (size_t i = 0; i < folder.warnings.n_items; i++)
+                xstrlist_add(ret_warnings, folder.warnings.items[i]);
+        if (r == 0 && folder.n_units == 0) {
+                faults_add(ret_findings, path, "there are no unit files here");
+                return;
         }
-        if (r >= 0)
-                r = check_shared_names(&folder, ret_warnings);
-        if (r >= 0)
-                r = apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings);
-        if (r >= 0)
-                r = wait_for_find_circle(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_findings);
-        return r < 0 ? r : verify_services(path, &folder, report);
+        for (size_t i = 0; i < folder.n_units; i++) {
+                check_unit(&folder.units[i], unit_check, ret_findings);
+                check_unit(&folder.units[i], unit_check_warnings, ret_warnings);
+        }
+        check_shared_names(&folder, ret_warnings);
+        apart_find(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_warnings);
+        wait_for_find_circle(&folder, &(Snapshot){ 0 }, &(Changes){ 0 }, ret_findings);
+        verify_services(path, &folder, report);
 }
 
 /* ---- the command */
@@ -186,9 +180,7 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
                 Diag *diag) {
         int r;
 
-        *ret_path = strdup(path);
-        if (!*ret_path)
-                return -ENOMEM;
+        *ret_path = xstrdup(path);
 
         r = beside_read_unit(path, name, ret_file, diag);
         if (r == SOURCE_E_NO_FILE && unit_name_is_instance(name)) {
@@ -201,19 +193,16 @@ static int load(const char *name, const char *path, char **ret_path, UnitFile **
         return r == SOURCE_E_NO_FILE ? diag_set(diag, -ENOENT, "there is no such file") : r;
 }
 
-/* Reports fleet's own findings. Returns 0 or -ENOMEM. */
-static int check_file(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
+/* Reports fleet's own findings. */
+static void check_file(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
         _cleanup_(strlist_done) StrList findings = { 0 }, warnings = { 0 };
-        int r;
 
-        r = unit_check_warnings(name, file, &warnings);
+        unit_check_warnings(name, file, &warnings);
         for (size_t i = 0; i < warnings.n_items; i++)
                 (void)cli_fail("warning: %s: %s", path, warnings.items[i]);
-        if (r == 0)
-                r = unit_check(name, file, &findings);
+        unit_check(name, file, &findings);
         for (size_t i = 0; i < findings.n_items; i++)
                 report_finding(outcome, path, findings.items[i]);
-        return r;
 }
 
 /* Reports what systemd-analyze finds. Its output already names the file. */
@@ -237,71 +226,60 @@ static void ask_systemd(char *path, Outcome *outcome) {
 }
 
 /* Adds a file that the unit at `path` names, if it is in the same directory. */
-static int add_named(const char *name, const char *path, Folder *folder, Outcome *outcome) {
+static void add_named(const char *name, const char *path, Folder *folder, Outcome *outcome) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
-        _cleanup_(freep) char *own = NULL, *real_path = NULL;
+        _cleanup_(freep) char *own = unit_args_path(path, name), *real_path = NULL;
         Diag diag = { 0 };
-        int r = unit_args_path(path, name, &own);
 
-        if (r == 0)
-                r = load(name, own, &real_path, &file, &diag);
-        if (r < 0)
-                return r == -ENOMEM ? r : 0;
+        if (load(name, own, &real_path, &file, &diag) < 0)
+                return;
         if (quadlet_check(file, name, &diag) == -EINVAL)
                 report_finding(outcome, real_path, diag.message);
-        return folder_add(folder, name, real_path, file, JOB_STATE_INACTIVE);
+        folder_add(folder, name, real_path, file, JOB_STATE_INACTIVE);
 }
 
 /* A Quadlet file has a service only together with the files that it names. */
-static int ask_podman(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
+static void ask_podman(const char *name, const char *path, const UnitFile *file, Outcome *outcome) {
         _cleanup_(strlist_done) StrList named = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
-        int r = folder_add(&folder, name, path, file, JOB_STATE_INACTIVE);
 
-        for (size_t i = 0, n_tried = 0; r == 0 && i < folder.n_units; i++) {
-                if (quadlet_named(folder.units[i].file, folder.units[i].name, &named) == -ENOMEM)
-                        return -ENOMEM;
-                for (; r == 0 && n_tried < named.n_items; n_tried++)
+        folder_add(&folder, name, path, file, JOB_STATE_INACTIVE);
+        for (size_t i = 0, n_tried = 0; i < folder.n_units; i++) {
+                check_oom(quadlet_named(folder.units[i].file, folder.units[i].name, &named));
+                for (; n_tried < named.n_items; n_tried++)
                         if (!streq(named.items[n_tried], name))
-                                r = add_named(named.items[n_tried], path, &folder, outcome);
+                                add_named(named.items[n_tried], path, &folder, outcome);
         }
         folder_sort(&folder);
-        if (r == 0)
-                r = verify_services(path, &folder, &outcome->report);
+        verify_services(path, &folder, &outcome->report);
         print_report(outcome);
-        return r;
 }
 
-/* Returns 0 or -ENOMEM. */
-static int verify(const char *name, const char *path, Outcome *outcome) {
+static void verify(const char *name, const char *path, Outcome *outcome) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         _cleanup_(freep) char *real_path = NULL;
         Diag diag = { 0 };
         int r;
 
         r = load(name, path, &real_path, &file, &diag);
-        if (r == -ENOMEM)
-                return r;
         if (r == -ENOENT && beside_check_supported(path, &diag) < 0) {
                 outcome->has_findings = true;
                 (void)cli_fail("%s", diag.message);
-                return 0;
+                return;
         }
         if (r < 0) {
                 report_finding(outcome, real_path, diag.message);
-                return 0;
+                return;
         }
 
-        r = check_file(name, real_path, file, outcome);
-        if (r < 0 || unit_name_check(name, NULL) < 0)
-                return r;
-        r = folder_add(&outcome->files, name, real_path, file, JOB_STATE_INACTIVE);
-        if (r < 0)
-                return r;
+        check_file(name, real_path, file, outcome);
+        if (unit_name_check(name, NULL) < 0)
+                return;
+        folder_add(&outcome->files, name, real_path, file, JOB_STATE_INACTIVE);
         if (quadlet_kind(name) != QUADLET_NONE)
-                return ask_podman(name, real_path, file, outcome);
-        ask_systemd(real_path, outcome);
-        return 0;
+                ask_podman(name, real_path, file, outcome);
+        else
+                ask_systemd(real_path, outcome);
 }
 
 /* Does the word mean a folder? "web" means web.service if there is such a file, too. */
@@ -311,28 +289,31 @@ static bool is_folder(const char *word) {
 
         if (stat(word, &status) < 0 || !S_ISDIR(status.st_mode))
                 return false;
-        return word[strlen(word) - 1] == '/' || unit_name_mangle(word, &name) < 0 ||
-               unit_args_path(word, name, &path) < 0 || stat(path, &status) < 0 ||
-               S_ISDIR(status.st_mode);
+        if (word[strlen(word) - 1] == '/')
+                return true;
+        must(unit_name_mangle(word, &name));
+        path = unit_args_path(word, name);
+        return stat(path, &status) < 0 || S_ISDIR(status.st_mode);
 }
 
 static int verify_words(const StrList *words, Outcome *outcome, Diag *diag) {
         _cleanup_(strlist_done) StrList files = { 0 }, names = { 0 }, paths = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < words->n_items; i++) {
-                r = is_folder(words->items[i]) ? verify_folder(words->items[i], &outcome->report)
-                                               : strlist_add(&files, words->items[i]);
+        for (size_t i = 0; i < words->n_items; i++) {
+                if (is_folder(words->items[i]))
+                        verify_folder(words->items[i], &outcome->report);
+                else
+                        xstrlist_add(&files, words->items[i]);
                 print_report(outcome);
         }
-        if (r == 0)
-                r = unit_args_read(&files, &names, &paths, diag);
+        r = unit_args_read(&files, &names, &paths, diag);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = verify(names.items[i], paths.items[i], outcome);
+                verify(names.items[i], paths.items[i], outcome);
         folder_sort(&outcome->files);
         if (r == 0)
-                r = wait_for_find_circle(&outcome->files, &(Snapshot){ 0 }, &(Changes){ 0 },
-                                         &outcome->report.findings);
+                wait_for_find_circle(&outcome->files, &(Snapshot){ 0 }, &(Changes){ 0 },
+                                     &outcome->report.findings);
         print_report(outcome);
         folder_done(&outcome->files);
         return r;

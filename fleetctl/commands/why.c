@@ -3,6 +3,7 @@
 /* why: explains the state of a unit or a machine (docs/history.md). */
 
 #include "fleetctl/why/why.h"
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/service-name.h"
 
 #include <errno.h>
@@ -15,23 +16,23 @@
 #include "fleetctl/remote/tail.h"
 #include "lib/unit/unit-name.h"
 
-enum { LINES_DEFAULT = 5, LINES_MAX = 1000, JOURNAL_MAX_BYTES = 64 * 1024 * 1024 };
+enum { LINES_DEFAULT = 5, LINES_MAX = 1000 };
 
 static void print_block(const char *text) {
         const char *label = "Journal:";
 
         for (size_t n; *text; text += n + (text[n] == '\n'), label = "") {
-                _cleanup_(buf_done) Buf line = buf_make(4 * (size_t)JOURNAL_MAX_BYTES);
+                _cleanup_(buf_done) Buf line = xbuf_make();
 
                 n = strcspn(text, "\n");
-                if (text_append(&line, text, n, "\t") == 0)
-                        (void)printf("%*s %s\n", WHY_LABEL_WIDTH, label, line.data ?: "");
+                text_append(&line, text, n, "\t");
+                (void)printf("%*s %s\n", WHY_LABEL_WIDTH, label, line.data ?: "");
         }
 }
 
 /* It comes last and cannot fail the command, since its machine may be the problem. */
 static void print_journal(Cli *cli, const Why *why) {
-        _cleanup_(buf_done) Buf text = buf_make(JOURNAL_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         const uint64_t n_lines = cli->options.lines.is_given ? cli->options.lines.value
                                                              : LINES_DEFAULT;
         Diag diag = { 0 };
@@ -79,9 +80,7 @@ static int explain(Cli *cli, Why *why, Diag *diag) {
         if (cli->args.n_items == 0)
                 return why_machine(cli, machine, why, diag);
         word = cli->args.items[0];
-        r = unit_name_mangle(word, &name);
-        if (r < 0)
-                return r;
+        must(unit_name_mangle(word, &name));
         if (machine && *machine)
                 return explain_copy(cli, name, why, diag);
 

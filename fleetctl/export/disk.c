@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
@@ -83,17 +84,17 @@ static int move(const char *from, const char *to, const char *name) {
 
 static int list_all(const char *path, StrList *ret_names) {
         struct dirent **entries;
-        int n = scandir(path, &entries, NULL, alphasort), r = 0;
+        int n = scandir(path, &entries, NULL, alphasort);
 
         if (n < 0)
                 return -errno;
         for (int i = 0; i < n; i++) {
-                if (r == 0 && !streq(entries[i]->d_name, ".") && !streq(entries[i]->d_name, ".."))
-                        r = strlist_add(ret_names, entries[i]->d_name);
+                if (!streq(entries[i]->d_name, ".") && !streq(entries[i]->d_name, ".."))
+                        xstrlist_add(ret_names, entries[i]->d_name);
                 free(entries[i]);
         }
         free(entries);
-        return r;
+        return 0;
 }
 
 int disk_move_all(const char *from, const char *to, Diag *diag) {

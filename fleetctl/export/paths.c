@@ -8,10 +8,10 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/names.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 
 enum { NAME_BYTES = ATTACHED_NAME_MAX_BYTES + 1 };
 
@@ -28,7 +28,7 @@ static bool has_meaning(const char *name) {
 }
 
 static char *place_of(const char *name) {
-        return text_format("%s%s", has_meaning(name) ? ".attached/" : "", name);
+        return xformat("%s%s", has_meaning(name) ? ".attached/" : "", name);
 }
 
 char *paths_place(const AttachedFile *file) {
@@ -61,17 +61,17 @@ static size_t count_directory(const StrList *names, size_t first, size_t n_bytes
         return run.n_items;
 }
 
-/* Adds the File= for the name `first`. Sets the number of names that it stands for. */
-static int add_path(UnitFile *file, const StrList *names, size_t first, size_t *ret_n_names) {
+/* Adds the File= for the name `first`. Returns the number of names that it stands for. */
+static size_t add_path(UnitFile *file, const StrList *names, size_t first) {
         const char *name = names->items[first], *slash = name;
         _cleanup_(freep) char *path = NULL;
         size_t n_names = 0;
 
         while (n_names == 0 && (slash = strchr(slash + 1, '/')))
                 n_names = count_directory(names, first, (size_t)(slash - name) + 1);
-        path = slash ? strndup(name, (size_t)(slash - name) + 1) : place_of(name);
-        *ret_n_names = slash ? n_names : 1;
-        return path ? unit_file_add(file, "X-Fleet", "File", path) : -ENOMEM;
+        path = slash ? xstrndup(name, (size_t)(slash - name) + 1) : place_of(name);
+        must(unit_file_add(file, "X-Fleet", "File", path));
+        return slash ? n_names : 1;
 }
 
 static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
@@ -84,8 +84,8 @@ static int read_names(const UnitFile *stored, StrList *ret_names, Diag *diag) {
                 if (!attached_is_option(&stored->options[i]) ||
                     attached_read(&stored->options[i], &attached, NULL) < 0)
                         continue;
-                r = strlist_add_bytes(ret_names, attached.name, attached.n_name_bytes);
-                name = r == 0 ? ret_names->items[ret_names->n_items - 1] : "";
+                xstrlist_add_bytes(ret_names, attached.name, attached.n_name_bytes);
+                name = ret_names->items[ret_names->n_items - 1];
                 if (strchr(name, '/') && has_meaning(name))
                         r = diag_set(diag, -EINVAL, "in a folder, %s would be read as a unit",
                                      name);
@@ -99,18 +99,14 @@ int paths_restore(const UnitFile *stored, UnitFile **ret_file, Diag *diag) {
         size_t n_seen = 0, n_covered = 0;
         int r = read_names(stored, &names, diag);
 
-        if (r == 0)
-                r = unit_file_new(&file);
-        for (size_t i = 0; r == 0 && i < stored->n_options; i++) {
-                size_t n_names = 0;
-
+        if (r < 0)
+                return r;
+        must(unit_file_new(&file));
+        for (size_t i = 0; i < stored->n_options; i++)
                 if (!attached_is_option(&stored->options[i]))
-                        r = unit_file_add_option(file, &stored->options[i]);
+                        must(unit_file_add_option(file, &stored->options[i]));
                 else if (n_seen++ == n_covered && n_covered < names.n_items)
-                        r = add_path(file, &names, n_covered, &n_names);
-                n_covered += n_names;
-        }
-        if (r == 0)
-                *ret_file = TAKE(file);
-        return r;
+                        n_covered += add_path(file, &names, n_covered);
+        *ret_file = TAKE(file);
+        return 0;
 }

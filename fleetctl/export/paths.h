@@ -10,5 +10,5 @@
 char *paths_place(const AttachedFile *file);
 
 /* Copy a content, with paths in File= that attach the same files in the same order, if each is at
- * paths_place(). Returns 0, -ENOMEM, or -EINVAL with the reason. */
+ * paths_place(). Returns 0, or -EINVAL with the reason. */
 int paths_restore(const UnitFile *stored, UnitFile **ret_file, Diag *diag);

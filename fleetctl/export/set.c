@@ -6,9 +6,9 @@
 
 #include "fleetctl/export/set.h"
 
-#include <errno.h>
 #include <limits.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/export/disk.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/states.h"
@@ -71,8 +71,9 @@ static int write_own_file(Writer *writer, const Unit *unit) {
         *is_written(writer, unit) = r == 0;
         if (r != EXPORT_E_NO_FORM)
                 return r;
-        return strlist_addf(&writer->export->losses, "%s is left out: %s", unit->name,
-                            writer->diag->message);
+        xstrlist_addf(&writer->export->losses, "%s is left out: %s", unit->name,
+                      writer->diag->message);
+        return 0;
 }
 
 /* How many instances, from 1 on, does the folder have without a gap? */
@@ -145,8 +146,9 @@ static int write_states(const Writer *writer) {
         _cleanup_(buf_done) Buf text = buf_make(STATES_MAX_BYTES);
         _cleanup_(strlist_done) StrList faults = { 0 };
         _cleanup_(folder_done) Folder folder = { 0 };
-        int r = folder_read(writer->folder, &folder, &faults) == -ENOMEM ? -ENOMEM : 0;
+        int r = 0;
 
+        (void)folder_read(writer->folder, &folder, &faults);
         for (size_t i = 0; r == 0 && i < folder.n_units; i++) {
                 const Unit *unit = snapshot_unit(writer->cluster, folder.units[i].name);
 
@@ -174,9 +176,9 @@ static int write_name(const Writer *writer) {
 
 int export_set(Export *export, const Snapshot *cluster, const char *set, const char *folder,
                size_t *ret_n_units, Diag *diag) {
-        _cleanup_(freep) bool *written = calloc(cluster->units.n_units + 1, sizeof(bool));
+        _cleanup_(freep) bool *written = xcalloc(cluster->units.n_units + 1, sizeof(bool));
         Writer writer = { export, cluster, set, folder, written, diag };
-        int r = written ? write_units(&writer) : -ENOMEM;
+        int r = write_units(&writer);
 
         *ret_n_units = 0;
         for (size_t i = 0; r == 0 && i < cluster->units.n_units; i++)

@@ -11,18 +11,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/export/disk.h"
 #include "fleetctl/export/paths.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/tree.h"
-#include "lib/base/text.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/secret.h"
 #include "lib/unit/unit-name.h"
-
-enum { PRINT_MAX_BYTES = 4 * UNIT_FILE_MAX_BYTES }; /* at worst, one header per option */
 
 static const char subfolder_suffix[] = ".files";
 
@@ -35,14 +33,12 @@ static int compare_with_file(const char *path, const Unit *unit, const UnitFile 
                              Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *found = NULL;
         struct stat status;
-        int r;
 
         if (stat(path, &status) == 0 && tree_is_namesake(path, &status))
                 return diag_set(diag, EXPORT_E_NO_FORM,
                                 "its file would be taken for that of another program");
-        r = source_read_unit(path, &found, diag);
-        if (r != 0)
-                return r == -ENOMEM ? r : EXPORT_E_NO_FORM;
+        if (source_read_unit(path, &found, diag) != 0)
+                return EXPORT_E_NO_FORM;
         (void)instances_strip(found, unit->name);
         if (!unit_file_equals(found, wanted))
                 return diag_set(diag, EXPORT_E_NO_FORM,
@@ -53,19 +49,18 @@ static int compare_with_file(const char *path, const Unit *unit, const UnitFile 
 /* Writes `file`, and takes it away again unless it is read as `wanted`. */
 static int write_checked(const char *folder, const Unit *unit, const UnitFile *file,
                          size_t n_instances, const UnitFile *wanted, Diag *diag) {
-        _cleanup_(buf_done) Buf text = buf_make(PRINT_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
-        _cleanup_(freep) char *path = text_format("%s/%s", folder, unit->name);
+        _cleanup_(freep) char *path = xformat("%s/%s", folder, unit->name);
         char number[24];
-        int r = path ? unit_file_copy(file, &copy) : -ENOMEM;
+        int r;
 
+        must(unit_file_copy(file, &copy));
         (void)snprintf(number, sizeof(number), "%zu", n_instances);
-        if (r == 0 && n_instances > 0)
-                r = unit_file_add(copy, "X-Fleet", instances_option, number);
-        if (r == 0)
-                r = unit_file_print(copy, &text);
-        if (r == 0)
-                r = disk_create(folder, unit->name, &text, DISK_PUBLIC, diag);
+        if (n_instances > 0)
+                must(unit_file_add(copy, "X-Fleet", instances_option, number));
+        must(unit_file_print(copy, &text));
+        r = disk_create(folder, unit->name, &text, DISK_PUBLIC, diag);
         if (r == 0)
                 r = compare_with_file(path, unit, wanted, diag);
         if (r == EXPORT_E_NO_FORM)
@@ -78,7 +73,7 @@ static int write_attached(Export *export, const AttachedFile *file, const char *
         _cleanup_(buf_done) Buf content = { 0 };
         _cleanup_(freep) char *path = paths_place(file);
         Diag why = { 0 };
-        int r = path ? attached_fetch(export->client, file->hash, &content, &why) : -ENOMEM;
+        int r = attached_fetch(export->client, file->hash, &content, &why);
 
         if (r == -EPERM)
                 export->why_no_files = why;
@@ -136,9 +131,9 @@ static char *subfolder_of(const char *folder, const char *name) {
         char hash[UNIT_HASH_BYTES];
 
         unit_text_hash(name, strlen(name), hash);
-        return text_format("%s/%s%s", folder,
-                           strlen(name) + strlen(subfolder_suffix) <= NAME_MAX ? name : hash,
-                           subfolder_suffix);
+        return xformat("%s/%s%s", folder,
+                       strlen(name) + strlen(subfolder_suffix) <= NAME_MAX ? name : hash,
+                       subfolder_suffix);
 }
 
 int export_unit(Export *export, const Unit *unit, size_t n_instances, const char *folder,
@@ -148,16 +143,14 @@ int export_unit(Export *export, const Unit *unit, size_t n_instances, const char
         Diag why_hashes = { 0 };
         int r = check_unit(unit, diag);
 
-        if (r == 0)
-                r = unit_file_copy(unit->options, &wanted);
         if (r != 0)
                 return r;
+        must(unit_file_copy(unit->options, &wanted));
         secret_unpin(wanted);
 
         if (unit_file_get(wanted, "X-Fleet", "File")) {
                 subfolder = subfolder_of(folder, unit->name);
-                r = subfolder ? write_with_files(export, unit, wanted, n_instances, subfolder, diag)
-                              : -ENOMEM;
+                r = write_with_files(export, unit, wanted, n_instances, subfolder, diag);
                 if (r == 0)
                         *ret_subfolder = TAKE(subfolder);
                 if (r != EXPORT_E_NO_FORM)
@@ -167,12 +160,12 @@ int export_unit(Export *export, const Unit *unit, size_t n_instances, const char
 
         r = write_checked(folder, unit, wanted, n_instances, wanted, diag);
         if (r == 0 && subfolder)
-                r = strlist_addf(&export->notes,
-                                 "%s has the hashes of its attached files instead of the files, so "
-                                 "only this cluster can run it: %s",
-                                 unit->name, why_hashes.message);
+                xstrlist_addf(&export->notes,
+                              "%s has the hashes of its attached files instead of the files, so "
+                              "only this cluster can run it: %s",
+                              unit->name, why_hashes.message);
         if (r != 0)
                 return r;
-        *ret_subfolder = strdup(folder);
-        return *ret_subfolder ? 0 : -ENOMEM;
+        *ret_subfolder = xstrdup(folder);
+        return 0;
 }

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/collections/foreach.h"
@@ -79,8 +80,9 @@ static int add_file(Naming *naming, const char *source, const char *name) {
         (void)snprintf(value, sizeof(value), "%s %s", name, hash);
         naming->n_files++;
         naming->n_bytes += n_bytes;
-        return unit_file_add_option(naming->file, &(UnitOption){ (char *)"X-Fleet", (char *)"File",
-                                                                 value, (char *)source });
+        must(unit_file_add_option(naming->file, &(UnitOption){ (char *)"X-Fleet", (char *)"File",
+                                                               value, (char *)source }));
+        return 0;
 }
 
 static int is_content(const struct dirent *entry) {
@@ -101,9 +103,8 @@ static int add_entry(Naming *naming, const char *folder, const char *prefix, con
         struct stat status;
         int r;
 
-        if (source_join(folder, entry, &source) < 0 ||
-            source_join(*prefix ? prefix : ".", entry, &name) < 0)
-                return -ENOMEM;
+        source = source_join(folder, entry);
+        name = source_join(*prefix ? prefix : ".", entry);
         if (stat(source, &status) < 0)
                 return cannot_read(naming, source, -errno);
         if (S_ISDIR(status.st_mode))
@@ -175,10 +176,12 @@ static int add_option(Naming *naming, const UnitFile *file, const UnitOption *op
 
 int attached_name(UnitFile *file, const char *path, Diag *diag) {
         _cleanup_(unit_file_freep) UnitFile *named = NULL;
-        int r = unit_file_new(&named);
-        Naming naming = { .file = named, .diag = diag };
+        int r = 0;
+        Naming naming = { .diag = diag };
         UnitFile former = *file;
 
+        must(unit_file_new(&named));
+        naming.file = named;
         for (size_t i = 0; r == 0 && i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
                 size_t n_before = named->n_options;
@@ -187,7 +190,7 @@ int attached_name(UnitFile *file, const char *path, Diag *diag) {
                 /* An empty value resets the list, in a drop-in. */
                 if (!attached_is_option(option) || !*option->value ||
                     attached_read(option, &attached, NULL) == 0)
-                        r = unit_file_add_option(named, option);
+                        must(unit_file_add_option(named, option));
                 else if ((r = add_option(&naming, file, option, path)) < 0)
                         return diag_wrap(diag, r, "line %u: File=%.200s", option->line,
                                          option->value);

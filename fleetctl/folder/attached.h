@@ -9,6 +9,6 @@
 
 /* Read the files and directories that `file`, from `path`, names relative to its folder, and rewrite
  * the options. Those that have a hash already, from `fleetctl cat` for instance, stay. The options'
- * `source` says where the contents are. Returns 0, -ENOMEM, or another negative errno with what is
+ * `source` says where the contents are. Returns 0, or another negative errno with what is
  * wrong with which file. */
 int attached_name(UnitFile *file, const char *path, Diag *diag);

@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/drop-ins.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/source.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 
 /* Reads the drop-ins of one owner from the folder of `path`. */
@@ -20,11 +20,8 @@ static int read_owner(const char *path, const char *owner, DropIns *ret_drop_ins
                       StrList *ret_faults) {
         const char *slash = strrchr(path, '/');
         int n_folder = slash ? (int)(slash - path + 1) : 0;
-        _cleanup_(freep) char *folder = NULL;
+        _cleanup_(freep) char *folder = xformat("%.*s%s.d", n_folder, path, owner);
 
-        folder = text_format("%.*s%s.d", n_folder, path, owner);
-        if (!folder)
-                return -ENOMEM;
         return source_read_drop_ins(folder, owner, ret_drop_ins, ret_faults);
 }
 
@@ -36,8 +33,6 @@ static int read_drop_ins(const char *path, const StrList *owners, DropIns *ret_d
 
         for (size_t i = 0; r == 0 && i < owners->n_items; i++)
                 r = read_owner(path, owners->items[i], ret_drop_ins, &faults);
-        if (r == -ENOMEM)
-                return r;
         if (faults.n_items > 0)
                 return diag_set(diag, -EBADMSG, "%s", faults.items[0]);
 
@@ -59,7 +54,7 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
         if (r == 0)
                 r = read_drop_ins(path, &owners, &drop_ins, diag);
         if (r == 0)
-                r = drop_ins_apply(&drop_ins, &owners, file);
+                drop_ins_apply(&drop_ins, &owners, file);
         if (r < 0)
                 return r;
 
@@ -92,13 +87,11 @@ int beside_add_own(const char *path, const char *name, const UnitFile *file, Uni
         _cleanup_(unit_file_freep) UnitFile *own = NULL;
         int r;
 
-        r = strlist_add(&owner, name);
-        if (r == 0)
-                r = read_drop_ins(path, &owner, &drop_ins, diag);
+        xstrlist_add(&owner, name);
+        r = read_drop_ins(path, &owner, &drop_ins, diag);
         if (r == 0 && !has_all(file, &drop_ins)) {
-                r = unit_file_copy(file, &own);
-                if (r == 0)
-                        r = drop_ins_apply(&drop_ins, &owner, own);
+                must(unit_file_copy(file, &own));
+                drop_ins_apply(&drop_ins, &owner, own);
         }
         if (r == 0)
                 *ret_file = TAKE(own);

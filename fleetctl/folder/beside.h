@@ -13,7 +13,7 @@ int beside_read_unit(const char *path, const char *name, UnitFile **ret_file, Di
 
 /* Add the unit's own drop-ins, from the directory of `path`, to content that comes from elsewhere.
  * `ret_file` is a new file with them, or NULL if there are none, or none that `file` does not have
- * already. Returns 0, -ENOMEM, or -EBADMSG with what is wrong with them. */
+ * already. Returns 0, or -EBADMSG with what is wrong with them. */
 int beside_add_own(const char *path, const char *name, const UnitFile *file, UnitFile **ret_file,
                    Diag *diag);
 

@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/base/system/spawn.h"
-#include "lib/base/text.h"
 #include "lib/unit/unit-file.h"
 
 enum { STATUS_MAX_BYTES = 16 * 1024, STATUS_TIMEOUT_US = 3 * US_PER_S };
@@ -89,8 +89,9 @@ int checkout_check_other(const char *path, bool is_named_like_drop_ins, Diag *di
         int r;
 
         r = file_read(path, PATH_MAX, &text, &n_bytes);
+        check_oom(r);
         if (r < 0)
-                return r == -ENOMEM ? r : 0;
+                return 0;
         if (is_named_like_drop_ins && is_one_path(text, n_bytes))
                 return refuse_link(diag);
 
@@ -124,8 +125,10 @@ static bool lists_module(char *text, const char *folder) {
 int checkout_check_empty(const char *path, Diag *diag) {
         _cleanup_(freep) char *real_path = realpath(path, NULL);
 
-        if (!real_path)
-                return errno == ENOMEM ? -ENOMEM : 0;
+        if (!real_path) {
+                check_oom(-errno);
+                return 0;
+        }
 
         for (const char *slash = real_path; slash; slash = strchr(slash + 1, '/')) {
                 _cleanup_(freep) char *text = NULL;
@@ -138,8 +141,7 @@ int checkout_check_empty(const char *path, Diag *diag) {
                 if (stat(modules, &status) < 0 || !S_ISREG(status.st_mode))
                         continue;
                 r = file_read(modules, MODULES_MAX_BYTES, &text, NULL);
-                if (r == -ENOMEM)
-                        return r;
+                check_oom(r);
                 if (r == 0 && lists_module(text, slash + 1))
                         return diag_set(diag, -EBADMSG,
                                         "it is a submodule that is not checked out: run 'git "
@@ -181,5 +183,5 @@ char *checkout_commit(const char *folder) {
                 return NULL;
         for (line = out.data; *line == '#' && strchr(line, '\n');)
                 line = strchr(line, '\n') + 1;
-        return text_format("%s%s", commit, *line ? "-dirty" : "");
+        return xformat("%s%s", commit, *line ? "-dirty" : "");
 }

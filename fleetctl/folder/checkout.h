@@ -6,7 +6,7 @@
  * replace the content of units, or have them pruned.
  *
  * `text` is the content of the file at `path`, with a NUL after its `n_bytes`. The checks return 0,
- * -ENOMEM, or -EBADMSG with what it is and how to get the real thing. */
+ * or -EBADMSG with what it is and how to get the real thing. */
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -9,8 +9,8 @@
 #include "fleetctl/folder/drop-ins.h"
 
 #include <assert.h>
-#include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/collections/sorted.h"
 #include "lib/base/macro.h"
@@ -27,21 +27,15 @@ void drop_ins_done(DropIns *drop_ins) {
         *drop_ins = (DropIns){ 0 };
 }
 
-int drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file) {
-        DropIn drop_in = { .owner = strdup(owner), .path = strdup(path) };
+void drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file) {
+        DropIn drop_in = { .owner = xstrdup(owner), .path = xstrdup(path) };
 
-        if (ARRAY_RESERVE(drop_ins->items, drop_ins->n_items + 1) < 0 || !drop_in.owner ||
-            !drop_in.path) {
-                free(drop_in.owner);
-                free(drop_in.path);
-                return -ENOMEM;
-        }
+        must(ARRAY_RESERVE(drop_ins->items, drop_ins->n_items + 1));
 
         drop_in.name = strrchr(drop_in.path, '/') ? strrchr(drop_in.path, '/') + 1 : drop_in.path;
         drop_in.file = TAKE(*file);
         drop_ins->n_bytes += unit_file_bytes(drop_in.file);
         drop_ins->items[drop_ins->n_items++] = drop_in;
-        return 0;
 }
 
 static int compare(const void *a, const void *b) {
@@ -79,13 +73,14 @@ void drop_ins_claim(DropIns *drop_ins, const StrList *owners) {
                         drop_ins->items[i].is_claimed = true;
 }
 
-static int add_option(UnitFile *file, const UnitOption *option) {
+static void add_option(UnitFile *file, const UnitOption *option) {
         bool is_fleets = streq(option->section, "X-Fleet");
         bool is_reset = is_fleets && option->value[0] == '\0';
 
         if (is_reset || (is_fleets && requirements_key_is_single(option->name)))
                 unit_file_remove(file, option->section, option->name);
-        return is_reset ? 0 : unit_file_add_option(file, option);
+        if (!is_reset)
+                must(unit_file_add_option(file, option));
 }
 
 /* A drop-in that applies, with the rank of its owner. */
@@ -116,49 +111,41 @@ static size_t gather(const DropIns *drop_ins, const StrList *owners, Candidate *
         return n;
 }
 
-int drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file) {
+void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file) {
         size_t n_candidates = gather(drop_ins, owners, NULL);
         _cleanup_(freep) Candidate *candidates = NULL;
         const char *previous = "";
-        int r = 0;
 
         if (n_candidates == 0)
-                return 0;
-        candidates = calloc(n_candidates, sizeof(*candidates));
-        if (!candidates)
-                return -ENOMEM;
+                return;
+        candidates = xcalloc(n_candidates, sizeof(*candidates));
 
         (void)gather(drop_ins, owners, candidates);
-        for (size_t i = 0; r == 0 && i < n_candidates; i++) {
+        for (size_t i = 0; i < n_candidates; i++) {
                 const DropIn *drop_in = candidates[i].drop_in;
                 size_t last = file->n_options - 1;
 
-                for (size_t j = 0; r == 0 && j < drop_in->file->n_options; j++)
+                for (size_t j = 0; j < drop_in->file->n_options; j++)
                         if (!streq(drop_in->name, previous))
-                                r = add_option(file, &drop_in->file->options[j]);
+                                add_option(file, &drop_in->file->options[j]);
                 previous = drop_in->name;
                 if (quadlet_kind(owners->items[0]) != QUADLET_NONE) {
                         quadlet_end_line(file, last);
                         quadlet_end_line(file, file->n_options - 1);
                 }
         }
-        return r;
 }
 
-int drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
-                    StrList *ret_paths) {
+void drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
+                     StrList *ret_paths) {
         size_t n = gather(drop_ins, owners, NULL);
-        _cleanup_(freep) Candidate *all = calloc(n + 1, sizeof(*all));
-        int r = 0;
+        _cleanup_(freep) Candidate *all = xcalloc(n + 1, sizeof(*all));
 
         assert(n_own <= owners->n_items);
 
-        if (!all)
-                return -ENOMEM;
         (void)gather(drop_ins, owners, all);
-        for (size_t i = 0; r == 0 && i < n; i++)
+        for (size_t i = 0; i < n; i++)
                 if (all[i].rank >= n_own && all[i].drop_in->file->n_options > 0 &&
                     (i == 0 || !streq(all[i].drop_in->name, all[i - 1].drop_in->name)))
-                        r = strlist_add(ret_paths, all[i].drop_in->path);
-        return r;
+                        xstrlist_add(ret_paths, all[i].drop_in->path);
 }

@@ -28,8 +28,8 @@ typedef struct DropIns {
 /* Free everything and zero the struct. */
 void drop_ins_done(DropIns *drop_ins);
 
-/* Add a drop-in, which takes `*file` over and sets it to NULL. Returns 0 or -ENOMEM. */
-int drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file);
+/* Add a drop-in, which takes `*file` over and sets it to NULL. */
+void drop_ins_add(DropIns *drop_ins, const char *owner, const char *path, UnitFile **file);
 
 /* Sort by owner, name and path, after the last one was added. The functions below rely on it. */
 void drop_ins_sort(DropIns *drop_ins);
@@ -39,10 +39,9 @@ void drop_ins_claim(DropIns *drop_ins, const StrList *owners);
 
 /* Append to `file` what the drop-ins of these owners say, in order of their names. Of several with
  * one name, only that of the first owner counts. An empty value in [X-Fleet] removes the earlier
- * ones; elsewhere systemd does that. Returns 0 or -ENOMEM. */
-int drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file);
+ * ones; elsewhere systemd does that. */
+void drop_ins_apply(const DropIns *drop_ins, const StrList *owners, UnitFile *file);
 
-/* The owners from `n_own` on are not the unit's. Append the drop-ins that would apply if they were.
- * Returns 0 or -ENOMEM. */
-int drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
-                    StrList *ret_paths);
+/* The owners from `n_own` on are not the unit's. Append the drop-ins that would apply if they were. */
+void drop_ins_missed(const DropIns *drop_ins, const StrList *owners, size_t n_own,
+                     StrList *ret_paths);

@@ -2,27 +2,23 @@
 
 #include "fleetctl/folder/faults.h"
 
-#include <errno.h>
 #include <stdarg.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 
-int faults_add(StrList *faults, const char *path, const char *format, ...) {
+void faults_add(StrList *faults, const char *path, const char *format, ...) {
         _cleanup_(freep) char *fault = NULL, *what = NULL;
-        _cleanup_(buf_done) Buf safe = buf_make(SIZE_MAX / 2);
+        _cleanup_(buf_done) Buf safe = xbuf_make();
         va_list args;
 
         va_start(args, format);
-        what = text_vformat(format, args);
+        what = xvformat(format, args);
         va_end(args);
-        if (!what)
-                return -ENOMEM;
-        fault = text_format("%s: %s", path, what);
-        if (!fault)
-                return -ENOMEM;
-        return text_append(&safe, fault, strlen(fault), "") ?: strlist_add(faults, safe.data);
+        fault = xformat("%s: %s", path, what);
+        text_append(&safe, fault, strlen(fault), "");
+        xstrlist_add(faults, safe.data);
 }
 
 void faults_sort(StrList *faults) {

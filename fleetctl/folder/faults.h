@@ -5,9 +5,8 @@
 
 #include "lib/base/collections/strlist.h"
 
-/* Append "PATH: what is wrong". Control characters become '?': file names are untrusted.
- * Returns 0 or -ENOMEM. */
-int faults_add(StrList *faults, const char *path, const char *format, ...)
+/* Append "PATH: what is wrong". Control characters become '?': file names are untrusted. */
+void faults_add(StrList *faults, const char *path, const char *format, ...)
         __attribute__((format(printf, 3, 4)));
 
 /* Sort the faults, and drop repeated ones. */

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/folder/names.h"
@@ -74,27 +75,22 @@ const FolderUnit *folder_find(const Folder *folder, const char *name) {
 
 /* --- units with their drop-ins --- */
 
-static int append_unit(Folder *folder, const char *name, const char *path, UnitFile **file,
-                       JobState desired) {
-        FolderUnit unit = { .name = strdup(name), .path = strdup(path), .desired = desired };
+static void append_unit(Folder *folder, const char *name, const char *path, UnitFile **file,
+                        JobState desired) {
+        FolderUnit unit = { .name = xstrdup(name), .path = xstrdup(path), .desired = desired };
 
-        if (ARRAY_RESERVE(folder->units, folder->n_units + 1) < 0 || !unit.name || !unit.path) {
-                free(unit.name);
-                free(unit.path);
-                return -ENOMEM;
-        }
+        must(ARRAY_RESERVE(folder->units, folder->n_units + 1));
 
         unit.file = TAKE(*file);
         folder->units[folder->n_units++] = unit;
-        return 0;
 }
 
-int folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
-               JobState desired) {
+void folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
+                JobState desired) {
         _cleanup_(unit_file_freep) UnitFile *copy = NULL;
-        int r = unit_file_copy(file, &copy);
 
-        return r < 0 ? r : append_unit(folder, name, path, &copy, desired);
+        must(unit_file_copy(file, &copy));
+        append_unit(folder, name, path, &copy, desired);
 }
 
 static int check_limits(Builder *builder, const UnitFile *file) {
@@ -127,15 +123,15 @@ static int warn_missed(Builder *builder, const char *name, StrList *owners) {
         QuadletName room;
         int r = drop_in_owners(quadlet_service(name, &room), owners);
 
-        if (r == 0)
-                r = drop_ins_missed(&builder->tree.drop_ins, owners, n_own, &paths);
-        for (size_t i = 0; r == 0 && i < paths.n_items; i++)
-                r = faults_add(
-                        &builder->tree.warnings, paths.items[i],
-                        "it does not reach the service of %s: move or copy it into %s.d/, or "
-                        "into %s.d/ for all such files",
-                        name, name, owners->items[n_own - 1]);
-        return r;
+        if (r < 0)
+                return r;
+        drop_ins_missed(&builder->tree.drop_ins, owners, n_own, &paths);
+        for (size_t i = 0; i < paths.n_items; i++)
+                faults_add(&builder->tree.warnings, paths.items[i],
+                           "it does not reach the service of %s: move or copy it into %s.d/, or "
+                           "into %s.d/ for all such files",
+                           name, name, owners->items[n_own - 1]);
+        return 0;
 }
 
 static int add_instances(Builder *builder, TreeFile *template, const UnitFile *file);
@@ -154,10 +150,9 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
         if (!source->file)
                 return 0;
 
-        r = unit_file_copy(source->file, &file);
-        if (r == 0)
-                r = drop_ins_apply(&builder->tree.drop_ins, &owners, file);
-        if (r == 0 && quadlet_kind(name) != QUADLET_NONE && streq(name, source->name))
+        must(unit_file_copy(source->file, &file));
+        drop_ins_apply(&builder->tree.drop_ins, &owners, file);
+        if (quadlet_kind(name) != QUADLET_NONE && streq(name, source->name))
                 r = warn_missed(builder, name, &owners);
         if (r == 0 && unit_name_is_template(name))
                 r = add_instances(builder, source, file);
@@ -165,10 +160,15 @@ static int add_unit(Builder *builder, const char *name, TreeFile *source, JobSta
                 return r;
 
         fault = finish_file(file, name);
-        if (fault)
-                return faults_add(builder->faults, source->path, "%s", fault);
+        if (fault) {
+                faults_add(builder->faults, source->path, "%s", fault);
+                return 0;
+        }
         r = check_limits(builder, file);
-        return r < 0 ? r : append_unit(builder->folder, name, source->path, &file, desired);
+        if (r < 0)
+                return r;
+        append_unit(builder->folder, name, source->path, &file, desired);
+        return 0;
 }
 
 /* Adds the instances that the template's Instances= names, unless they have files of their own. */
@@ -178,10 +178,12 @@ static int add_instances(Builder *builder, TreeFile *template, const UnitFile *f
         int r;
 
         r = instances_read(file, template->name, &names, &diag);
-        if (r == -EINVAL)
-                return faults_add(builder->faults, template->path, "%s", diag.message);
+        if (r == -EINVAL) {
+                faults_add(builder->faults, template->path, "%s", diag.message);
+                return 0;
+        }
         if (r == 0 && unit_file_get(file, "X-Fleet", instances_option))
-                r = strlist_add(&builder->folder->counted, template->name);
+                xstrlist_add(&builder->folder->counted, template->name);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
                 if (!tree_find(&builder->tree, names.items[i]))
                         r = add_unit(builder, names.items[i], template, JOB_STATE_LAUNCHED);
@@ -220,51 +222,47 @@ static const char *name_in_folder(const Builder *builder, const char *name, Quad
         return name;
 }
 
-int folder_load_activated(Folder *folder, const char *name, const UnitFile *file) {
+void folder_load_activated(Folder *folder, const char *name, const UnitFile *file) {
         _cleanup_(freep) char *service = NULL;
         FolderUnit *unit;
         const char *other_name;
         QuadletName room;
-        int r = unit_activates(file, name, &service);
 
-        if (r < 0 || !service || unit_name_is_template(service))
-                return r;
+        must(unit_activates(file, name, &service));
+        if (!service || unit_name_is_template(service))
+                return;
         unit = find_unit(folder, service);
         for (size_t i = 0; !unit && (other_name = quadlet_other_name(service, i, &room)); i++)
                 unit = find_unit(folder, other_name);
         if (unit)
                 unit->desired = JOB_STATE_LOADED;
-        return 0;
 }
 
 /* Marks the units that others activate. Those that systemd would make from a template at that
  * moment are appended to `ret_missing`: a machine of the cluster has no templates. */
-static int mark_activated(Builder *builder, StrList *ret_missing) {
+static void mark_activated(Builder *builder, StrList *ret_missing) {
         Folder *folder = builder->folder;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < folder->n_units; i++) {
+        for (size_t i = 0; i < folder->n_units; i++) {
                 _cleanup_(freep) char *service = NULL;
                 const char *name;
                 QuadletName room;
 
-                r = folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
-                if (r == 0)
-                        r = unit_activates(folder->units[i].file, folder->units[i].name, &service);
-                if (r < 0 || !service || unit_name_is_template(service))
+                folder_load_activated(folder, folder->units[i].name, folder->units[i].file);
+                must(unit_activates(folder->units[i].file, folder->units[i].name, &service));
+                if (!service || unit_name_is_template(service))
                         continue;
                 name = name_in_folder(builder, service, &room);
                 if (!find_unit(folder, name) && is_possible(&builder->tree, name))
-                        r = strlist_add_once(ret_missing, name);
+                        xstrlist_add_once(ret_missing, name);
         }
-        return r;
 }
 
 static int add_activated(Builder *builder) {
         _cleanup_(strlist_done) StrList missing = { 0 };
-        int r;
+        int r = 0;
 
-        r = mark_activated(builder, &missing);
+        mark_activated(builder, &missing);
         for (size_t i = 0; r == 0 && i < missing.n_items; i++)
                 r = add_unit(builder, missing.items[i],
                              tree_find_template(&builder->tree, missing.items[i]),
@@ -282,26 +280,26 @@ static void settle_resource(FolderUnit *unit) {
                 unit->desired = JOB_STATE_INACTIVE;
 }
 
-static int check_name_conflicts(Builder *builder, const FolderUnit *unit) {
+static void check_name_conflicts(Builder *builder, const FolderUnit *unit) {
         const char *other_name;
         QuadletName room;
 
         for (size_t i = 0; (other_name = quadlet_other_name(unit->name, i, &room)); i++)
-                if (strcmp(unit->name, other_name) < 0 && find_unit(builder->folder, other_name))
-                        return faults_add(builder->faults, unit->path,
-                                          "%s is the same service: rename one of them", other_name);
-        return 0;
+                if (strcmp(unit->name, other_name) < 0 && find_unit(builder->folder, other_name)) {
+                        faults_add(builder->faults, unit->path,
+                                   "%s is the same service: rename one of them", other_name);
+                        return;
+                }
 }
 
 /* A unit with a fault is not in the folder, and its line would seem to be wrong, too. */
-static int apply_states(Builder *builder) {
+static void apply_states(Builder *builder) {
         _cleanup_(freep) char *path = NULL;
 
         if (!builder->tree.states || builder->faults->n_items > 0)
-                return 0;
-        if (source_join(builder->path, "fleet.states", &path) < 0)
-                return -ENOMEM;
-        return states_apply(builder->tree.states, path, builder->folder, builder->faults);
+                return;
+        path = source_join(builder->path, "fleet.states");
+        states_apply(builder->tree.states, path, builder->folder, builder->faults);
 }
 
 static int build(Builder *builder) {
@@ -312,41 +310,37 @@ static int build(Builder *builder) {
                 return r;
 
         drop_ins_sort(&builder->tree.drop_ins);
-        r = tree_check_files(&builder->tree, builder->faults);
-        if (r == 0)
-                r = add_units(builder);
+        tree_check_files(&builder->tree, builder->faults);
+        r = add_units(builder);
         if (r == 0)
                 r = add_activated(builder);
-        for (size_t i = 0; r == 0 && i < builder->folder->n_units; i++) {
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < builder->folder->n_units; i++) {
                 settle_resource(&builder->folder->units[i]);
-                r = check_name_conflicts(builder, &builder->folder->units[i]);
+                check_name_conflicts(builder, &builder->folder->units[i]);
         }
-        if (r == 0)
-                r = apply_states(builder);
-        return r < 0 ? r : tree_check_drop_ins(&builder->tree, builder->faults);
+        apply_states(builder);
+        tree_check_drop_ins(&builder->tree, builder->faults);
+        return 0;
 }
 
 int folder_read(const char *path, Folder *ret_folder, StrList *ret_faults) {
-        _cleanup_(freep) char *trimmed = strdup(path);
+        _cleanup_(freep) char *trimmed = xstrdup(path);
         Builder builder = { .path = trimmed, .folder = ret_folder, .faults = ret_faults };
         size_t n_before = ret_faults->n_items;
         bool has_faults;
-        int r;
 
-        if (!trimmed)
-                return -ENOMEM;
         for (size_t n = strlen(trimmed); n > 1 && trimmed[n - 1] == '/'; n--)
                 trimmed[n - 1] = '\0';
 
-        r = build(&builder);
+        (void)build(&builder); /* an error is among the faults */
         ret_folder->set = TAKE(builder.tree.set);
         ret_folder->drop_in_places = builder.tree.drop_in_places;
         builder.tree.drop_in_places = (StrList){ 0 };
         ret_folder->warnings = builder.tree.warnings;
         builder.tree.warnings = (StrList){ 0 };
         tree_done(&builder.tree);
-        if (r == -ENOMEM)
-                return r;
 
         has_faults = ret_faults->n_items > n_before;
         faults_sort(ret_faults);

@@ -38,7 +38,7 @@ typedef struct Folder {
         StrList warnings;       /* problems that do not block the folder, each as "PATH: ..." */
 } Folder;
 
-/* Read the folder at `path`. Returns 0, -ENOMEM, or FOLDER_E_FAULTS with everything that is wrong
+/* Read the folder at `path`. Returns 0, or FOLDER_E_FAULTS with everything that is wrong
  * appended to `ret_faults`, each as "PATH: what is wrong", sorted. With faults, the folder has only the
  * faultless units: they can be checked further, but the folder must not be applied. The caller calls
  * folder_done(), even after an error. */
@@ -51,13 +51,13 @@ void folder_done(Folder *folder);
 const FolderUnit *folder_find(const Folder *folder, const char *name);
 
 /* Append a unit with a copy of this content; pointers to units become invalid. Call folder_sort()
- * after the last one. Returns 0 or -ENOMEM. */
-int folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
-               JobState desired);
+ * after the last one. */
+void folder_add(Folder *folder, const char *name, const char *path, const UnitFile *file,
+                JobState desired);
 
 /* If the unit `name` with this file activates one of the sorted folder, have that loaded instead of
- * launched. Returns 0 or -ENOMEM. */
-int folder_load_activated(Folder *folder, const char *name, const UnitFile *file);
+ * launched. */
+void folder_load_activated(Folder *folder, const char *name, const UnitFile *file);
 
 /* Sort the units by name. */
 void folder_sort(Folder *folder);

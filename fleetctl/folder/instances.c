@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 #include "lib/unit/specifier.h"
 #include "lib/unit/unit-name.h"
 
@@ -24,15 +24,13 @@ static int add_instance(const char *template, const char *instance, StrList *ret
         r = unit_name_split(template, &parts);
         if (r < 0)
                 return r;
-        name = text_format("%.*s@%s.%s", (int)parts.prefix_bytes, parts.prefix, instance,
-                           parts.suffix);
-        if (!name)
-                return -ENOMEM;
+        name = xformat("%.*s@%s.%s", (int)parts.prefix_bytes, parts.prefix, instance, parts.suffix);
 
         r = unit_name_check(name, diag);
         if (r < 0)
                 return diag_wrap(diag, r, "%s=", instances_option);
-        return strlist_add_once(ret_names, name);
+        xstrlist_add_once(ret_names, name);
+        return 0;
 }
 
 int instances_up_to(const char *template, size_t n, StrList *ret_names, Diag *diag) {
@@ -72,16 +70,14 @@ static int add_count(const char *template, const char *count, StrList *ret_names
         return instances_up_to(template, n, ret_names, diag);
 }
 
-static int read_words(const char *value, StrList *ret_words) {
+static void read_words(const char *value, StrList *ret_words) {
         _cleanup_(freep) char *line = NULL;
         char *rest, *word;
-        int r;
 
-        r = specifier_expand(value, NULL, &line); /* a continued value becomes one line */
-        for (rest = line; r == 0 && (word = strsep(&rest, " \t\""));)
+        must(specifier_expand(value, NULL, &line)); /* a continued value becomes one line */
+        for (rest = line; (word = strsep(&rest, " \t\""));)
                 if (*word)
-                        r = strlist_add(ret_words, word);
-        return r;
+                        xstrlist_add(ret_words, word);
 }
 
 static bool is_number(const char *word) {
@@ -91,10 +87,11 @@ static bool is_number(const char *word) {
 int instances_read(const UnitFile *file, const char *template, StrList *ret_names, Diag *diag) {
         const char *value = unit_file_get_last(file, section, instances_option);
         _cleanup_(strlist_done) StrList words = { 0 };
-        int r;
+        int r = 0;
 
-        r = value ? read_words(value, &words) : 0;
-        if (r == 0 && words.n_items == 1 && is_number(words.items[0]))
+        if (value)
+                read_words(value, &words);
+        if (words.n_items == 1 && is_number(words.items[0]))
                 return add_count(template, words.items[0], ret_names, diag);
         for (size_t i = 0; r == 0 && i < words.n_items; i++)
                 r = add_instance(template, words.items[i], ret_names, diag);

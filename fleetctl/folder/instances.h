@@ -17,7 +17,7 @@ extern const char instances_option[];
 
 /* Append the names of the units that Instances= stands for, each once. The last one counts.
  * "Instances=3" gives the instances 1, 2 and 3; anything else but a number is a list of names.
- * Returns 0, -ENOMEM, or -EINVAL with a message. */
+ * Returns 0, or -EINVAL with a message. */
 int instances_read(const UnitFile *file, const char *template, StrList *ret_names, Diag *diag);
 
 /* Append the names of the instances 1 to `n`. Returns as instances_read(). */

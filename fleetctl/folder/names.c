@@ -4,9 +4,9 @@
 
 #include "fleetctl/folder/names.h"
 
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 
@@ -51,30 +51,26 @@ EntryKind entry_kind(const char *name, bool is_folder) {
 }
 
 /* A dash at either end of the prefix separates nothing. */
-static int add_prefixes(const UnitNameParts *parts, StrList *ret_owners) {
-        int r = 0;
-
-        for (size_t n = parts->prefix_bytes; r == 0 && n > 2; n--)
+static void add_prefixes(const UnitNameParts *parts, StrList *ret_owners) {
+        for (size_t n = parts->prefix_bytes; n > 2; n--)
                 if (parts->prefix[n - 2] == '-')
-                        r = strlist_addf(ret_owners, "%.*s.%s", (int)(n - 1), parts->prefix,
-                                         parts->suffix);
-        return r;
+                        xstrlist_addf(ret_owners, "%.*s.%s", (int)(n - 1), parts->prefix,
+                                      parts->suffix);
 }
 
 int drop_in_owners(const char *name, StrList *ret_owners) {
         _cleanup_(freep) char *template = NULL;
         UnitNameParts parts;
-        int r;
+        int r = unit_name_split(name, &parts);
 
-        r = unit_name_split(name, &parts);
-        if (r == 0)
-                r = strlist_add(ret_owners, name);
-        if (r == 0 && parts.instance_bytes > 0) {
-                r = unit_name_template(name, &template);
-                if (r == 0)
-                        r = strlist_add(ret_owners, template);
+        if (r < 0)
+                return r;
+        xstrlist_add(ret_owners, name);
+        if (parts.instance_bytes > 0) {
+                must(unit_name_template(name, &template));
+                xstrlist_add(ret_owners, template);
         }
-        if (r == 0)
-                r = add_prefixes(&parts, ret_owners);
-        return r < 0 ? r : strlist_add(ret_owners, parts.suffix);
+        add_prefixes(&parts, ret_owners);
+        xstrlist_add(ret_owners, parts.suffix);
+        return 0;
 }

@@ -23,5 +23,5 @@ EntryKind entry_kind(const char *name, bool is_folder);
 
 /* Append the names of the folders, without ".d", whose drop-ins apply to the unit `name`, the most
  * specific first, as in systemd.unit(5). For "a-b@1.service" these are "a-b@1.service",
- * "a-b@.service", "a-.service" and "service". Returns 0 or -ENOMEM. */
+ * "a-b@.service", "a-.service" and "service". Returns 0, or -EINVAL for an invalid name. */
 int drop_in_owners(const char *name, StrList *ret_owners);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/model/record/versions.h"
@@ -25,9 +26,7 @@ int set_name_read(const char *text, char **ret_name, Diag *diag) {
 
         if (strncmp(text, byte_order_mark, strlen(byte_order_mark)) == 0)
                 text += strlen(byte_order_mark);
-        copy = strdup(text);
-        if (!copy)
-                return -ENOMEM;
+        copy = xstrdup(text);
 
         for (rest = copy; (line = strsep(&rest, "\r\n"));) {
                 line = text_trim(line);
@@ -41,6 +40,6 @@ int set_name_read(const char *text, char **ret_name, Diag *diag) {
         r = set_name_check(name ? name : "", diag);
         if (r < 0)
                 return r;
-        *ret_name = strdup(name);
-        return *ret_name ? 0 : -ENOMEM;
+        *ret_name = xstrdup(name);
+        return 0;
 }

@@ -9,5 +9,5 @@
 int set_name_check(const char *name, Diag *diag);
 
 /* Read the name from the text of a file fleet.set, in which lines that begin with '#' are comments.
- * The caller frees it. Returns 0, -ENOMEM, or -EINVAL with a message. */
+ * The caller frees it. Returns 0, or -EINVAL with a message. */
 int set_name_read(const char *text, char **ret_name, Diag *diag);

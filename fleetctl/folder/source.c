@@ -9,12 +9,12 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/attached.h"
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/quadlet.h"
 
@@ -28,13 +28,13 @@ static void closedirp(DIR **folder) {
                 (void)closedir(*folder);
 }
 
-int source_join(const char *folder, const char *name, char **ret_path) {
-        *ret_path = streq(folder, ".") ? strdup(name) : text_format("%s/%s", folder, name);
-        return *ret_path ? 0 : -ENOMEM;
+char *source_join(const char *folder, const char *name) {
+        return streq(folder, ".") ? xstrdup(name) : xformat("%s/%s", folder, name);
 }
 
 static int fail(int error, Diag *diag) {
-        return error == -ENOMEM ? error : diag_set(diag, error, "%s", strerror(-error));
+        check_oom(error);
+        return diag_set(diag, error, "%s", strerror(-error));
 }
 
 /* Opens a file. A link to /dev/null, by which people blank a file out, gives an empty one. */
@@ -98,27 +98,26 @@ static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Di
 
         r = (kind == QUADLET_NONE ? unit_file_parse : quadlet_parse)(text.data ? text.data : "",
                                                                      text.n_bytes, &file, diag);
+        check_oom(r);
         if (r == 0 && file->n_options == 0 && file->ignored_line > 0 && !has_section(text.data))
                 r = refuse_stray_text(path, &text, file->ignored_line, diag);
-        if (r == 0)
-                r = requirements_spell_out(file);
-        if (r == 0)
+        if (r == 0) {
+                must(requirements_spell_out(file));
                 r = attached_name(file, path, diag);
+        }
         if (r == 0)
                 *ret_file = TAKE(file);
         return r;
 }
 
 /* For podman, a bare "[Volume]" is a whole file; the cluster stores only options. */
-static int keep_section(UnitFile *file, QuadletKind kind) {
+static void keep_section(UnitFile *file, QuadletKind kind) {
         size_t last = file->n_options - 1;
-        int r;
 
         if (kind == QUADLET_NONE || unit_file_has_section(file, quadlet_section(kind)))
-                return 0;
-        r = unit_file_add(file, quadlet_section(kind), "PodmanArgs", "");
+                return;
+        must(unit_file_add(file, quadlet_section(kind), "PodmanArgs", ""));
         quadlet_end_line(file, last);
-        return r;
 }
 
 int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
@@ -127,7 +126,7 @@ int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag) {
 
         r = read_file(path, quadlet_kind(path), &file, diag);
         if (r == 0)
-                r = keep_section(file, quadlet_kind(path));
+                keep_section(file, quadlet_kind(path));
         if (r != 0)
                 return r;
         if (file->n_options == 0)
@@ -141,14 +140,13 @@ int source_list(const char *path, StrList *ret_names, Diag *diag) {
         _cleanup_(closedirp) DIR *folder = opendir(path);
         struct dirent *entry;
         bool is_empty = true;
-        int r = 0;
 
         if (!folder && (errno == ENOENT || errno == ENOTDIR || errno == ENAMETOOLONG))
                 return SOURCE_E_NO_FILE;
         if (!folder)
                 return fail(-errno, diag);
 
-        for (errno = 0; r == 0 && (entry = readdir(folder)); errno = 0) {
+        for (errno = 0; (entry = readdir(folder)); errno = 0) {
                 if (ret_names->n_items >= SOURCE_MAX_ENTRIES)
                         return diag_set(diag, -E2BIG, "it has more than %d entries",
                                         SOURCE_MAX_ENTRIES);
@@ -156,21 +154,20 @@ int source_list(const char *path, StrList *ret_names, Diag *diag) {
                     !streq(entry->d_name, ".git"))
                         is_empty = false;
                 if (entry->d_name[0] != '.')
-                        r = strlist_add(ret_names, entry->d_name);
+                        xstrlist_add(ret_names, entry->d_name);
         }
-        if (r == 0 && errno != 0)
+        if (errno != 0)
                 return fail(-errno, diag);
         if (is_empty)
                 return checkout_check_empty(path, diag);
         strlist_sort(ret_names);
-        return r;
+        return 0;
 }
 
 int source_reach_limit(const char *path, int limit, const char *what, StrList *ret_faults) {
-        int r = faults_add(ret_faults, path, "more than %d %s, the most that a folder can have",
-                           limit, what);
-
-        return r < 0 ? r : -E2BIG;
+        faults_add(ret_faults, path, "more than %d %s, the most that a folder can have", limit,
+                   what);
+        return -E2BIG;
 }
 
 static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_ins,
@@ -181,17 +178,19 @@ static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_i
 
         /* The owner is a unit, or only a type. */
         r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), &file, &diag);
-        if (r == -ENOMEM)
-                return r;
-        if (r == SOURCE_E_NO_FILE)
-                return faults_add(ret_faults, path, "it leads to no file");
-        if (r < 0)
-                return faults_add(ret_faults, path, "%s", diag.message);
+        if (r == SOURCE_E_NO_FILE) {
+                faults_add(ret_faults, path, "it leads to no file");
+                return 0;
+        }
+        if (r < 0) {
+                faults_add(ret_faults, path, "%s", diag.message);
+                return 0;
+        }
 
-        r = drop_ins_add(ret_drop_ins, owner, path, &file);
-        if (r == 0 && ret_drop_ins->n_bytes >> 20 >= SOURCE_MAX_MIB)
-                r = source_reach_limit(path, SOURCE_MAX_MIB, "MiB of drop-ins", ret_faults);
-        return r;
+        drop_ins_add(ret_drop_ins, owner, path, &file);
+        if (ret_drop_ins->n_bytes >> 20 >= SOURCE_MAX_MIB)
+                return source_reach_limit(path, SOURCE_MAX_MIB, "MiB of drop-ins", ret_faults);
+        return 0;
 }
 
 static bool is_drop_in(const char *name) {
@@ -209,17 +208,18 @@ int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_
         r = source_list(path, &names, &diag);
         if (r == SOURCE_E_NO_FILE)
                 return 0;
-        if (r < 0 && r != -ENOMEM)
-                return faults_add(ret_faults, path, "%s", diag.message);
+        if (r < 0) {
+                faults_add(ret_faults, path, "%s", diag.message);
+                return 0;
+        }
 
         for (size_t i = 0; r == 0 && i < names.n_items; i++) {
                 _cleanup_(freep) char *file = NULL;
 
                 if (!is_drop_in(names.items[i]))
                         continue;
-                r = source_join(path, names.items[i], &file);
-                if (r == 0)
-                        r = read_drop_in(file, owner, ret_drop_ins, ret_faults);
+                file = source_join(path, names.items[i]);
+                r = read_drop_in(file, owner, ret_drop_ins, ret_faults);
         }
         return r;
 }

@@ -17,23 +17,22 @@ enum {
 };
 
 /* Read and parse the unit file at `path`. Returns 0, SOURCE_E_NO_FILE if there is nothing at `path`
- * or only a directory, -ENOMEM, or another negative errno with the cause; for a parse error this
+ * or only a directory, or another negative errno with the cause; for a parse error this
  * includes the line number. */
 int source_read_unit(const char *path, UnitFile **ret_file, Diag *diag);
 
 /* Append the names in the folder at `path` to `ret_names`, sorted, without hidden ones. Returns 0,
- * SOURCE_E_NO_FILE, -ENOMEM, or another negative errno with the cause. */
+ * SOURCE_E_NO_FILE, or another negative errno with the cause. */
 int source_list(const char *path, StrList *ret_names, Diag *diag);
 
 /* Add the drop-ins in the folder at `path`. What is wrong with them is appended to `ret_faults`.
- * Returns 0, also if there is no such folder, -ENOMEM, or -E2BIG if a limit ended the reading, which
+ * Returns 0, also if there is no such folder, or -E2BIG if a limit ended the reading, which
  * is one of the faults. */
 int source_read_drop_ins(const char *path, const char *owner, DropIns *ret_drop_ins,
                          StrList *ret_faults);
 
-/* Append the fault that there is more than a limit allows. Returns -E2BIG or -ENOMEM. */
+/* Append the fault that there is more than a limit allows. Returns -E2BIG. */
 int source_reach_limit(const char *path, int limit, const char *what, StrList *ret_faults);
 
-/* `ret_path` = "FOLDER/NAME", or just the name in the current folder ("."). The caller frees it.
- * Returns 0 or -ENOMEM. */
-int source_join(const char *folder, const char *name, char **ret_path);
+/* `ret_path` = "FOLDER/NAME", or just the name in the current folder ("."). The caller frees it. */
+char *source_join(const char *folder, const char *name);

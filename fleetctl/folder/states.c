@@ -2,8 +2,7 @@
 
 #include "fleetctl/folder/states.h"
 
-#include <errno.h>
-
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
@@ -31,24 +30,20 @@ static const char *apply_line(char *line, Folder *folder) {
         return NULL;
 }
 
-int states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults) {
+void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults) {
         static const char byte_order_mark[] = "\xef\xbb\xbf";
-        _cleanup_(freep) char *copy = strdup(text);
+        _cleanup_(freep) char *copy = xstrdup(text);
         char *rest = copy, *line;
-        int r = 0;
 
-        if (!copy)
-                return -ENOMEM;
         if (begins_with(rest, byte_order_mark))
                 rest += strlen(byte_order_mark);
 
-        for (unsigned number = 1; r == 0 && (line = strsep(&rest, "\n")); number++) {
+        for (unsigned number = 1; (line = strsep(&rest, "\n")); number++) {
                 const char *fault;
 
                 line = text_trim(line);
                 fault = *line && *line != '#' ? apply_line(line, folder) : NULL;
                 if (fault)
-                        r = faults_add(ret_faults, path, "line %u: %s", number, fault);
+                        faults_add(ret_faults, path, "line %u: %s", number, fault);
         }
-        return r;
 }

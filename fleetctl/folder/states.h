@@ -9,5 +9,5 @@
 enum { STATES_MAX_BYTES = 2 * 1024 * 1024 }; /* room for a line for every unit of a folder */
 
 /* Set the desired states in a sorted folder as `text`, from the file at `path`, says. What is wrong
- * with a line is appended to `ret_faults`. Returns 0 or -ENOMEM. */
-int states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults);
+ * with a line is appended to `ret_faults`. */
+void states_apply(const char *text, const char *path, Folder *folder, StrList *ret_faults);

@@ -2,11 +2,11 @@
 
 #include "fleetctl/folder/tree-check.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
@@ -45,12 +45,11 @@ TreeFile *tree_find_template(const Tree *tree, const char *name) {
         return tree_find(tree, template);
 }
 
-static int drop_namesakes(Tree *tree, StrList *faults) {
+static void drop_namesakes(Tree *tree, StrList *faults) {
         size_t n_kept = 0;
-        int r = 0;
 
         if (tree->n_files == 0)
-                return 0;
+                return;
 
         qsort(tree->files, tree->n_files, sizeof(*tree->files), compare_paths);
         for (size_t i = 0; i < tree->n_files; i++) {
@@ -60,14 +59,11 @@ static int drop_namesakes(Tree *tree, StrList *faults) {
                         tree->files[n_kept++] = *file;
                         continue;
                 }
-                if (r == 0)
-                        r = faults_add(faults, file->path,
-                                       "%s has the same name, and there can be only one",
-                                       last->path);
+                faults_add(faults, file->path, "%s has the same name, and there can be only one",
+                           last->path);
                 tree_file_done(file);
         }
         tree->n_files = n_kept;
-        return r;
 }
 
 /* Replaces the path of a link by that of its target. Returns false if it is no link. */
@@ -110,53 +106,45 @@ static const TreeFile *find_target(const Tree *tree, const TreeFile *file) {
 
 /* To systemd, a link from one unit to another is a second name of that unit. Here it would be a
  * second unit. */
-static int check_links(Tree *tree, StrList *faults) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < tree->n_files; i++) {
+static void check_links(Tree *tree, StrList *faults) {
+        for (size_t i = 0; i < tree->n_files; i++) {
                 TreeFile *file = &tree->files[i];
                 const TreeFile *target = find_target(tree, file);
 
                 if (!target || target == tree_find_template(tree, file->name))
                         continue;
-                r = faults_add(faults, file->path,
-                               "this link gives %s a second name: write Alias=%s in its [Install] "
-                               "section instead",
-                               target->name, file->name);
+                faults_add(faults, file->path,
+                           "this link gives %s a second name: write Alias=%s in its [Install] "
+                           "section instead",
+                           target->name, file->name);
                 file->file = unit_file_free(file->file);
         }
-        return r;
 }
 
-int tree_check_files(Tree *tree, StrList *ret_faults) {
-        int r = drop_namesakes(tree, ret_faults);
-
-        return r < 0 ? r : check_links(tree, ret_faults);
+void tree_check_files(Tree *tree, StrList *ret_faults) {
+        drop_namesakes(tree, ret_faults);
+        check_links(tree, ret_faults);
 }
 
 /* --- drop-ins --- */
 
-static int check_namesakes(const Tree *tree, StrList *faults) {
+static void check_namesakes(const Tree *tree, StrList *faults) {
         const DropIns *drop_ins = &tree->drop_ins;
-        int r = 0;
 
-        for (size_t i = 1; r == 0 && i < drop_ins->n_items; i++) {
+        for (size_t i = 1; i < drop_ins->n_items; i++) {
                 const DropIn *drop_in = &drop_ins->items[i], *last = drop_in - 1;
 
                 if (streq(drop_in->owner, last->owner) && streq(drop_in->name, last->name))
-                        r = faults_add(faults, drop_in->path,
-                                       "%s is for the same units, and has the same name",
-                                       last->path);
+                        faults_add(faults, drop_in->path,
+                                   "%s is for the same units, and has the same name", last->path);
         }
-        return r;
 }
 
 /* Reports drop-ins for units that the folder does not have, once for each folder of them. */
-static int check_claims(const Tree *tree, StrList *faults) {
+static void check_claims(const Tree *tree, StrList *faults) {
         const DropIns *drop_ins = &tree->drop_ins;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < drop_ins->n_items; i++) {
+        for (size_t i = 0; i < drop_ins->n_items; i++) {
                 const DropIn *drop_in = &drop_ins->items[i];
                 const char *dot = strrchr(drop_in->owner, '.');
                 int n_stem = dot ? (int)(dot - drop_in->owner) : 0;
@@ -167,18 +155,14 @@ static int check_claims(const Tree *tree, StrList *faults) {
                 /* Without its file, nobody knows which instances a template has. */
                 if (drop_in->is_claimed || (template && !template->file))
                         continue;
-                path = strndup(drop_in->path, (size_t)(drop_in->name - drop_in->path) - 1);
-                if (!path)
-                        return -ENOMEM;
-                r = faults_add(faults, path, "these drop-ins have no effect: there is no %.*s%s.%s",
-                               n_stem, drop_in->owner, is_pattern ? "*" : "",
-                               dot ? dot + 1 : drop_in->owner);
+                path = xstrndup(drop_in->path, (size_t)(drop_in->name - drop_in->path) - 1);
+                faults_add(faults, path, "these drop-ins have no effect: there is no %.*s%s.%s",
+                           n_stem, drop_in->owner, is_pattern ? "*" : "",
+                           dot ? dot + 1 : drop_in->owner);
         }
-        return r;
 }
 
-int tree_check_drop_ins(const Tree *tree, StrList *ret_faults) {
-        int r = check_namesakes(tree, ret_faults);
-
-        return r < 0 ? r : check_claims(tree, ret_faults);
+void tree_check_drop_ins(const Tree *tree, StrList *ret_faults) {
+        check_namesakes(tree, ret_faults);
+        check_claims(tree, ret_faults);
 }

@@ -7,8 +7,8 @@
 #include "lib/base/collections/strlist.h"
 
 /* Sort the files and keep one of each name. Faults are files of the same name, and links that give
- * a unit a second name. Returns 0 or -ENOMEM. */
-int tree_check_files(Tree *tree, StrList *ret_faults);
+ * a unit a second name. */
+void tree_check_files(Tree *tree, StrList *ret_faults);
 
 /* The file of this name, or NULL. Call tree_check_files() first. */
 TreeFile *tree_find(const Tree *tree, const char *name);
@@ -17,5 +17,5 @@ TreeFile *tree_find(const Tree *tree, const char *name);
 TreeFile *tree_find_template(const Tree *tree, const char *name);
 
 /* Check the sorted drop-ins. Faults are those of the same name for the same units, and those that
- * no unit has claimed. Returns 0 or -ENOMEM. */
-int tree_check_drop_ins(const Tree *tree, StrList *ret_faults);
+ * no unit has claimed. */
+void tree_check_drop_ins(const Tree *tree, StrList *ret_faults);

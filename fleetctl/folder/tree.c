@@ -10,13 +10,13 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/checkout.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/folder/names.h"
 #include "fleetctl/folder/set.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/folder/states.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
 #include "lib/unit/quadlet.h"
@@ -63,23 +63,20 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
         TreeFile *file;
         int r;
 
-        if (unit_name_check(name, &diag) < 0)
-                return faults_add(walk->faults, path, "%s", diag.message);
+        if (unit_name_check(name, &diag) < 0) {
+                faults_add(walk->faults, path, "%s", diag.message);
+                return 0;
+        }
 
-        file = ARRAY_APPEND(walk->tree->files, walk->tree->n_files);
-        if (!file)
-                return -ENOMEM;
-        file->path = strdup(path);
-        if (!file->path)
-                return -ENOMEM;
+        file = XARRAY_APPEND(walk->tree->files, walk->tree->n_files);
+        file->path = xstrdup(path);
         file->name = file->path + strlen(path) - strlen(name);
 
         r = source_read_unit(path, &file->file, &diag);
-        if (r == -ENOMEM)
-                return r;
-        if (r != 0)
-                return faults_add(walk->faults, path, "%s",
-                                  r < 0 ? diag.message : "it leads to no file");
+        if (r != 0) {
+                faults_add(walk->faults, path, "%s", r < 0 ? diag.message : "it leads to no file");
+                return 0;
+        }
 
         walk->n_bytes += unit_file_bytes(file->file);
         return walk->n_bytes >> 20 < SOURCE_MAX_MIB
@@ -88,32 +85,38 @@ static int read_unit(Walk *walk, const char *path, const char *name) {
                                             walk->faults);
 }
 
-static int read_set(Walk *walk, const char *path, const struct stat *status, const Level *level) {
+static void read_set(Walk *walk, const char *path, const struct stat *status, const Level *level) {
         _cleanup_(freep) char *text = NULL;
         Diag diag = { 0 };
         int r;
 
-        if (level->outer)
-                return faults_add(walk->faults, path,
-                                  "all units here are one set: its name belongs in the outermost "
-                                  "folder");
+        if (level->outer) {
+                faults_add(walk->faults, path,
+                           "all units here are one set: its name belongs in the outermost "
+                           "folder");
+                return;
+        }
 
         r = S_ISREG(status->st_mode) ? file_read(path, SET_FILE_MAX_BYTES, &text, NULL) : -EINVAL;
         if (r < 0)
                 (void)diag_set(&diag, r, "%s", strerror(-r));
         else
                 r = set_name_read(text, &walk->tree->set, &diag);
-        return r < 0 && r != -ENOMEM ? faults_add(walk->faults, path, "%s", diag.message) : r;
+        check_oom(r);
+        if (r < 0)
+                faults_add(walk->faults, path, "%s", diag.message);
 }
 
-static int read_states(Walk *walk, const char *path, const struct stat *status,
-                       const Level *level) {
+static void read_states(Walk *walk, const char *path, const struct stat *status,
+                        const Level *level) {
         Diag diag = { 0 };
         size_t n_bytes = 0;
         int r;
 
-        if (level->outer)
-                return faults_add(walk->faults, path, "this file belongs in the outermost folder");
+        if (level->outer) {
+                faults_add(walk->faults, path, "this file belongs in the outermost folder");
+                return;
+        }
 
         r = S_ISREG(status->st_mode)
                     ? file_read(path, STATES_MAX_BYTES, &walk->tree->states, &n_bytes)
@@ -122,19 +125,17 @@ static int read_states(Walk *walk, const char *path, const struct stat *status,
                 (void)diag_set(&diag, r, "%s", strerror(-r));
         else if (strlen(walk->tree->states) < n_bytes)
                 r = diag_set(&diag, -EBADMSG, "it has a NUL byte: save it as UTF-8");
-        return r < 0 && r != -ENOMEM ? faults_add(walk->faults, path, "%s", diag.message) : r;
+        check_oom(r);
+        if (r < 0)
+                faults_add(walk->faults, path, "%s", diag.message);
 }
 
 static int read_drop_ins(Walk *walk, const char *path, const char *name, const Level *level) {
         StrList *places = &walk->tree->drop_in_places;
-        _cleanup_(freep) char *owner = strndup(name, strlen(name) - strlen(".d"));
-        int r;
+        _cleanup_(freep) char *owner = xstrndup(name, strlen(name) - strlen(".d"));
 
-        if (!owner)
-                return -ENOMEM;
-
-        r = strlist_add_once(places, level->path);
-        return r < 0 ? r : source_read_drop_ins(path, owner, &walk->tree->drop_ins, walk->faults);
+        xstrlist_add_once(places, level->path);
+        return source_read_drop_ins(path, owner, &walk->tree->drop_ins, walk->faults);
 }
 
 static int read_folder(Walk *walk, const char *path, const struct stat *status, const Level *outer);
@@ -159,16 +160,17 @@ bool tree_is_namesake(const char *path, const struct stat *status) {
 }
 
 /* The header distinguishes it from an unrelated file, such as meson.build. */
-static int warn_unsupported(Walk *walk, const char *path) {
+static void warn_unsupported(Walk *walk, const char *path) {
         const char *header = quadlet_unsupported_header(path);
         _cleanup_(freep) char *text = NULL;
         Diag diag = { 0 };
         int r = header ? file_read(path, UNIT_FILE_MAX_BYTES, &text, NULL) : -ENOENT;
 
+        check_oom(r);
         if (r < 0 || !strstr(text, header))
-                return r == -ENOMEM ? r : 0;
+                return;
         (void)quadlet_check_supported(path, &diag);
-        return faults_add(&walk->tree->warnings, path, "it is left out, because %s", diag.message);
+        faults_add(&walk->tree->warnings, path, "it is left out, because %s", diag.message);
 }
 
 static int check_other(Walk *walk, const char *path, const char *name, const struct stat *status) {
@@ -178,22 +180,26 @@ static int check_other(Walk *walk, const char *path, const char *name, const str
         if (!S_ISREG(status->st_mode))
                 return 0;
         r = checkout_check_other(path, entry_kind(name, true) == ENTRY_DROP_INS, &diag);
-        if (r == 0)
-                return warn_unsupported(walk, path);
-        return r == -EBADMSG ? faults_add(walk->faults, path, "%s", diag.message) : r;
+        if (r == 0) {
+                warn_unsupported(walk, path);
+                return 0;
+        }
+        if (r != -EBADMSG)
+                return r;
+        faults_add(walk->faults, path, "%s", diag.message);
+        return 0;
 }
 
 static int read_entry(Walk *walk, const char *name, const Level *level) {
         _cleanup_(freep) char *path = NULL;
         struct stat status;
-        int r;
 
-        r = source_join(level->path, name, &path);
-        if (r < 0)
-                return r;
-        if (stat(path, &status) < 0)
-                return faults_add(walk->faults, path, "%s",
-                                  errno == ENOENT ? "it is a link to nowhere" : strerror(errno));
+        path = source_join(level->path, name);
+        if (stat(path, &status) < 0) {
+                faults_add(walk->faults, path, "%s",
+                           errno == ENOENT ? "it is a link to nowhere" : strerror(errno));
+                return 0;
+        }
 
         switch (entry_kind(name, S_ISDIR(status.st_mode))) {
         case ENTRY_FOLDER:
@@ -203,13 +209,16 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
         case ENTRY_DROP_INS:
                 return read_drop_ins(walk, path, name, level);
         case ENTRY_LINKS:
-                return faults_add(walk->faults, path,
-                                  "such folders have no effect in a cluster: use Wants=, Requires= "
-                                  "or, in [Install], WantedBy=");
+                faults_add(walk->faults, path,
+                           "such folders have no effect in a cluster: use Wants=, Requires= "
+                           "or, in [Install], WantedBy=");
+                return 0;
         case ENTRY_SET:
-                return read_set(walk, path, &status, level);
+                read_set(walk, path, &status, level);
+                return 0;
         case ENTRY_STATES:
-                return read_states(walk, path, &status, level);
+                read_states(walk, path, &status, level);
+                return 0;
         case ENTRY_OTHER:
                 return check_other(walk, path, name, &status);
         }
@@ -238,9 +247,11 @@ static int read_folder(Walk *walk, const char *path, const struct stat *status,
                                           walk->faults);
 
         r = source_list(path, &names, &diag);
-        if (r != 0 && r != -ENOMEM)
-                return faults_add(walk->faults, path, "%s",
-                                  r < 0 ? diag.message : "there is no such folder");
+        if (r != 0) {
+                faults_add(walk->faults, path, "%s",
+                           r < 0 ? diag.message : "there is no such folder");
+                return 0;
+        }
 
         walk->n_entries += names.n_items;
         if (r == 0 && walk->n_entries > TREE_MAX_ENTRIES)
@@ -255,7 +266,9 @@ int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults) {
         Walk walk = { .tree = ret_tree, .faults = ret_faults };
         struct stat status;
 
-        if (stat(path, &status) < 0)
-                return faults_add(ret_faults, path, "%s", strerror(errno));
+        if (stat(path, &status) < 0) {
+                faults_add(ret_faults, path, "%s", strerror(errno));
+                return 0;
+        }
         return read_folder(&walk, path, &status, NULL);
 }

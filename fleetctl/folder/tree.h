@@ -40,7 +40,7 @@ void tree_done(Tree *tree);
 void tree_file_done(TreeFile *file);
 
 /* Read the folder at `path`, with the folders in it. What cannot be read is appended to
- * `ret_faults`. Returns 0, -ENOMEM, or -E2BIG if a limit ended the search, which is one of the
+ * `ret_faults`. Returns 0, or -E2BIG if a limit ended the search, which is one of the
  * faults. The caller calls tree_done(), even after an error. */
 int tree_read(const char *path, Tree *ret_tree, StrList *ret_faults);
 

@@ -2,9 +2,7 @@
 
 #include "fleetctl/live/groups.h"
 
-#include <errno.h>
-
-#include "lib/base/text.h"
+#include "fleetctl/alloc/alloc.h"
 #include "lib/unit/unit-name.h"
 
 /* A name without a dot is all prefix. */
@@ -75,7 +73,7 @@ static void group_count(OverviewGroup *group, const Picture *picture, const Over
         group->use.has_cpu |= unit->use.has_cpu;
 }
 
-static int group_add(Overview *overview, const Picture *picture, OverviewUnit *units, size_t n) {
+static void group_add(Overview *overview, const Picture *picture, OverviewUnit *units, size_t n) {
         const char *former = former_content(picture, units, n);
         const UnitNameParts parts = parts_of(units->name);
         const bool shows_suffix = *parts.suffix && !streq(parts.suffix, "service");
@@ -86,28 +84,23 @@ static int group_add(Overview *overview, const Picture *picture, OverviewUnit *u
                 group_count(group, picture, &units[i]);
                 group->n_outdated += is_outdated(picture, &units[i], former);
         }
-        group->name = strdup(service_name(units->name).text);
-        group->label = text_format("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
-                                   shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
-                                   (size_t)group->count.n_healthy, group->n_all);
-        return group->name && group->label ? 0 : -ENOMEM;
+        group->name = xstrdup(service_name(units->name).text);
+        group->label = xformat("%.*s%s%s %zu/%zu", (int)parts.prefix_bytes, parts.prefix,
+                               shows_suffix ? "." : "", shows_suffix ? parts.suffix : "",
+                               (size_t)group->count.n_healthy, group->n_all);
 }
 
-int groups_make(Overview *overview, const Picture *picture) {
+void groups_make(Overview *overview, const Picture *picture) {
         OverviewUnit *units = overview->units;
-        int r = 0;
 
-        overview->groups = calloc(overview->n_units + 1, sizeof(OverviewGroup));
-        if (!overview->groups)
-                return -ENOMEM;
+        overview->groups = xcalloc(overview->n_units + 1, sizeof(OverviewGroup));
         qsort(units, overview->n_units, sizeof(*units), compare_templates);
-        for (size_t begin = 0, end = 0; r == 0 && begin < overview->n_units; begin = end) {
+        for (size_t begin = 0, end = 0; begin < overview->n_units; begin = end) {
                 while (end < overview->n_units &&
                        compare_templates(&units[begin], &units[end]) == 0)
                         end++;
-                r = group_add(overview, picture, &units[begin], end - begin);
+                group_add(overview, picture, &units[begin], end - begin);
         }
-        return r;
 }
 
 /* A group stays among the unsettled ones for the whole of a rollout, also between two steps. */
@@ -125,13 +118,11 @@ static int compare_groups(const void *first, const void *second) {
         return strverscmp(a->name, b->name);
 }
 
-int groups_select(Overview *overview) {
+void groups_select(Overview *overview) {
         OverviewGroup *groups = overview->groups;
         size_t n_kept = 0, n_given = 0;
 
-        overview->members = calloc(overview->n_units + 1, sizeof(const OverviewUnit *));
-        if (!overview->members)
-                return -ENOMEM;
+        overview->members = xcalloc(overview->n_units + 1, sizeof(const OverviewUnit *));
         for (size_t i = 0; i < overview->n_units; i++)
                 groups[overview->units[i].group].n_units++;
         for (size_t i = 0; i < overview->n_groups; i++) {
@@ -154,5 +145,4 @@ int groups_select(Overview *overview) {
                 }
         overview->n_groups = n_kept;
         qsort(groups, n_kept, sizeof(*groups), compare_groups);
-        return 0;
 }

@@ -18,8 +18,8 @@ enum {
 static int on_event(Feed *feed, Event *event) {
         Live *live = container_of(feed, Live, feed);
         News news;
-        int r = news_make(&live->picture, event, &news);
 
+        news_make(&live->picture, event, &news);
         if (news.text) {
                 News *slot = &live->news[live->n_news++ % LIVE_NEWS_MAX];
 
@@ -27,7 +27,8 @@ static int on_event(Feed *feed, Event *event) {
                 *slot = news;
         }
         live->n_changes++;
-        return r < 0 ? r : picture_apply(&live->picture, event);
+        picture_apply(&live->picture, event);
+        return 0;
 }
 
 static void on_gap(Feed *feed) {

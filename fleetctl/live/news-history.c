@@ -3,26 +3,23 @@
 /* Words for the events of the history. A filter hides the events before each, so its own members must
  * say what has changed. */
 
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
 #include "lib/model/machine-name.h"
-
-enum { TEXT_MAX_BYTES = 16 * 1024 * 1024 };
 
 static const Picture empty;
 
 /* Text that remembers its first error. */
 typedef struct Words {
         Buf text;
-        int error;
         HealthGroup health;
 } Words;
 
 static void add(Words *words, const char *lead, const char *text) {
-        if (text && *text && words->error == 0)
-                words->error = buf_printf(&words->text, "%s%s", lead, text);
+        if (text && *text)
+                xbuf_printf(&words->text, "%s%s", lead, text);
 }
 
 static void begin(Words *words, HealthGroup health, const char *text) {
@@ -222,20 +219,20 @@ static void describe(const Event *event, Words *words) {
 
 static char *subject_of(const Event *event) {
         if (event->unit || !event->machine)
-                return strdup(event->unit ?: "cluster");
-        return strdup(event->hostname ?: machine_name(event->machine, NULL, false).text);
+                return xstrdup(event->unit ?: "cluster");
+        return xstrdup(event->hostname ?: machine_name(event->machine, NULL, false).text);
 }
 
-int news_of_history(const Event *event, News *ret_news) {
-        Words words = { .text = buf_make(TEXT_MAX_BYTES) };
+void news_of_history(const Event *event, News *ret_news) {
+        Words words = { .text = xbuf_make() };
         _cleanup_(news_done) News plain = { 0 };
 
         *ret_news = (News){ 0 };
         describe(event, &words);
-        if (words.text.n_bytes == 0 && words.error == 0) {
-                words.error = news_make(&empty, event, &plain);
+        if (words.text.n_bytes == 0) {
+                news_make(&empty, event, &plain);
                 if (!plain.text)
-                        return words.error;
+                        return;
                 begin(&words, plain.health, plain.text);
         }
         if (event->is_estimated && event->kind != EVENT_GAP)
@@ -247,8 +244,4 @@ int news_of_history(const Event *event, News *ret_news) {
                             .is_of_unit = event->unit,
                             .subject = subject_of(event),
                             .text = TAKE(words.text.data) };
-        if (words.error == 0 && ret_news->subject)
-                return 0;
-        news_done(ret_news);
-        return -ENOMEM;
 }

@@ -5,13 +5,12 @@
 
 #include "fleetctl/live/news.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-#include "lib/base/text.h"
+#include "fleetctl/alloc/alloc.h"
 
 void news_done(News *news) {
         free(news->subject);
@@ -19,19 +18,16 @@ void news_done(News *news) {
         *news = (News){ 0 };
 }
 
-__attribute__((format(printf, 3, 4))) static int set_text(News *news, HealthGroup health,
-                                                          const char *format, ...) {
+__attribute__((format(printf, 3, 4))) static void set_text(News *news, HealthGroup health,
+                                                           const char *format, ...) {
         va_list arguments;
         char *text;
 
         va_start(arguments, format);
-        text = text_vformat(format, arguments);
+        text = xvformat(format, arguments);
         va_end(arguments);
-        if (!text)
-                return -ENOMEM;
         news->health = health;
         news->text = text;
-        return 0;
 }
 
 static const char *request_words(const Event *before, const Event *event) {
@@ -45,11 +41,11 @@ static const char *request_words(const Event *before, const Event *event) {
         return before && !streq(before->desired, "inactive") ? "asked to unload" : "submitted";
 }
 
-static int describe_requested(const Picture *picture, const Event *event, News *news) {
+static void describe_requested(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
 
-        return set_text(news, GROUP_INACTIVE, "%s%s%s", request_words(before, event),
-                        event->by ? " by " : "", event->by ? event->by : "");
+        set_text(news, GROUP_INACTIVE, "%s%s%s", request_words(before, event),
+                 event->by ? " by " : "", event->by ? event->by : "");
 }
 
 static const char *why_moved_from(const Picture *picture, const char *machine, const Event *event) {
@@ -69,28 +65,30 @@ static const char *why_moved_from(const Picture *picture, const char *machine, c
         return known->why ? "is unhealthy" : "no longer fits";
 }
 
-static int describe_placement(const Picture *picture, const Event *event, News *news) {
+static void describe_placement(const Picture *picture, const Event *event, News *news) {
         static const Event none;
         const Event *before = picture_find(picture, PICTURE_PLACEMENTS, event->unit, NULL) ?: &none;
         const char *name = event->machine ? picture_machine_name(picture, event->machine) : NULL;
 
         if (streq_optional(before->machine, event->machine) &&
             streq_optional(before->why, event->why))
-                return 0;
-        if (!name)
-                return event->why ? set_text(news, GROUP_FAILING, "no machine fits: %s", event->why)
-                                  : 0;
-        if (event->why)
-                return set_text(news, GROUP_FAILING, "stranded on %s: %s", name, event->why);
-        if (before->machine && !streq(before->machine, event->machine))
-                return set_text(news, GROUP_UNSETTLED, "moved to %s: %s %s", name,
-                                picture_machine_name(picture, before->machine),
-                                why_moved_from(picture, before->machine, event));
-        return set_text(news, GROUP_INACTIVE, "placed on %s%s", name,
-                        before->why ? ", which fits now" : "");
+                return;
+        if (!name) {
+                if (event->why)
+                        set_text(news, GROUP_FAILING, "no machine fits: %s", event->why);
+        } else if (event->why) {
+                set_text(news, GROUP_FAILING, "stranded on %s: %s", name, event->why);
+        } else if (before->machine && !streq(before->machine, event->machine)) {
+                set_text(news, GROUP_UNSETTLED, "moved to %s: %s %s", name,
+                         picture_machine_name(picture, before->machine),
+                         why_moved_from(picture, before->machine, event));
+        } else {
+                set_text(news, GROUP_INACTIVE, "placed on %s%s", name,
+                         before->why ? ", which fits now" : "");
+        }
 }
 
-static int describe_state(const Picture *picture, const Event *event, News *news) {
+static void describe_state(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_STATES, event->unit, event->machine);
         Verdict now = verdict_of_state(picture, event);
 
@@ -98,89 +96,100 @@ static int describe_state(const Picture *picture, const Event *event, News *news
                 Verdict was = verdict_of_state(picture, before);
 
                 if (streq(was.word, now.word) && streq_optional(was.why, now.why))
-                        return 0;
+                        return;
         }
-        return set_text(news, now.health, "%s on %s%s%s", now.word,
-                        picture_machine_name(picture, event->machine), now.why ? ": " : "",
-                        now.why ? now.why : "");
+        set_text(news, now.health, "%s on %s%s%s", now.word,
+                 picture_machine_name(picture, event->machine), now.why ? ": " : "",
+                 now.why ? now.why : "");
 }
 
 /* That the states of a lost machine vanish with it says nothing about its units. */
-static int describe_removed(const Picture *picture, const Event *event, News *news) {
-        if (!picture_has_machine(picture, event->machine))
-                return 0;
-        return set_text(news, GROUP_INACTIVE, "removed from %s",
-                        picture_machine_name(picture, event->machine));
+static void describe_removed(const Picture *picture, const Event *event, News *news) {
+        if (picture_has_machine(picture, event->machine))
+                set_text(news, GROUP_INACTIVE, "removed from %s",
+                         picture_machine_name(picture, event->machine));
 }
 
-static int describe_machine(const Picture *picture, const Event *event, News *news) {
+static void describe_machine(const Picture *picture, const Event *event, News *news) {
         const Event *before = picture_find(picture, PICTURE_MACHINES, NULL, event->machine);
         const bool is_same_kind = before && before->kind == event->kind;
 
         if (is_same_kind && (!picture_has_machine(picture, event->machine) ||
                              streq_optional(before->why, event->why)))
-                return 0;
+                return;
         if (event->why && (is_same_kind || event->kind == EVENT_MEMBER))
-                return set_text(news, GROUP_FAILING, "is unhealthy: %s", event->why);
-        if (is_same_kind)
-                return set_text(news, GROUP_ACTIVE, "is healthy again");
-        if (event->kind == EVENT_MEMBER)
-                return set_text(news, GROUP_ACTIVE, before ? "is back" : "has joined");
-        if (event->kind == EVENT_LEAVING)
-                return set_text(news, GROUP_UNSETTLED, "is leaving, and hands over its units");
-        if (event->kind == EVENT_EVICTED)
-                return set_text(news, GROUP_UNSETTLED, "was evicted, so its units move");
-        if (before && before->kind == EVENT_LEAVING)
-                return set_text(news, GROUP_INACTIVE, "has left");
-        return set_text(news, GROUP_FAILING, "is lost");
+                set_text(news, GROUP_FAILING, "is unhealthy: %s", event->why);
+        else if (is_same_kind)
+                set_text(news, GROUP_ACTIVE, "is healthy again");
+        else if (event->kind == EVENT_MEMBER)
+                set_text(news, GROUP_ACTIVE, before ? "is back" : "has joined");
+        else if (event->kind == EVENT_LEAVING)
+                set_text(news, GROUP_UNSETTLED, "is leaving, and hands over its units");
+        else if (event->kind == EVENT_EVICTED)
+                set_text(news, GROUP_UNSETTLED, "was evicted, so its units move");
+        else if (before && before->kind == EVENT_LEAVING)
+                set_text(news, GROUP_INACTIVE, "has left");
+        else
+                set_text(news, GROUP_FAILING, "is lost");
 }
 
-static int describe_operation(const Picture *picture, const Event *event, News *news) {
+static void describe_operation(const Picture *picture, const Event *event, News *news) {
         if (event->kind == EVENT_UNDRAINED)
-                return set_text(news, GROUP_ACTIVE, "takes units again");
-        if (event->kind == EVENT_DRAINED &&
-            picture_find(picture, PICTURE_DRAINS, NULL, event->machine))
-                return 0;
-        return set_text(news, GROUP_UNSETTLED, "%s%s%s",
-                        event->kind == EVENT_DRAINED ? "is drained" : "is asked to reboot",
-                        event->by ? " by " : "", event->by ?: "");
+                set_text(news, GROUP_ACTIVE, "takes units again");
+        else if (event->kind != EVENT_DRAINED ||
+                 !picture_find(picture, PICTURE_DRAINS, NULL, event->machine))
+                set_text(news, GROUP_UNSETTLED, "%s%s%s",
+                         event->kind == EVENT_DRAINED ? "is drained" : "is asked to reboot",
+                         event->by ? " by " : "", event->by ?: "");
 }
 
-static int describe(const Picture *picture, const Event *event, News *news) {
+static void describe(const Picture *picture, const Event *event, News *news) {
         switch (event->kind) {
         case EVENT_REQUESTED:
-                return describe_requested(picture, event, news);
+                describe_requested(picture, event, news);
+                return;
         case EVENT_DESTROYED:
-                return set_text(news, GROUP_INACTIVE, "destroyed");
+                set_text(news, GROUP_INACTIVE, "destroyed");
+                return;
         case EVENT_PLACED:
         case EVENT_UNPLACED:
-                return describe_placement(picture, event, news);
+                describe_placement(picture, event, news);
+                return;
         case EVENT_STATE:
-                return describe_state(picture, event, news);
+                describe_state(picture, event, news);
+                return;
         case EVENT_REMOVED:
-                return describe_removed(picture, event, news);
+                describe_removed(picture, event, news);
+                return;
         case EVENT_MEMBER:
         case EVENT_LEAVING:
         case EVENT_GONE:
         case EVENT_EVICTED:
-                return describe_machine(picture, event, news);
+                describe_machine(picture, event, news);
+                return;
         case EVENT_DRAINED:
         case EVENT_UNDRAINED:
         case EVENT_REBOOTING:
-                return describe_operation(picture, event, news);
+                describe_operation(picture, event, news);
+                return;
         case EVENT_LEADER:
-                return event->machine ? set_text(news, GROUP_INACTIVE, "leads the cluster")
-                                      : set_text(news, GROUP_UNSETTLED, "has no leader");
+                if (event->machine)
+                        set_text(news, GROUP_INACTIVE, "leads the cluster");
+                else
+                        set_text(news, GROUP_UNSETTLED, "has no leader");
+                return;
         case EVENT_RETAINED:
-                if (event->n_machines == 0)
-                        return set_text(news, GROUP_ACTIVE,
-                                        "moves the units of lost machines again");
-                return set_text(news, GROUP_FAILING,
-                                "has lost too many machines at once: the units of %" PRIu64
-                                " stay where they are",
-                                event->n_machines);
+                if (event->n_machines == 0) {
+                        set_text(news, GROUP_ACTIVE, "moves the units of lost machines again");
+                        return;
+                }
+                set_text(news, GROUP_FAILING,
+                         "has lost too many machines at once: the units of %" PRIu64
+                         " stay where they are",
+                         event->n_machines);
+                return;
         default:
-                return 0;
+                return;
         }
 }
 
@@ -192,20 +201,18 @@ static const char *subject_of(const Picture *picture, const Event *event) {
         return event->machine ? picture_machine_name(picture, event->machine) : "cluster";
 }
 
-int news_make(const Picture *picture, const Event *event, News *ret_news) {
+void news_make(const Picture *picture, const Event *event, News *ret_news) {
         News news = { .revision = event->revision,
                       .at_ms = event->at_ms,
                       .is_of_unit = event->unit };
-        int r = event->is_listed ? 0 : describe(picture, event, &news);
 
-        if (news.text) {
-                news.subject = strdup(subject_of(picture, event));
-                r = news.subject ? 0 : -ENOMEM;
-        }
-        if (!news.subject)
+        if (!event->is_listed)
+                describe(picture, event, &news);
+        if (news.text)
+                news.subject = xstrdup(subject_of(picture, event));
+        else
                 news_done(&news);
         *ret_news = news;
-        return r;
 }
 
 const char *news_time(uint64_t at_ms, char ret_text[static NEWS_TIME_BYTES]) {

@@ -19,11 +19,11 @@ typedef struct News {
 void news_done(News *news);
 
 /* Put an event into words, given the picture before it. There is no news if it changes nothing that
- * people would notice. Returns 0 or -ENOMEM. */
-int news_make(const Picture *picture, const Event *event, News *ret_news);
+ * people would notice. */
+void news_make(const Picture *picture, const Event *event, News *ret_news);
 
 /* The same for an event of the history, which needs no picture. */
-int news_of_history(const Event *event, News *ret_news);
+void news_of_history(const Event *event, News *ret_news);
 
 enum { NEWS_TIME_BYTES = 32 }; /* with the NUL */
 

@@ -4,9 +4,9 @@
 
 #include "fleetctl/live/overview.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/groups.h"
 #include "lib/unit/unit-name.h"
 
@@ -229,29 +229,26 @@ static void find_alarm(const Live *live, Diag *alarm) {
                                unhealthy->why);
 }
 
-int overview_make(const Live *live, const char *match, Overview *ret_overview) {
+void overview_make(const Live *live, const char *match, Overview *ret_overview) {
         const HashMap *parts = live->picture.parts;
 
         *ret_overview = (Overview){ 0 };
         if (live->feed.state == FEED_STARTING)
-                return 0;
-        ret_overview->units = calloc(parts[PICTURE_STATES].n_nodes + parts[PICTURE_UNITS].n_nodes +
-                                             1,
-                                     sizeof(OverviewUnit));
-        ret_overview->machines = calloc(parts[PICTURE_MACHINES].n_nodes + 1,
-                                        sizeof(OverviewMachine));
-        if (!ret_overview->units || !ret_overview->machines)
-                return -ENOMEM;
+                return;
+        ret_overview->units = xcalloc(parts[PICTURE_STATES].n_nodes + parts[PICTURE_UNITS].n_nodes +
+                                              1,
+                                      sizeof(OverviewUnit));
+        ret_overview->machines = xcalloc(parts[PICTURE_MACHINES].n_nodes + 1,
+                                         sizeof(OverviewMachine));
 
         add_units(ret_overview, &live->picture);
         add_machines(ret_overview, &live->picture);
         add_uses(ret_overview, &live->meter);
-        if (groups_make(ret_overview, &live->picture) < 0)
-                return -ENOMEM;
+        groups_make(ret_overview, &live->picture);
         select_units(ret_overview, match);
         select_machines(ret_overview, match);
         select_news(ret_overview, live, match);
         find_alarm(live, &ret_overview->alarm);
         ret_overview->is_stale = live_is_stale(live);
-        return groups_select(ret_overview);
+        groups_select(ret_overview);
 }

@@ -5,9 +5,9 @@
 #include "fleetctl/live/picture.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/model/machine-name.h"
 #include "lib/unit/unit-name.h"
 
@@ -64,72 +64,61 @@ void picture_done(Picture *picture) {
 }
 
 /* Drops the entry of the event's object, and stores the event instead if the object still exists. */
-static int picture_set(Picture *picture, PicturePart part, Event *event, bool exists) {
+static void picture_set(Picture *picture, PicturePart part, Event *event, bool exists) {
         Entry *entry = entry_find(picture, part, event->unit, event->machine);
         char key[KEY_BYTES];
 
         if (entry)
                 entry_free(&picture->parts[part], entry);
         if (!exists)
-                return 0;
+                return;
 
         key_make(key, part, event->unit, event->machine);
-        entry = calloc(1, sizeof(*entry) + strlen(key) + 1);
-        if (!entry)
-                return -ENOMEM;
+        entry = xcalloc(1, sizeof(*entry) + strlen(key) + 1);
         memcpy(entry->key, key, strlen(key) + 1);
-        if (hash_map_put(&picture->parts[part], &entry->node, entry->key) < 0) {
-                free(entry);
-                return -ENOMEM;
-        }
+        must(hash_map_put(&picture->parts[part], &entry->node, entry->key));
         entry->event = *event;
         *event = (Event){ 0 };
-        return 0;
 }
 
 const PictureUpdate *picture_update(const Event *request) {
         return &container_of(request, Entry, event)->update;
 }
 
-static int picture_set_request(Picture *picture, Event *event) {
+static void picture_set_request(Picture *picture, Event *event) {
         const Event *before = picture_find(picture, PICTURE_UNITS, event->unit, NULL);
         PictureUpdate update = before ? *picture_update(before) : (PictureUpdate){ 0 };
         const char *unit = event->unit; /* the picture takes the string */
-        int r;
 
         if (before && before->hash && !streq_optional(before->hash, event->hash)) {
                 update = (PictureUpdate){ event->revision, event->generation };
                 (void)snprintf(update.former, sizeof(update.former), "%s", before->hash);
         }
-        r = picture_set(picture, PICTURE_UNITS, event, true);
-        if (r == 0)
-                entry_find(picture, PICTURE_UNITS, unit, NULL)->update = update;
-        return r;
+        picture_set(picture, PICTURE_UNITS, event, true);
+        entry_find(picture, PICTURE_UNITS, unit, NULL)->update = update;
 }
 
 /* A host name that two machines have had stays shared: earlier news may be about either. */
-static int picture_note_hostname(Picture *picture, const char *hostname, const char *machine) {
+static void picture_note_hostname(Picture *picture, const char *hostname, const char *machine) {
         Entry *entry = entry_find(picture, PICTURE_HOSTNAMES, NULL, hostname);
         _cleanup_(event_done) Event first = { 0 };
 
         if (entry) {
                 entry->is_shared |= !streq(entry->event.why, machine);
-                return 0;
+                return;
         }
-        first = (Event){ .machine = strdup(hostname), .why = strdup(machine) };
-        return first.machine && first.why ? picture_set(picture, PICTURE_HOSTNAMES, &first, true)
-                                          : -ENOMEM;
+        first = (Event){ .machine = xstrdup(hostname), .why = xstrdup(machine) };
+        picture_set(picture, PICTURE_HOSTNAMES, &first, true);
 }
 
-static int picture_set_machine(Picture *picture, Event *event) {
+static void picture_set_machine(Picture *picture, Event *event) {
         const char *machine = event->machine, *hostname = event->hostname;
-        int r = picture_set(picture, PICTURE_MACHINES, event, true);
 
-        if (r < 0)
-                return r;
+        picture_set(picture, PICTURE_MACHINES, event, true);
         entry_find(picture, PICTURE_MACHINES, NULL, machine)->name = machine_name(machine, hostname,
                                                                                   true);
-        return hostname ? picture_note_hostname(picture, hostname, machine) : 0;
+        if (hostname)
+                picture_note_hostname(picture, hostname, machine);
 }
 
 static void picture_miss_machine(Picture *picture, const Event *event) {
@@ -141,38 +130,46 @@ static void picture_miss_machine(Picture *picture, const Event *event) {
         entry->event.at_ms = event->at_ms;
 }
 
-int picture_apply(Picture *picture, Event *event) {
+void picture_apply(Picture *picture, Event *event) {
         switch (event->kind) {
         case EVENT_REQUESTED:
-                return picture_set_request(picture, event);
+                picture_set_request(picture, event);
+                return;
         case EVENT_DESTROYED:
-                (void)picture_set(picture, PICTURE_JOBS, event, false);
-                return picture_set(picture, PICTURE_UNITS, event, false);
+                picture_set(picture, PICTURE_JOBS, event, false);
+                picture_set(picture, PICTURE_UNITS, event, false);
+                return;
         case EVENT_FINISHED:
-                return picture_set(picture, PICTURE_JOBS, event, true);
+                picture_set(picture, PICTURE_JOBS, event, true);
+                return;
         case EVENT_PLACED:
         case EVENT_UNPLACED:
-                return picture_set(picture, PICTURE_PLACEMENTS, event,
-                                   event->machine || event->why);
+                picture_set(picture, PICTURE_PLACEMENTS, event, event->machine || event->why);
+                return;
         case EVENT_STATE:
         case EVENT_REMOVED:
-                return picture_set(picture, PICTURE_STATES, event, event->kind == EVENT_STATE);
+                picture_set(picture, PICTURE_STATES, event, event->kind == EVENT_STATE);
+                return;
         case EVENT_MEMBER:
         case EVENT_LEAVING:
-                return picture_set_machine(picture, event);
+                picture_set_machine(picture, event);
+                return;
         case EVENT_GONE:
         case EVENT_EVICTED:
                 picture_miss_machine(picture, event);
-                return 0;
+                return;
         case EVENT_DRAINED:
         case EVENT_UNDRAINED:
-                return picture_set(picture, PICTURE_DRAINS, event, event->kind == EVENT_DRAINED);
+                picture_set(picture, PICTURE_DRAINS, event, event->kind == EVENT_DRAINED);
+                return;
         case EVENT_LEADER:
-                return picture_set(picture, PICTURE_LEADER, event, event->machine);
+                picture_set(picture, PICTURE_LEADER, event, event->machine);
+                return;
         case EVENT_RETAINED:
-                return picture_set(picture, PICTURE_RETAINED, event, event->n_machines > 0);
+                picture_set(picture, PICTURE_RETAINED, event, event->n_machines > 0);
+                return;
         default:
-                return 0;
+                return;
         }
 }
 

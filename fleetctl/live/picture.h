@@ -30,9 +30,8 @@ typedef struct Picture {
 /* Free everything; the picture is empty afterwards. */
 void picture_done(Picture *picture);
 
-/* Apply an event, which may be zeroed afterwards: the picture takes its strings. Returns 0 or
- * -ENOMEM. */
-int picture_apply(Picture *picture, Event *event);
+/* Apply an event, which may be zeroed afterwards: the picture takes its strings. */
+void picture_apply(Picture *picture, Event *event);
 
 /* The latest event about an object, or NULL. Names that are not part of the key are ignored. Borrowed
  * until the next change, like all results below. */

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/client.h"
 #include "fleetctl/client/deadline.h"
 #include "lib/model/health.h"
@@ -35,16 +36,16 @@ static int list_up(Maintenance *maintenance, const char *machine, Expectation ex
                    StrList *names) {
         _cleanup_(strlist_done) StrList ids = { 0 };
         _cleanup_(page_done) Page page = { 0 };
-        int r = strlist_add(&ids, machine);
+        int r;
 
-        if (r == 0)
-                r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &page);
+        xstrlist_add(&ids, machine);
+        r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &page);
         for (size_t i = 0; r == 0 && i < page.n_states; i++) {
                 const UnitState *state = &page.states[i];
 
                 if (state->name && streq_optional(state->machine_id, machine) &&
                     is_up(state, expectation))
-                        r = strlist_add(names, state->name);
+                        xstrlist_add(names, state->name);
         }
         return r;
 }
@@ -67,7 +68,7 @@ static int check_units(Maintenance *maintenance, const char *machine, const StrL
 
         for (size_t i = 0; r == 0 && i < names->n_items; i++)
                 if (!strlist_has(&active, names->items[i]))
-                        r = strlist_add(&missing, names->items[i]);
+                        xstrlist_add(&missing, names->items[i]);
         if (r == 0 && missing.n_items > 0)
                 r = read_list(maintenance, LIST_UNITS, (ListScope){ .units = &missing }, &page);
         for (size_t i = 0; r == 0 && i < page.n_units; i++) {
@@ -111,40 +112,44 @@ static bool runs_on(const UnitState *state, const char *machine) {
 }
 
 /* `unit` is NULL if it was destroyed. */
-static int add_remnant(Remnants *remnants, const UnitState *state, const Unit *unit) {
-        if (streq(state->active, "deactivating") && !state->is_stale)
-                return strlist_add(&remnants->stopping, state->name);
-        if (!unit || streq_optional(unit->desired_state, "inactive"))
-                return strlist_add(&remnants->unwanted, state->name);
-        if (unit->machine_id && !streq(unit->machine_id, state->machine_id))
-                return strlist_add(&remnants->surplus, state->name);
+static void add_remnant(Remnants *remnants, const UnitState *state, const Unit *unit) {
+        if (streq(state->active, "deactivating") && !state->is_stale) {
+                xstrlist_add(&remnants->stopping, state->name);
+                return;
+        }
+        if (!unit || streq_optional(unit->desired_state, "inactive")) {
+                xstrlist_add(&remnants->unwanted, state->name);
+                return;
+        }
+        if (unit->machine_id && !streq(unit->machine_id, state->machine_id)) {
+                xstrlist_add(&remnants->surplus, state->name);
+                return;
+        }
         /* A global unit names no machine, but has no current state either. */
         if (!unit->machine_id && unit->current_state)
-                return strlist_add(&remnants->unwanted, state->name);
-        return 0;
+                xstrlist_add(&remnants->unwanted, state->name);
 }
 
 static int list_remnants(Maintenance *maintenance, const char *machine, Remnants *remnants) {
         _cleanup_(strlist_done) StrList ids = { 0 }, names = { 0 };
         _cleanup_(page_done) Page states = { 0 }, units = { 0 };
-        int r = strlist_add(&ids, machine);
+        int r;
 
-        if (r == 0)
-                r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &states);
+        xstrlist_add(&ids, machine);
+        r = read_list(maintenance, LIST_STATES, (ListScope){ .machines = &ids }, &states);
         for (size_t i = 0; r == 0 && i < states.n_states; i++)
                 if (runs_on(&states.states[i], machine))
-                        r = strlist_add(&names, states.states[i].name);
+                        xstrlist_add(&names, states.states[i].name);
         if (r == 0 && names.n_items > 0)
                 r = read_list(maintenance, LIST_UNITS, (ListScope){ .units = &names }, &units);
         for (size_t i = 0; r == 0 && i < states.n_states; i++) {
                 const Unit key = { .name = states.states[i].name };
 
                 if (runs_on(&states.states[i], machine))
-                        r = add_remnant(remnants, &states.states[i],
-                                        units.n_units == 0
-                                                ? NULL
-                                                : bsearch(&key, units.units, units.n_units,
-                                                          sizeof(key), sort_units));
+                        add_remnant(remnants, &states.states[i],
+                                    units.n_units == 0 ? NULL
+                                                       : bsearch(&key, units.units, units.n_units,
+                                                                 sizeof(key), sort_units));
         }
         return r;
 }

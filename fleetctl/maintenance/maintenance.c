@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
 
@@ -28,8 +29,7 @@ static int choose_by_pattern(Maintenance *maintenance, const char *pattern) {
                 if (fnmatch(pattern, machine_hostname(machine) ?: "", FNM_CASEFOLD) != 0)
                         continue;
                 n_found++;
-                if (strlist_add_once(&maintenance->chosen, machine->id) < 0)
-                        return -ENOMEM;
+                xstrlist_add_once(&maintenance->chosen, machine->id);
         }
         return n_found > 0
                        ? 0
@@ -38,10 +38,14 @@ static int choose_by_pattern(Maintenance *maintenance, const char *pattern) {
 
 static int choose_by_name(Maintenance *maintenance, const char *word) {
         const Machine *machine;
+        int r = machines_find_one(&maintenance->machines, word, LABEL_ID_SHORT, &machine,
+                                  &maintenance->diag);
 
-        return machines_find_one(&maintenance->machines, word, LABEL_ID_SHORT, &machine, &maintenance->diag)
-                       ?: strlist_add_once(&maintenance->chosen, machine->id)
-                       ?: strlist_add_once(&maintenance->named, machine->id);
+        if (r < 0)
+                return r;
+        xstrlist_add_once(&maintenance->chosen, machine->id);
+        xstrlist_add_once(&maintenance->named, machine->id);
+        return 0;
 }
 
 static int read_machines(Maintenance *maintenance, const char *route) {
@@ -57,7 +61,10 @@ static int read_machines(Maintenance *maintenance, const char *route) {
         } while (deadline_retries(&deadline, r));
         if (r == 0)
                 r = operations_list(&maintenance->operations, route, &more, &maintenance->diag);
-        return r < 0 ? r : machines_take(&maintenance->machines, more.machines, more.n_machines);
+        if (r < 0)
+                return r;
+        machines_take(&maintenance->machines, more.machines, more.n_machines);
+        return 0;
 }
 
 int maintenance_begin(Maintenance *maintenance, Cli *cli, const char *route) {

@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/habits.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/macro.h"
@@ -308,8 +309,10 @@ static int flag_take(const FlagParse *parse, size_t *at, Options *options, StrLi
         if (!value)
                 value = parse->words[(*at)++];
 
-        return flag->kind == FLAG_ARGUMENT ? strlist_add(words, value)
-                                           : flag_assign(flag, value, options, diag);
+        if (flag->kind != FLAG_ARGUMENT)
+                return flag_assign(flag, value, options, diag);
+        xstrlist_add(words, value);
+        return 0;
 }
 
 int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, size_t *ret_n_taken,
@@ -333,9 +336,7 @@ int flags_parse(const FlagParse *parse, Options *options, StrList *ret_words, si
                 } else if (parse->until_word) {
                         break;
                 } else {
-                        r = strlist_add(ret_words, word);
-                        if (r < 0)
-                                return r;
+                        xstrlist_add(ret_words, word);
                         at++;
                 }
         }

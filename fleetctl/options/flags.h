@@ -93,7 +93,7 @@ void flags_read_environment(const FlagTable *table, Options *options);
 
 /* Parse `words` against `tables`. Flags are stored in `options`; other words are appended to
  * `ret_words`, but with `until_word` parsing stops at the first of them instead. `ret_n_taken` is
- * the number of words consumed. "--" ends the flags. Returns 0, -ENOMEM, or -EINVAL with a message,
+ * the number of words consumed. "--" ends the flags. Returns 0, or -EINVAL with a message,
  * which may have several lines (a suggestion). */
 typedef struct FlagParse {
         const FlagTable *const *tables; /* searched in this order */

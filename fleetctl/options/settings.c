@@ -10,13 +10,13 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/config-text.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
 #include "lib/base/system/file.h"
-#include "lib/base/text.h"
 
 enum { FILE_MAX_BYTES = 64 * 1024 };
 
@@ -44,15 +44,15 @@ static const Flag *flag_of(const char *name, Diag *diag) {
         return NULL;
 }
 
-/* Paths are relative to the file's folder. Returns NULL if out of memory. */
+/* Paths are relative to the file's folder. */
 static char *value_resolve(const Reader *reader, const Flag *flag, const char *value) {
         int n_folder_bytes = (int)(strrchr(reader->path, '/') - reader->path);
 
         if (!streq_optional(flag->metavar, "FILE") || !*value || *value == '/')
-                return strdup(value);
+                return xstrdup(value);
         if (reader->home && begins_with(value, "~/"))
-                return text_format("%s%s", reader->home, value + 1);
-        return text_format("%.*s/%s", n_folder_bytes, reader->path, value);
+                return xformat("%s%s", reader->home, value + 1);
+        return xformat("%.*s/%s", n_folder_bytes, reader->path, value);
 }
 
 static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *diag) {
@@ -66,10 +66,11 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
         if (streq(name, "fields"))
                 return diag_set(diag, -EINVAL,
                                 "say whose fields these are, as in list-units.fields");
-        if (dot && streq(dot, ".fields"))
-                return strlist_add(&reader->settings->fields, value)
-                               ?: strlist_add_bytes(&reader->settings->commands, name,
-                                                    (size_t)(dot - name));
+        if (dot && streq(dot, ".fields")) {
+                xstrlist_add(&reader->settings->fields, value);
+                xstrlist_add_bytes(&reader->settings->commands, name, (size_t)(dot - name));
+                return 0;
+        }
 
         flag = flag_of(name, diag);
         if (!flag || flag_assign(flag, value, &(Options){ 0 }, diag) < 0)
@@ -79,9 +80,9 @@ static int on_assignment(ConfigAssignment *assignment, void *userdata, Diag *dia
                          warning);
 
         resolved = value_resolve(reader, flag, value);
-        if (!resolved || strlist_add(&reader->settings->values, resolved) < 0)
-                return -ENOMEM;
-        return strlist_add(&reader->settings->names, name);
+        xstrlist_add(&reader->settings->values, resolved);
+        xstrlist_add(&reader->settings->names, name);
+        return 0;
 }
 
 int settings_parse(Settings *settings, const char *path, const char *home, char *text,

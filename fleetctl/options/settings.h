@@ -16,7 +16,7 @@ typedef struct Settings {
         StrList fields;   /* one for each */
 } Settings;
 
-/* Add what the user's file says, if there is one. Returns 0, -ENOMEM, or a negative errno with a
+/* Add what the user's file says, if there is one. Returns 0, or a negative errno with a
  * message. */
 int settings_load(Settings *settings, Diag *diag);
 

@@ -13,9 +13,8 @@ enum { LABEL_ID_SHORT = 8 }; /* characters shown of a shortened machine ID, befo
 /* What a sentence calls the folder at `path`: the path, unless that is only dots and slashes. */
 const char *label_folder(const char *path);
 
-/* Append "0c1f1a2b..." or, with `full`, the whole ID. Errors as buf_append(). */
-int label_append_id(Buf *out, const char *machine_id, bool full);
+/* Append "0c1f1a2b..." or, with `full`, the whole ID. */
+void label_append_id(Buf *out, const char *machine_id, bool full);
 
-/* Append the ID and, if there is an address, "/ADDRESS". `address` may be NULL. Errors as
- * buf_append(). */
-int label_append(Buf *out, const char *machine_id, const char *address, bool full);
+/* Append the ID and, if there is an address, "/ADDRESS". `address` may be NULL. */
+void label_append(Buf *out, const char *machine_id, const char *address, bool full);

@@ -14,14 +14,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 
-enum {
-        TAB_WIDTH = 8,
-        CELL_MAX_BYTES = 1024 * 1024,
-};
+enum { TAB_WIDTH = 8 };
 
 void table_done(Table *table) {
         for (size_t i = 0; i < table->n_cells; i++)
@@ -48,11 +46,10 @@ static size_t count_fields(const char *fields) {
 }
 
 static int fail_unknown(const Column *all, size_t n_all, const char *field, Diag *diag) {
-        _cleanup_(buf_done) Buf names = buf_make(CELL_MAX_BYTES);
+        _cleanup_(buf_done) Buf names = xbuf_make();
 
         for (size_t i = 0; i < n_all; i++)
-                if (buf_printf(&names, "%s%s", i > 0 ? ", " : "", all[i].name) < 0)
-                        return -ENOMEM;
+                xbuf_printf(&names, "%s%s", i > 0 ? ", " : "", all[i].name);
         return diag_set(diag, -EINVAL, "Invalid key in output format: \"%.*s\"\nThe fields are: %s",
                         (int)strcspn(field, ","), field, names.data);
 }
@@ -62,9 +59,7 @@ int table_init(Table *table, const Column *all, size_t n_all, const char *fields
         if (fields[0] == '\0')
                 return diag_set(diag, -EINVAL, "Must define output format");
 
-        table->columns = calloc(count_fields(fields), sizeof(Column *));
-        if (!table->columns)
-                return -ENOMEM;
+        table->columns = xcalloc(count_fields(fields), sizeof(Column *));
 
         for (const char *field = fields;;) {
                 size_t n = strcspn(field, ",");
@@ -92,40 +87,32 @@ static bool is_printable_ascii(const char *text) {
         return !*text;
 }
 
-static int make_cell(const Column *column, const void *row, const void *context, char **ret_cell) {
-        _cleanup_(buf_done) Buf cell = buf_make(CELL_MAX_BYTES);
-        _cleanup_(buf_done) Buf safe = buf_make(strlen("\\xff") * CELL_MAX_BYTES);
-        int r;
+static char *make_cell(const Column *column, const void *row, const void *context) {
+        _cleanup_(buf_done) Buf cell = xbuf_make();
+        _cleanup_(buf_done) Buf safe = xbuf_make();
 
-        r = column->append
-                    ? column->append(&cell, row, context)
-                    : buf_append_string(&cell,
-                                        *(const char *const *)((const char *)row + column->offset)
-                                                ?: "");
-        if (r == 0 && cell.n_bytes == 0)
-                r = buf_append_string(&cell, "-");
-        if (r == 0 && !is_printable_ascii(cell.data))
-                r = text_append_flat(&safe, cell.data);
-        if (r < 0)
-                return r;
+        if (column->append)
+                column->append(&cell, row, context);
+        else
+                xbuf_append_string(&cell, *(const char *const *)((const char *)row + column->offset)
+                                                  ?: "");
+        if (cell.n_bytes == 0)
+                xbuf_append_string(&cell, "-");
+        if (!is_printable_ascii(cell.data))
+                text_append_flat(&safe, cell.data);
 
         /* A buffer is several times as large as most cells. */
-        *ret_cell = strdup(safe.data ? safe.data : cell.data);
-        return *ret_cell ? 0 : -ENOMEM;
+        return xstrdup(safe.data ? safe.data : cell.data);
 }
 
-int table_add_row(Table *table, const void *row, const void *context) {
-        int r;
-
+void table_add_row(Table *table, const void *row, const void *context) {
         assert(table->n_columns > 0);
 
-        r = ARRAY_RESERVE(table->cells, table->n_cells + table->n_columns);
-        for (size_t i = 0; r == 0 && i < table->n_columns; i++) {
-                r = make_cell(table->columns[i], row, context, &table->cells[table->n_cells]);
-                if (r == 0)
-                        table->n_cells++;
+        must(ARRAY_RESERVE(table->cells, table->n_cells + table->n_columns));
+        for (size_t i = 0; i < table->n_columns; i++) {
+                table->cells[table->n_cells] = make_cell(table->columns[i], row, context);
+                table->n_cells++;
         }
-        return r;
 }
 
 /* Counts UTF-8 characters: all bytes except continuation bytes (RFC 3629). */
@@ -167,10 +154,8 @@ static void print_header(const Table *table, const size_t *widths, FILE *out) {
 }
 
 void table_print(const Table *table, bool with_header, FILE *out) {
-        _cleanup_(freep) size_t *widths = calloc(table->n_columns + 1, sizeof(*widths));
+        _cleanup_(freep) size_t *widths = xcalloc(table->n_columns + 1, sizeof(*widths));
 
-        if (!widths)
-                return;
         for (size_t i = 0; i < table->n_columns; i++)
                 widths[i] = column_width(table, i, with_header);
 

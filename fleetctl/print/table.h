@@ -14,8 +14,8 @@
 /* A column that a table can have. */
 typedef struct Column {
         const char *name; /* as in --fields; in capitals in the header */
-        /* Appends the text of one cell; an empty cell shows "-". Errors as buf_append(). */
-        int (*append)(Buf *cell, const void *row, const void *context);
+        /* Appends the text of one cell; an empty cell shows "-".  */
+        void (*append)(Buf *cell, const void *row, const void *context);
         size_t offset; /* without append(): of a string in the row, which may be NULL */
 } Column;
 
@@ -27,7 +27,7 @@ typedef struct Table {
         size_t n_cells;
 } Table;
 
-/* Select the columns of `all` that the comma-separated `fields` name. Returns 0, -ENOMEM, or
+/* Select the columns of `all` that the comma-separated `fields` name. Returns 0, or
  * -EINVAL with the message of fleet 1.0 for an empty or unknown field. The caller calls
  * table_done(). */
 int table_init(Table *table, const Column *all, size_t n_all, const char *fields, Diag *diag);
@@ -38,8 +38,8 @@ void table_done(Table *table);
 /* Is this column selected? */
 bool table_has_column(const Table *table, const char *name);
 
-/* Append a row. `row` and `context` are passed to each column's append(). Returns 0 or -ENOMEM. */
-int table_add_row(Table *table, const void *row, const void *context);
+/* Append a row. `row` and `context` are passed to each column's append(). */
+void table_add_row(Table *table, const void *row, const void *context);
 
 /* Print the table. Cells are padded with tabs to the next multiple of 8 columns, except the last in
  * each row. */

@@ -7,7 +7,7 @@
 #include <ctype.h>
 #include <wchar.h>
 
-#include "lib/base/text.h"
+#include "fleetctl/alloc/alloc.h"
 #include "lib/unit/utf8.h"
 
 /* The character of a valid UTF-8 sequence. */
@@ -26,67 +26,70 @@ static bool is_harmless(wchar_t c, const char *kept) {
                !(c >= 0x2066 && c <= 0x2069);
 }
 
-int text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept) {
+void text_append(Buf *out, const char *bytes, size_t n_bytes, const char *kept) {
         size_t start = 0, i = 0;
 
         while (i < n_bytes) {
                 size_t n = utf8_sequence_bytes(bytes + i, n_bytes - i);
-                int r;
 
                 if (n > 0 && is_harmless(decode(bytes + i, n), kept)) {
                         i += n;
                         continue;
                 }
-                r = buf_printf(out, "%.*s\\x%02x", (int)(i - start), bytes + start,
-                               (unsigned char)bytes[i]);
-                if (r < 0)
-                        return r;
+                xbuf_printf(out, "%.*s\\x%02x", (int)(i - start), bytes + start,
+                            (unsigned char)bytes[i]);
                 start = ++i;
         }
-        return i > start ? buf_append(out, bytes + start, i - start) : 0;
+        if (i > start)
+                xbuf_append(out, bytes + start, i - start);
 }
 
-int text_append_flat(Buf *out, const char *text) {
-        int r = 0;
-
-        while (r == 0 && *text) {
+void text_append_flat(Buf *out, const char *text) {
+        while (*text) {
                 size_t n = 0;
 
                 while (!iscntrl((unsigned char)text[n]))
                         n++;
-                r = n > 0 ? text_append(out, text, n, "") : buf_append(out, " ", 1);
+                if (n > 0)
+                        text_append(out, text, n, "");
+                else
+                        xbuf_append(out, " ", 1);
                 text += n > 0 ? n : 1;
         }
-        return r;
 }
 
 void text_print_line(FILE *stream, const char *format, ...) {
-        _cleanup_(buf_done) Buf safe = buf_make(SIZE_MAX / 2);
+        _cleanup_(buf_done) Buf safe = xbuf_make();
         _cleanup_(freep) char *line = NULL;
         va_list arguments;
 
         va_start(arguments, format);
-        line = text_vformat(format, arguments);
+        line = xvformat(format, arguments);
         va_end(arguments);
-        (void)fprintf(stream, "%s\n",
-                      !line || text_append_flat(&safe, line) < 0 ? "Out of memory" : safe.data ?: "");
+        text_append_flat(&safe, line);
+        (void)fprintf(stream, "%s\n", safe.data ?: "");
         (void)fflush(stream);
 }
 
-int text_append_cell(Buf *out, const char *text, size_t n_columns) {
-        _cleanup_(buf_done) Buf safe = buf_make(out->max_bytes);
-        int r = text_append(&safe, text, strlen(text), "");
+void text_append_cell(Buf *out, const char *text, size_t n_columns) {
+        _cleanup_(buf_done) Buf safe = xbuf_make();
 
-        for (size_t i = 0; r == 0 && i < safe.n_bytes && n_columns > 0;) {
+        text_append(&safe, text, strlen(text), "");
+        for (size_t i = 0; i < safe.n_bytes && n_columns > 0;) {
                 size_t n = utf8_sequence_bytes(safe.data + i, safe.n_bytes - i);
                 int width = wcwidth(decode(safe.data + i, n));
                 size_t n_taken = width < 0 ? 1 : (size_t)width;
 
-                if (n_taken + (i + n < safe.n_bytes) > n_columns)
-                        return buf_printf(out, "%-*s", (int)n_columns, "~");
-                r = width < 0 ? buf_append(out, "?", 1) : buf_append(out, safe.data + i, n);
+                if (n_taken + (i + n < safe.n_bytes) > n_columns) {
+                        xbuf_printf(out, "%-*s", (int)n_columns, "~");
+                        return;
+                }
+                if (width < 0)
+                        xbuf_append(out, "?", 1);
+                else
+                        xbuf_append(out, safe.data + i, n);
                 n_columns -= n_taken;
                 i += n;
         }
-        return r < 0 ? r : buf_printf(out, "%*s", (int)n_columns, "");
+        xbuf_printf(out, "%*s", (int)n_columns, "");
 }

@@ -2,11 +2,11 @@
 
 #include "fleetctl/remote/entry-format.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 
@@ -42,6 +42,14 @@ static int append_time(const EntryFormat *format, uint64_t wall_us, Buf *out) {
         return buf_printf(out, "%s%s%s", seconds, fraction, zone);
 }
 
+/* Escapes the bytes as text_append() does, within the limit of `out`. */
+static int append_escaped(Buf *out, const char *bytes, size_t n_bytes, const char *kept) {
+        _cleanup_(buf_done) Buf safe = xbuf_make();
+
+        text_append(&safe, bytes, n_bytes, kept);
+        return buf_append(out, safe.data, safe.n_bytes);
+}
+
 static int append_origin(const EntryFormat *format, const JournalEntry *entry, Buf *out) {
         const char *const parts[] = {
                 " ",        entry->hostname,          " ", entry->program, entry->pid ? "[" : NULL,
@@ -51,14 +59,14 @@ static int append_origin(const EntryFormat *format, const JournalEntry *entry, B
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(parts); i++)
                 if (parts[i])
-                        r = text_append(out, parts[i], strlen(parts[i]), "");
+                        r = append_escaped(out, parts[i], strlen(parts[i]), "");
         return r;
 }
 
 static int append_message(const char *text, const char *heading, Buf *out) {
         for (;;) {
                 size_t n = strcspn(text, "\n");
-                int r = text_append(out, text, n, "\t");
+                int r = append_escaped(out, text, n, "\t");
 
                 if (r < 0 || text[n] == '\0' || text[n + 1] == '\0')
                         return r;
@@ -96,12 +104,10 @@ static void strip_colours(char *text) {
 }
 
 int entry_format_append_alone(const EntryFormat *format, const JournalEntry *entry, Buf *out) {
-        _cleanup_(freep) char *message = strdup(entry->message ?: "");
+        _cleanup_(freep) char *message = xstrdup(entry->message ?: "");
         _cleanup_(buf_done) Buf indent = buf_make(out->max_bytes);
         int r;
 
-        if (!message)
-                return -ENOMEM;
         if (!format->has_origin && !isatty(STDOUT_FILENO))
                 return buf_append_string(out, message);
 

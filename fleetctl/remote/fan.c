@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/api.h"
 #include "fleetctl/print/text.h"
@@ -200,19 +201,17 @@ int fan_run(Fan *fan, Ssh *ssh) {
         return r;
 }
 
-int fan_print(FILE *file, const char *label, const Buf *line) {
-        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+void fan_print(FILE *file, const char *label, const Buf *line) {
+        _cleanup_(buf_done) Buf text = xbuf_make();
         size_t n = line->n_bytes;
-        int r = buf_printf(&text, "%s: ", label);
 
+        xbuf_printf(&text, "%s: ", label);
         if (n > 0 && line->data[n - 1] == '\r') /* as in the messages of ssh */
                 n--;
-        if (r == 0)
-                r = isatty(fileno(file)) ? text_append(&text, line->data, n, "\t")
-                                         : buf_append(&text, line->data, n);
-        if (r == 0)
-                r = buf_append_string(&text, "\n");
-        if (r == 0)
-                (void)fwrite(text.data, 1, text.n_bytes, file);
-        return r;
+        if (isatty(fileno(file)))
+                text_append(&text, line->data, n, "\t");
+        else
+                xbuf_append(&text, line->data, n);
+        xbuf_append_string(&text, "\n");
+        (void)fwrite(text.data, 1, text.n_bytes, file);
 }

@@ -37,5 +37,5 @@ struct Fan {
 /* Run all jobs, which may use `ssh`. Returns 0 when all have ended, or a negative errno. */
 int fan_run(Fan *fan, Ssh *ssh);
 
-/* Print a line of a job as "LABEL: LINE"; on a terminal, as plain text. Returns 0 or -ENOMEM. */
-int fan_print(FILE *file, const char *label, const Buf *line);
+/* Print a line of a job as "LABEL: LINE"; on a terminal, as plain text. */
+void fan_print(FILE *file, const char *label, const Buf *line);

@@ -4,10 +4,10 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/remote/fan.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/env.h"
 #include "lib/model/stays.h"
 
@@ -82,13 +82,11 @@ static int add_former(const Search *search, const char *machine, const Stay *sta
                                 "there are more than %d; name fewer units, a machine with "
                                 "--machine, or a time with --since",
                                 FAN_PARALLEL_MAX);
-        former = ARRAY_APPEND(search->formers->items, search->formers->n_items);
-        if (!former)
-                return -ENOMEM;
-        *former = (Former){ strdup(search->events->unit), strdup(machine),
+        former = XARRAY_APPEND(search->formers->items, search->formers->n_items);
+        *former = (Former){ xstrdup(search->events->unit), xstrdup(machine),
                             stay->from_ms > search->since_ms ? stay->from_ms : search->since_ms,
-                            stay->to_ms, hostname ? strdup(hostname) : NULL };
-        return former->unit && former->machine && (!hostname || former->hostname) ? 0 : -ENOMEM;
+                            stay->to_ms, xstrdup_optional(hostname) };
+        return 0;
 }
 
 /* The history is up to a second behind, so a unit that has just left still seems to be there. Asking
@@ -112,12 +110,11 @@ static int add_machine(const Search *search, const char *machine) {
         _cleanup_(stays_done) Stays stays = { 0 };
         int r = 0;
 
-        for (size_t i = 0; r == 0 && i < search->n_gaps; i++)
-                r = stays_note(&stays, &search->gaps[i], machine);
-        for (size_t i = 0; r == 0 && i < search->n_events; i++)
-                r = stays_note(&stays, &search->events[i], machine);
-        if (r == 0)
-                r = stays_find(&stays, search->first_ms);
+        for (size_t i = 0; i < search->n_gaps; i++)
+                must(stays_note(&stays, &search->gaps[i], machine));
+        for (size_t i = 0; i < search->n_events; i++)
+                must(stays_note(&stays, &search->events[i], machine));
+        must(stays_find(&stays, search->first_ms));
         for (size_t i = 0; r == 0 && i < stays.n_items; i++) {
                 if (stays.items[i].is_open)
                         r = close_if_left(search, machine, &stays.items[i]);
@@ -136,10 +133,10 @@ static int add_unit(const Search *search) {
                 const Event *event = &search->events[i];
                 const char *const ids[] = { event->from, event->machine };
 
-                for (size_t k = 0; r == 0 && k < ELEMENTSOF(ids); k++)
+                for (size_t k = 0; k < ELEMENTSOF(ids); k++)
                         if (ids[k] && machines_include(search->machines, ids[k]) &&
                             (event->kind != EVENT_STATE || search->machines->n_items > 0))
-                                r = strlist_add_once(&machines, ids[k]);
+                                xstrlist_add_once(&machines, ids[k]);
         }
         for (size_t i = 0; r == 0 && i < machines.n_items; i++)
                 r = add_machine(search, machines.items[i]);

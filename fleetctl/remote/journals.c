@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/remote/entry-format.h"
 #include "fleetctl/remote/fan.h"
 #include "fleetctl/remote/merge.h"
@@ -73,8 +74,10 @@ static int add_unit(Journals *journals, const char *unit, const Place *place, co
         widen(&journals->unit_width, strlen(unit));
         for (; source < journals->sources + journals->fan.n_jobs; source++)
                 if (!former && streq(source->machine, place->id) &&
-                    source->units.n_items < LOGS_UNITS_MAX)
-                        return strlist_add(&source->units, unit);
+                    source->units.n_items < LOGS_UNITS_MAX) {
+                        xstrlist_add(&source->units, unit);
+                        return 0;
+                }
         if (journals->fan.n_jobs == FAN_PARALLEL_MAX)
                 return diag_set(
                         diag, -E2BIG,
@@ -82,13 +85,11 @@ static int add_unit(Journals *journals, const char *unit, const Place *place, co
                         FAN_PARALLEL_MAX);
 
         journals->fan.n_jobs++;
-        *source = (Source){ .machine = strdup(place->id),
-                            .label = buf_make(HEADING_MAX_BYTES),
-                            .former = former };
-        if (!source->machine || place_append_label(place, &source->label) < 0)
-                return -ENOMEM;
+        *source = (Source){ .machine = xstrdup(place->id), .label = xbuf_make(), .former = former };
+        place_append_label(place, &source->label);
         widen(&journals->label_width, source->label.n_bytes);
-        return strlist_add(&source->units, unit);
+        xstrlist_add(&source->units, unit);
+        return 0;
 }
 
 static int add_units(Journals *journals, const Unit *units, size_t n_units, Places *places,
@@ -186,12 +187,14 @@ static int on_out(Fan *fan, size_t job, const Buf *line) {
 
         free_text(source->cursor);
         source->cursor = TAKE(entry.cursor);
-        return merge_queue_add(logs_is_reversed(&logs) ? &source->reversed : &journals->queues[job],
-                               text.data, entry.wall_us, due_us);
+        merge_queue_add(logs_is_reversed(&logs) ? &source->reversed : &journals->queues[job],
+                        text.data, entry.wall_us, due_us);
+        return 0;
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
-        return fan_print(stderr, container_of(fan, Journals, fan)->sources[job].label.data, line);
+        fan_print(stderr, container_of(fan, Journals, fan)->sources[job].label.data, line);
+        return 0;
 }
 
 static void on_end(Fan *fan, size_t job, int code) {

@@ -2,8 +2,7 @@
 
 #include "fleetctl/remote/merge.h"
 
-#include <errno.h>
-
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 static size_t line_bytes(const char *text) {
@@ -22,16 +21,13 @@ void merge_queue_done(MergeQueue *queue) {
         queue->n_bytes = 0;
 }
 
-int merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us) {
-        MergeLine *line = malloc(line_bytes(text));
+void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us) {
+        MergeLine *line = xmalloc(line_bytes(text));
 
-        if (!line)
-                return -ENOMEM;
         *line = (MergeLine){ .written_us = written_us, .due_us = due_us };
         memcpy(line->text, text, strlen(text) + 1);
         list_append(&queue->lines, &line->node);
         queue->n_bytes += line_bytes(text);
-        return 0;
 }
 
 void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from) {

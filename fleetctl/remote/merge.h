@@ -28,8 +28,8 @@ typedef struct MergeQueue {
 /* Free the lines. */
 void merge_queue_done(MergeQueue *queue);
 
-/* Append a copy of `text`. Returns 0 or -ENOMEM. */
-int merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
+/* Append a copy of `text`. */
+void merge_queue_add(MergeQueue *queue, const char *text, uint64_t written_us, uint64_t due_us);
 
 /* Move all lines of `from` to the end of `to`, the last one first. */
 void merge_queue_add_reversed(MergeQueue *to, MergeQueue *from);

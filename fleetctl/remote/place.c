@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/found.h"
@@ -129,9 +130,11 @@ Place places_get(const Places *places, const char *id) {
         return (Place){ .id = id, .label = machine_name(id, NULL, false) };
 }
 
-int place_append_label(const Place *place, Buf *out) {
-        return place->name ? buf_append_string(out, place->label.text)
-                           : label_append_id(out, place->id, false);
+void place_append_label(const Place *place, Buf *out) {
+        if (place->name)
+                xbuf_append_string(out, place->label.text);
+        else
+                label_append_id(out, place->id, false);
 }
 
 static void places_add(Places *places, const char *id) {
@@ -155,29 +158,23 @@ static int add_reporting(Cli *cli, const Unit *unit, Places *places) {
                 return 0;
 
         qsort(places->states.states, places->states.n_states, sizeof(UnitState), sort_states);
-        places->items = calloc(places->states.n_states, sizeof(Place));
-        for (size_t i = 0; places->items && i < places->states.n_states; i++)
+        places->items = xcalloc(places->states.n_states, sizeof(Place));
+        for (size_t i = 0; i < places->states.n_states; i++)
                 places_add(places, places->states.states[i].machine_id);
-        return places->items ? 0 : -ENOMEM;
+        return 0;
 }
 
 int places_of_unit(Cli *cli, const Unit *unit, Places *places) {
-        bool is_global;
-        int r;
-
         free(TAKE(places->items));
         places->n_items = 0;
 
-        r = found_is_global(unit, &is_global);
-        if (r == 0 && is_global)
+        if (found_is_global(unit))
                 return add_reporting(cli, unit, places);
-        if (r < 0 || !unit->machine_id || !unit->current_state ||
+        if (!unit->machine_id || !unit->current_state ||
             (streq(unit->current_state, "inactive") && !cli->options.local))
-                return r;
+                return 0;
 
-        places->items = calloc(1, sizeof(Place));
-        if (!places->items)
-                return -ENOMEM;
+        places->items = xcalloc(1, sizeof(Place));
         places_add(places, unit->machine_id);
         return 0;
 }

@@ -48,12 +48,11 @@ int places_read_one(Cli *cli, const char *id, Places *places);
  * and the host name in `formers`. */
 Place places_get(const Places *places, const char *id);
 
-/* Append a short label for lines of output: its name, or without a host name the shortened ID.
- * Errors as buf_append(). */
-int place_append_label(const Place *place, Buf *out);
+/* Append a short label for lines of output: its name, or without a host name the shortened ID. */
+void place_append_label(const Place *place, Buf *out);
 
 /* Find the machine that `word` names (client/machines.h). Returns 0, -ENOENT if there is none,
- * -ENOTUNIQ if there are several, or -ENOMEM. */
+ * or -ENOTUNIQ if there are several. */
 int places_find(const Places *places, const char *word, Place *ret_place);
 
 /* Find the places of a unit; call places_read() first. There are none if the unit is on no machine,

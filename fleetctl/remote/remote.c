@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/options/flags.h"
 #include "fleetctl/print/label.h"
@@ -22,10 +23,10 @@
 #include "lib/unit/unit-name.h"
 
 static void print_heading(const Place *place, bool is_first) {
-        _cleanup_(buf_done) Buf label = buf_make(1024);
+        _cleanup_(buf_done) Buf label = xbuf_make();
 
-        if (label_append(&label, place->id, place->address, false) == 0)
-                (void)printf("%s==> %s <==\n", is_first ? "" : "\n", label.data);
+        label_append(&label, place->id, place->address, false);
+        (void)printf("%s==> %s <==\n", is_first ? "" : "\n", label.data);
 }
 
 int remote_fail_unknown(const Cli *cli, const char *name) {
@@ -71,10 +72,10 @@ static int run_unit(Cli *cli, const LogsRequest *logs, const Unit *unit, bool is
                     Places *places) {
         const StrList names = { .items = &(char *){ (char *)unit->name }, .n_items = 1 };
         LogsRequest own = *logs;
-        bool is_global;
+        const bool is_global = found_is_global(unit);
         int code = 0;
 
-        if (places_of_unit(cli, unit, places) < 0 || found_is_global(unit, &is_global) < 0)
+        if (places_of_unit(cli, unit, places) < 0)
                 return EXIT_FAILED;
         if (places->n_items == 0 || (cli->options.local && logs->kind == LOGS_STATUS &&
                                      streq_optional(unit->current_state, "inactive")))
@@ -188,7 +189,8 @@ static int read_formers(Cli *cli, Places *places, Diag *diag) {
         for (size_t i = names.n_items; r == 0 && i-- > 0;) {
                 _cleanup_(freep) char *service = NULL;
 
-                r = unit_name_mangle(names.items[i], &service) ?: strlist_add_once(&names, service);
+                must(unit_name_mangle(names.items[i], &service));
+                xstrlist_add_once(&names, service);
         }
         if (r == 0 && since &&
             time_parse(since, env_wall_us(env_system()) / US_PER_MS, &since_ms) < 0)
@@ -208,7 +210,7 @@ static int find_present(Cli *cli, const Resolved *resolved, Places *places, StrL
                         continue;
                 r = places_of_unit(cli, &resolved->units[i], places);
                 if (r == 0 && places->n_items > 0)
-                        r = strlist_add(present, resolved->units[i].name);
+                        xstrlist_add(present, resolved->units[i].name);
         }
         return r;
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/selection.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/entry-format.h"
@@ -55,23 +56,27 @@ static int run(Fan *fan, size_t job) {
 static int on_out(Fan *fan, size_t job, const Buf *line) {
         Tail *tail = container_of(fan, Tail, fan);
         _cleanup_(journal_entry_done) JournalEntry entry = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         int r;
 
         (void)job;
         r = tail->logs.fields ? journal_entry_decode(line->data, line->n_bytes, tail->logs.units,
                                                      &entry, NULL)
                               : -EBADMSG;
-        if (r == -EBADMSG)
-                return strlist_add(&tail->all, line->data);
+        if (r == -EBADMSG) {
+                xstrlist_add(&tail->all, line->data);
+                return 0;
+        }
         r = r ?: entry_format_append_alone(entry_format_find("short"), &entry, &text);
-        r = r ?: strlist_add(&tail->all, text.data ?: "");
+        if (r == 0)
+                xstrlist_add(&tail->all, text.data ?: "");
         if (entry.wall_us > tail->newest_us)
                 tail->newest_us = entry.wall_us;
         if (r < 0 || entry.is_of_supervisor)
                 return r;
         tail->own_us[tail->own.n_items % SEARCHED_LINES] = entry.wall_us;
-        return strlist_add(&tail->own, text.data ?: "");
+        xstrlist_add(&tail->own, text.data ?: "");
+        return 0;
 }
 
 static int on_err(Fan *fan, size_t job, const Buf *line) {
@@ -163,13 +168,9 @@ static int fetch(Tail *tail, const char *unit, unsigned n_lines, Diag *diag) {
                                           tail->errors.message);
 }
 
-static int append_last(const StrList *entries, size_t n, Buf *out) {
-        int r = 0;
-
-        for (size_t i = entries->n_items > n ? entries->n_items - n : 0;
-             r == 0 && i < entries->n_items; i++)
-                r = buf_printf(out, "%s\n", entries->items[i]);
-        return r;
+static void append_last(const StrList *entries, size_t n, Buf *out) {
+        for (size_t i = entries->n_items > n ? entries->n_items - n : 0; i < entries->n_items; i++)
+                xbuf_printf(out, "%s\n", entries->items[i]);
 }
 
 int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines, Buf *out,
@@ -177,8 +178,11 @@ int tail_read(Cli *cli, const char *unit, const char *machine_id, unsigned n_lin
         _cleanup_(tail_done) Tail tail = { .cli = cli,
                                            .machine_id = machine_id,
                                            .timeout_us = (uint64_t)TAIL_TIMEOUT_S * US_PER_S };
+        int r = fetch(&tail, unit, n_lines, diag);
 
-        return fetch(&tail, unit, n_lines, diag) ?: append_last(&tail.all, SIZE_MAX, out);
+        if (r == 0)
+                append_last(&tail.all, SIZE_MAX, out);
+        return r;
 }
 
 int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n_lines,
@@ -186,10 +190,13 @@ int tail_read_own(Cli *cli, const char *unit, const char *machine_id, unsigned n
         _cleanup_(tail_done) Tail tail = { .cli = cli,
                                            .machine_id = machine_id,
                                            .timeout_us = timeout_ms * US_PER_MS };
+        int r;
 
         want_entries(&tail);
-        return fetch(&tail, unit, n_lines + SEARCHED_LINES, diag)
-                       ?: append_last(tail.own.n_items > 0 ? &tail.own : &tail.all, n_lines, out);
+        r = fetch(&tail, unit, n_lines + SEARCHED_LINES, diag);
+        if (r == 0)
+                append_last(tail.own.n_items > 0 ? &tail.own : &tail.all, n_lines, out);
+        return r;
 }
 
 /* The newest entry stands for the present, since the machine's clock may differ from ours. */
@@ -209,16 +216,17 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
                                            .timeout_us = FAILURE_TIMEOUT_MS * US_PER_MS,
                                            .meanwhile = meanwhile,
                                            .userdata = userdata };
-        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         Place place;
         int r;
 
         quiet.options.machine = NULL;
         quiet.asks_nothing = true;
         want_entries(&tail);
-        r = fetch(&tail, unit, SEARCHED_LINES, &(Diag){ 0 })
-                    ?: append_last(&tail.own,
-                                   count_recent(&tail, env_now_us(env_system()) - since_us), &text);
+        r = fetch(&tail, unit, SEARCHED_LINES, &(Diag){ 0 });
+        if (r == 0)
+                append_last(&tail.own, count_recent(&tail, env_now_us(env_system()) - since_us),
+                            &text);
         if (!cli->ssh)
                 ssh_free(quiet.ssh);
         place = places_get(&tail.places, machine_id);

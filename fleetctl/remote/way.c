@@ -9,20 +9,19 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/logs.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/ssh/child.h"
 
 static int run_here(const StrList *words, Escaper *escaper, Diag *diag) {
-        _cleanup_(freep) char **argv = calloc(words->n_items + 1, sizeof(char *));
+        _cleanup_(freep) char **argv = xcalloc(words->n_items + 1, sizeof(char *));
         ChildSpec spec = { .argv = argv,
                            .stdin_fd = -1,
                            .stdout_fd = escaper->outputs[ESCAPER_STDOUT].write_fd,
                            .stderr_fd = escaper->outputs[ESCAPER_STDERR].write_fd };
 
-        if (!argv)
-                return -ENOMEM;
         memcpy(argv, words->items, words->n_items * sizeof(char *));
         return child_run(&spec, escaper, diag);
 }
@@ -121,7 +120,7 @@ static int ask_api(Cli *cli, const Place *place, const LogsRequest *logs, Diag *
         r = logs_fetch(&options, place->id, logs, diag);
         if (r == -EHOSTUNREACH && !machine_is_local(place->id)) {
                 (void)cli_fail_because("Using SSH instead of the machine's API", r, diag);
-                (void)strlist_add(&cli->unreached, place->id);
+                xstrlist_add(&cli->unreached, place->id);
         }
         return r;
 }
@@ -135,7 +134,8 @@ int way_read(Cli *cli, const Place *place, const LogsRequest *logs) {
         if (r != -EHOSTUNREACH)
                 return r < 0 ? cli_fail_because("Error reading from the machine", r, &diag) : r;
 
-        if ((cli->options.sudo && strlist_add(&words, "sudo") < 0) || logs_words(logs, &words) < 0)
-                return cli_fail("Out of memory");
+        if (cli->options.sudo)
+                xstrlist_add(&words, "sudo");
+        must(logs_words(logs, &words));
         return run_at(cli, place, &words);
 }

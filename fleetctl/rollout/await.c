@@ -6,11 +6,11 @@
  * or if a unit has failed and waits for its former content. Meanwhile the states are polled, because a
  * wait does not watch the copies that have passed already. */
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/selection.h"
@@ -59,7 +59,7 @@ static void note_failure(Run *run, const char *unit, const char *machine_id) {
                 if (strncmp(run->failures[i].unit ?: "", unit, strcspn(unit, "@") + 1) == 0)
                         return;
         if (machine_id && run->n_failures < RUN_FAILURES_MAX)
-                run->failures[run->n_failures++] = (Failure){ strdup(unit), strdup(machine_id) };
+                run->failures[run->n_failures++] = (Failure){ xstrdup(unit), xstrdup(machine_id) };
 }
 
 /* --- states --- */
@@ -67,10 +67,10 @@ static void note_failure(Run *run, const char *unit, const char *machine_id) {
 static void on_failure(const UnitState *state, const char *why, void *userdata) {
         Run *run = userdata;
         _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
-        _cleanup_(buf_done) Buf name = buf_make(MACHINE_NAME_BYTES);
+        _cleanup_(buf_done) Buf name = xbuf_make();
 
         if (state->machine_id)
-                (void)machine_names_append(&names, state->machine_id, &name);
+                machine_names_append(&names, state->machine_id, &name);
         wait_print_failed(&(WaitResult){ .name = state->name,
                                          .machine_id = state->machine_id,
                                          .machine_name = name.data,
@@ -86,7 +86,7 @@ static void on_failure(const UnitState *state, const char *why, void *userdata) 
 
 static void report_copy(const Step *step, const Copy *copy, const Page *states,
                         MachineNames *names) {
-        _cleanup_(buf_done) Buf name = buf_make(MACHINE_NAME_BYTES);
+        _cleanup_(buf_done) Buf name = xbuf_make();
         const Unit *unit = &copy->wait.unit;
         const UnitState *state = states_find(states, unit->name, unit->machine_id);
         const uint64_t left_s = left_ms(step, copy, now_us()) / 1000;
@@ -104,7 +104,7 @@ static void report_copy(const Step *step, const Copy *copy, const Page *states,
                                : "to start";
 
         if (state && state->machine_id && state->active && state->sub)
-                (void)machine_names_append(names, state->machine_id, &name);
+                machine_names_append(names, state->machine_id, &name);
         (void)fprintf(stderr, "Waiting for %s %s", unit->name, what);
         if (state && name.n_bytes > 0)
                 (void)fprintf(stderr, "; it is %s (%s) on %s", state->active, state->sub,
@@ -161,10 +161,11 @@ static int poll_states(Run *run, Progress *progress, Diag *diag) {
                              report(run, NULL);
         _cleanup_(strlist_done) StrList prefixes = { 0 };
         _cleanup_(page_done) Page states = { 0 };
-        int r = rollout_list_observed(&run->rollout, reports, &prefixes);
+        int r = 0;
         uint64_t pause_us;
 
-        if (r == 0 && prefixes.n_items > 0)
+        rollout_list_observed(&run->rollout, reports, &prefixes);
+        if (prefixes.n_items > 0)
                 r = read_states(run, &prefixes, &states, diag);
         pause_us = (now_us() - begin_us) * POLL_SHARE;
         run->next_poll_us = now_us() + (pause_us > POLL_US ? pause_us : POLL_US);
@@ -245,49 +246,42 @@ static size_t count_awaited(const Rollout *rollout, JobState goal, bool with_mac
         return n;
 }
 
-static int group_add(Group *group, const Step *step, Copy *copy) {
+static void group_add(Group *group, const Step *step, Copy *copy) {
         const size_t i = group->n_copies;
-        int r = hash_map_put(&group->names, &group->nodes[i], copy->wait.unit.name);
 
         /* A wait names each unit once. */
-        if (r < 0)
-                return r == -EEXIST ? 0 : r;
+        if (!xhash_map_add(&group->names, &group->nodes[i], copy->wait.unit.name))
+                return;
         group->copies[i] = copy;
         group->steps[i] = step;
         group->items[i] = &copy->wait;
         group->n_copies++;
-        return 0;
 }
 
-static int group_gather(Group *group, JobState goal) {
+static void group_gather(Group *group, JobState goal) {
         const Rollout *rollout = &group->run->rollout;
         const size_t n_plain = count_awaited(rollout, goal, false);
         const size_t n_all = n_plain + count_awaited(rollout, goal, true);
         /* In a wait for many units, a copy of a global unit counts as missing until its machine reports
          * it. So copies are awaited when few other units are, or none. */
         const bool has_copies = n_plain == 0 || n_all <= FEW_UNITS;
-        int r = 0;
 
-        group->copies = calloc(n_all + 1, sizeof(Copy *));
-        group->steps = calloc(n_all + 1, sizeof(Step *));
-        group->items = calloc(n_all + 1, sizeof(WaitItem *));
-        group->nodes = calloc(n_all + 1, sizeof(HashNode));
-        if (!group->copies || !group->steps || !group->items || !group->nodes)
-                return -ENOMEM;
+        group->copies = xcalloc(n_all + 1, sizeof(Copy *));
+        group->steps = xcalloc(n_all + 1, sizeof(Step *));
+        group->items = xcalloc(n_all + 1, sizeof(WaitItem *));
+        group->nodes = xcalloc(n_all + 1, sizeof(HashNode));
 
         FOREACH_STEP (step, rollout) {
                 const Copies *copies = awaited_copies(step);
 
-                for (size_t i = 0;
-                     r == 0 && i < copies->n_items && group->n_copies < WAIT_MAX_UNITS; i++) {
+                for (size_t i = 0; i < copies->n_items && group->n_copies < WAIT_MAX_UNITS; i++) {
                         Copy *copy = &copies->items[i];
 
                         if (copy->stage == STAGE_AWAITED && copy->goal == goal &&
                             (has_copies || !copy->wait.unit.machine_id))
-                                r = group_add(group, step, copy);
+                                group_add(group, step, copy);
                 }
         }
-        return r;
 }
 
 /* The wait lasts until the first deadline. Returns that time, or 0 if there is none. */
@@ -391,10 +385,11 @@ static void group_conclude(const Group *group, JobState goal) {
 static int await_goal(Run *run, JobState goal, bool is_alone, Diag *diag) {
         _cleanup_(group_done) Group group = { .run = run };
         WaitSpec spec = wait_spec(run, goal);
-        int r = group_gather(&group, goal);
+        int r;
 
-        if (r < 0 || group.n_copies == 0)
-                return r;
+        group_gather(&group, goal);
+        if (group.n_copies == 0)
+                return 0;
 
         spec.timeout_ms = group_set_deadlines(&group);
         spec.gather_ms = run->snapshot->is_part ? GATHER_MS : 0;
@@ -471,15 +466,17 @@ static int take_machines_as_they_are(Run *run, Step *step, const StrList *machin
         const Deadline deadline = deadline_begin(POLL_RETRY_MS);
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
-        int r = strlist_add(&names, step->change->name);
+        int r = 0;
 
-        if (r < 0)
-                return r;
+        xstrlist_add(&names, step->change->name);
         do
                 r = client_list(run->cli->client, LIST_STATES, (ListScope){ .units = &names },
                                 &states, diag);
         while (deadline_retries(&deadline, r));
-        return r < 0 ? r : step_take_machines(step, run->rollout.policy, machines, &states);
+        if (r < 0)
+                return r;
+        step_take_machines(step, run->rollout.policy, machines, &states);
+        return 0;
 }
 
 int run_locate(Run *run, Step *step, Diag *diag) {
@@ -501,6 +498,7 @@ int run_locate(Run *run, Step *step, Diag *diag) {
         }
         if (r == 0 && step->global.phase != GLOBAL_NONE)
                 return take_machines_as_they_are(run, step, &machines, diag);
-        return step_take_machines(step, run->rollout.policy, r == 0 ? &machines : NULL,
-                                  &run->snapshot->states);
+        step_take_machines(step, run->rollout.policy, r == 0 ? &machines : NULL,
+                           &run->snapshot->states);
+        return 0;
 }

@@ -2,9 +2,9 @@
 
 #include "fleetctl/rollout/change.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/found.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/unit/activation.h"
@@ -14,9 +14,8 @@
 
 /* --- the list --- */
 
-int changes_make(size_t n_max, Changes *ret_changes) {
-        ret_changes->items = calloc(n_max + 1, sizeof(Change));
-        return ret_changes->items ? 0 : -ENOMEM;
+void changes_make(size_t n_max, Changes *ret_changes) {
+        ret_changes->items = xcalloc(n_max + 1, sizeof(Change));
 }
 
 void changes_done(Changes *changes) {
@@ -30,25 +29,22 @@ void changes_done(Changes *changes) {
         *changes = (Changes){ 0 };
 }
 
-static int hash_or_none(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]) {
+static void hash_or_none(const UnitFile *file, char ret_hash[UNIT_HASH_BYTES]) {
         memcpy(ret_hash, "none", sizeof("none"));
-        return file ? unit_file_hash(file, ret_hash) : 0;
+        if (file)
+                must(unit_file_hash(file, ret_hash));
 }
 
-int changes_add(Changes *changes, const Change *change) {
+void changes_add(Changes *changes, const Change *change) {
         const UnitFile *file = change->file || !change->current ? change->file
                                                                 : change->current->options;
         Change *added = &changes->items[changes->n_items++];
-        int r;
 
         *added = *change;
         (void)update_options_read(file ? file : &(UnitFile){ 0 }, &added->options, NULL);
-        r = hash_or_none(added->current ? added->current->options : NULL, added->replaces);
-        if (r == 0)
-                r = hash_or_none(added->file, added->becomes);
-        return r < 0 ? r
-                     : found_is_global(&(Unit){ .name = added->name, .options = added->file },
-                                       &added->is_global);
+        hash_or_none(added->current ? added->current->options : NULL, added->replaces);
+        hash_or_none(added->file, added->becomes);
+        added->is_global = found_is_global(&(Unit){ .name = added->name, .options = added->file });
 }
 
 size_t changes_count(const Changes *changes, ChangeKind kind) {
@@ -62,9 +58,8 @@ size_t changes_count(const Changes *changes, ChangeKind kind) {
 int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_snapshot,
                           Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 const Change *change = &changes->items[i];
                 const JobState desired = unit_desired(change->current);
 
@@ -74,9 +69,9 @@ int changes_read_snapshot(Client *client, const Changes *changes, Snapshot *ret_
                 if ((desired == JOB_STATE_LOADED && change->kind == CHANGE_CONTENT) ||
                     quadlet_kind(change->name) == QUADLET_POD)
                         return snapshot_read(client, NULL, ret_snapshot, diag);
-                r = strlist_add(&names, change->name);
+                xstrlist_add(&names, change->name);
         }
-        return r == 0 && names.n_items > 0 ? snapshot_read(client, &names, ret_snapshot, diag) : r;
+        return names.n_items > 0 ? snapshot_read(client, &names, ret_snapshot, diag) : 0;
 }
 
 /* --- what activates a unit --- */
@@ -100,44 +95,39 @@ static void activations_done(HashMap *activations) {
         hash_map_done(activations);
 }
 
-static int activations_add(HashMap *activations, const char *name, const UnitFile *file,
-                           const Unit *current) {
+static void activations_add(HashMap *activations, const char *name, const UnitFile *file,
+                            const Unit *current) {
         _cleanup_(freep) char *other = NULL;
         Activated *activated;
         HashNode *node;
-        int r = file ? unit_activates(file, name, &other) : 0;
 
-        if (r < 0 || !other)
-                return r;
+        if (file)
+                must(unit_activates(file, name, &other));
+        if (!other)
+                return;
 
         node = hash_map_get(activations, other);
-        activated = node ? container_of(node, Activated, node) : calloc(1, sizeof(*activated));
-        if (!activated)
-                return -ENOMEM;
-        if (!node && hash_map_put(activations, &activated->node, other) < 0) {
-                free(activated);
-                return -ENOMEM;
-        }
-        if (!node)
+        if (node) {
+                activated = container_of(node, Activated, node);
+        } else {
+                activated = xcalloc(1, sizeof(*activated));
                 activated->name = TAKE(other);
+                must(hash_map_put(activations, &activated->node, activated->name));
+        }
 
         if (streq(strrchr(name, '.'), ".timer"))
                 activated->has_timer = true;
         else if (unit_desired(current) == JOB_STATE_LAUNCHED)
                 activated->activator = current;
-        return 0;
 }
 
-static int activations_find(const Changes *changes, const Page *units, HashMap *ret_activations) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < units->n_units; i++)
-                r = activations_add(ret_activations, units->units[i].name, units->units[i].options,
-                                    &units->units[i]);
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++)
-                r = activations_add(ret_activations, changes->items[i].name, changes->items[i].file,
-                                    NULL);
-        return r;
+static void activations_find(const Changes *changes, const Page *units, HashMap *ret_activations) {
+        for (size_t i = 0; i < units->n_units; i++)
+                activations_add(ret_activations, units->units[i].name, units->units[i].options,
+                                &units->units[i]);
+        for (size_t i = 0; i < changes->n_items; i++)
+                activations_add(ret_activations, changes->items[i].name, changes->items[i].file,
+                                NULL);
 }
 
 static Workload workload_of(const UnitFile *file, JobState desired, const Activated *activated) {
@@ -219,14 +209,13 @@ static bool does_its_work(const Change *change, bool was_global) {
                (!change->has_failed && change->health != HEALTH_ENDED);
 }
 
-static int examine_content(Change *change) {
+static void examine_content(Change *change) {
         const UnitFile *old_file = change->current->options;
-        bool was_global;
-        int r = found_is_global(change->current, &was_global);
+        const bool was_global = found_is_global(change->current);
 
         change->runs = does_its_work(change, was_global);
-        if (r < 0 || change->kind != CHANGE_CONTENT || !old_file)
-                return r;
+        if (change->kind != CHANGE_CONTENT || !old_file)
+                return;
 
         change->difference = change->differs ? UNIT_CHANGE_RESTART
                                              : unit_file_change(old_file, change->file);
@@ -234,7 +223,6 @@ static int examine_content(Change *change) {
         change->is_by_machine = was_global && change->is_global &&
                                 (change->runs || change->current->former) &&
                                 change->desired == unit_desired(change->current);
-        return 0;
 }
 
 static bool gets_content(const Changes *changes, const char *name) {
@@ -258,50 +246,46 @@ Health change_pod_health(const Change *change, Health own, const Page *states) {
 }
 
 /* Restarting a pod restarts the containers that have joined it. */
-static int add_container(Changes *changes, const Snapshot *snapshot, const Unit *unit) {
+static void add_container(Changes *changes, const Snapshot *snapshot, const Unit *unit) {
         const UnitState *state = states_find(&snapshot->states, unit->name, NULL);
         _cleanup_(strlist_done) StrList named = { 0 };
-        int r = 0;
 
         if (quadlet_kind(unit->name) != QUADLET_CONTAINER || !unit->options || !state ||
             unit_desired(unit) != JOB_STATE_LAUNCHED || unit_runs_once(unit->options))
-                return 0;
-        if (quadlet_named(unit->options, unit->name, &named) == -ENOMEM)
-                return -ENOMEM;
+                return;
+        check_oom(quadlet_named(unit->options, unit->name, &named));
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 Change *pod = &changes->items[i];
 
                 /* One that is down may need the new content that it gets after the pod. */
                 if (quadlet_kind(pod->name) == QUADLET_POD && strlist_has(&named, pod->name) &&
                     (health_is_up(unit_state_health(state, EXPECT_START).health) ||
                      !gets_content(changes, unit->name)))
-                        r = strlist_add(&pod->containers, unit->name);
+                        xstrlist_add(&pod->containers, unit->name);
         }
-        return r;
 }
 
-int changes_examine(Changes *changes, const Snapshot *snapshot) {
+void changes_examine(Changes *changes, const Snapshot *snapshot) {
         _cleanup_(activations_done) HashMap activations = { 0 };
-        int r = activations_find(changes, &snapshot->units, &activations);
         bool has_pods = false;
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        activations_find(changes, &snapshot->units, &activations);
+        for (size_t i = 0; i < changes->n_items; i++) {
                 Change *change = &changes->items[i];
 
                 examine_workload(change, &activations);
                 examine_health(change, snapshot);
                 if (change->current)
-                        r = examine_content(change);
+                        examine_content(change);
                 has_pods |= change->current && quadlet_kind(change->name) == QUADLET_POD;
         }
-        for (size_t i = 0; r == 0 && has_pods && i < snapshot->units.n_units; i++)
-                r = add_container(changes, snapshot, &snapshot->units.units[i]);
+        for (size_t i = 0; has_pods && i < snapshot->units.n_units; i++)
+                add_container(changes, snapshot, &snapshot->units.units[i]);
         for (Change *pod = changes->items; has_pods && pod < changes->items + changes->n_items;
              pod++)
                 if (!pod->is_global)
                         pod->health = change_pod_health(pod, pod->health, &snapshot->states);
-        return r;
 }
 
 bool change_keeps_running(const Change *change, bool runs_jobs) {

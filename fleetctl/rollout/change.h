@@ -79,19 +79,18 @@ typedef struct Changes {
         size_t n_items;
 } Changes;
 
-/* Make room for `n_max` changes. Returns 0 or -ENOMEM. */
-int changes_make(size_t n_max, Changes *ret_changes);
+/* Make room for `n_max` changes. */
+void changes_make(size_t n_max, Changes *ret_changes);
 
 /* Free everything and zero the struct. */
 void changes_done(Changes *changes);
 
 /* Append a change of which `name`, `kind`, `current`, `file` and `desired` are set, and work out its
- * hashes and options. Returns 0 or -ENOMEM. */
-int changes_add(Changes *changes, const Change *change);
+ * hashes and options. */
+void changes_add(Changes *changes, const Change *change);
 
-/* Determine each unit's health and workload. The snapshot must outlive the changes. Returns 0 or
- * -ENOMEM. */
-int changes_examine(Changes *changes, const Snapshot *snapshot);
+/* Determine each unit's health and workload. The snapshot must outlive the changes. */
+void changes_examine(Changes *changes, const Snapshot *snapshot);
 
 /* Read what changes_examine() needs, which includes the units that activate or join
  * those that change. Returns as snapshot_read(). */

@@ -2,10 +2,9 @@
 
 #include "fleetctl/rollout/copies.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
-#include "lib/base/collections/array.h"
+#include "fleetctl/alloc/alloc.h"
 
 void copies_done(Copies *copies) {
         for (size_t i = 0; i < copies->n_items; i++) {
@@ -17,17 +16,11 @@ void copies_done(Copies *copies) {
 }
 
 Copy *copies_add(Copies *copies, const char *name, const char *machine, JobState goal) {
-        char *id;
+        Copy *copy = XARRAY_APPEND(copies->items, copies->n_items);
 
-        if (ARRAY_RESERVE(copies->items, copies->n_items + 1) < 0)
-                return NULL;
-        id = machine ? strdup(machine) : NULL;
-        if (machine && !id)
-                return NULL;
-
-        copies->items[copies->n_items] = (Copy){ .wait.unit = { .name = name, .machine_id = id },
-                                                 .goal = goal };
-        return &copies->items[copies->n_items++];
+        *copy = (Copy){ .wait.unit = { .name = name, .machine_id = xstrdup_optional(machine) },
+                        .goal = goal };
+        return copy;
 }
 
 Copy *copies_find(const Copies *copies, CopyStage stage) {
@@ -107,7 +100,7 @@ Copy *step_copy(const Step *step, size_t i_machine) {
         return &step->copies.items[i_machine * copies_per_machine(step)];
 }
 
-int step_add_machine(Step *step, const char *machine, Health health) {
+void step_add_machine(Step *step, const char *machine, Health health) {
         const Change *change = step->change;
 
         for (size_t i = 0; i < copies_per_machine(step); i++) {
@@ -115,11 +108,8 @@ int step_add_machine(Step *step, const char *machine, Health health) {
                                         i == 0 ? change->name : change->containers.items[i - 1],
                                         machine, i == 0 ? change->desired : JOB_STATE_LAUNCHED);
 
-                if (!copy)
-                        return -ENOMEM;
                 copy->health = health;
         }
-        return 0;
 }
 
 void step_move_last_machine(Step *step, size_t i_machine) {

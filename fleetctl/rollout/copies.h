@@ -16,7 +16,7 @@ typedef enum CopiesOutcome {
 void copies_done(Copies *copies);
 
 /* Append an untouched copy. `name` is borrowed; `machine` is copied, and may be NULL. Pointers to
- * the others become invalid. Returns the copy, or NULL if out of memory. */
+ * the others become invalid. Returns the copy. */
 Copy *copies_add(Copies *copies, const char *name, const char *machine, JobState goal);
 
 /* The first copy at this stage, or NULL. */
@@ -31,9 +31,8 @@ void copy_await(Copy *copy, uint32_t healthy_ms, bool is_quiet);
 /* The wait for a copy has ended as `wait.end` says. */
 void copy_conclude(Copy *copy);
 
-/* Append the copies of the step's unit and its containers on one machine, or with NULL anywhere.
- * Returns 0 or -ENOMEM. */
-int step_add_machine(Step *step, const char *machine, Health health);
+/* Append the copies of the step's unit and its containers on one machine, or with NULL anywhere. */
+void step_add_machine(Step *step, const char *machine, Health health);
 
 /* Put the machine that was added last at this position. */
 void step_move_last_machine(Step *step, size_t i_machine);

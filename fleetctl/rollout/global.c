@@ -20,6 +20,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/copies.h"
 
 static size_t min_size(size_t a, size_t b) {
@@ -62,75 +63,69 @@ static const Copy *find_copy(const Copies *copies, const char *machine) {
 }
 
 /* `known` is its copy in the list before, or NULL. */
-static int add_machine(Step *step, const char *machine, const Page *states, const Copy *known) {
+static void add_machine(Step *step, const char *machine, const Page *states, const Copy *known) {
         const UnitState *state = states_find(states, step->change->name, machine);
         Global *global = &step->global;
         const bool is_reached = global->stored_upto && strcmp(machine, global->stored_upto) <= 0;
         /* A machine that the first list lacks has joined, or is one that the new content adds. */
         Health health = global->phase == GLOBAL_NEW ? HEALTH_UP : HEALTH_IDLE;
         Copy *copy;
-        int r;
 
         if (known)
                 health = known->health;
         else if (state && (global->phase == GLOBAL_NEW || !is_reached))
                 health = unit_state_health(state, change_expectation(step->change)).health;
-        r = step_add_machine(step, machine, health);
-        if (r < 0)
-                return r;
+        step_add_machine(step, machine, health);
 
         copy = step_copy(step, step_count_machines(step) - 1);
         copy->was_seen = known ? known->was_seen : state != NULL;
         copy->was_deferred = known ? known->was_deferred : health_is_failing(health) && !is_reached;
         global->n_reached += is_reached;
-        return 0;
 }
 
 /* A new machine whose ID sorts before the last updated one received the new content without a turn, and
  * is awaited. Other new machines get a turn. */
-static int add_joined(Step *step, const RolloutPolicy *policy, const char *machine,
-                      const Page *states) {
+static void add_joined(Step *step, const RolloutPolicy *policy, const char *machine,
+                       const Page *states) {
         Global *global = &step->global;
         size_t i = 0;
-        int r = add_machine(step, machine, states, NULL);
 
-        if (r < 0 || strcmp(machine, global->stored_upto) > 0)
-                return r;
+        add_machine(step, machine, states, NULL);
+        if (strcmp(machine, global->stored_upto) > 0)
+                return;
         while (strcmp(machine_id(step, i), machine) < 0)
                 i++;
         step_move_last_machine(step, i);
         global->i_turn += i < global->i_turn;
         global->n_kept += i < global->n_kept;
         step_await(step, policy, i, i + 1);
-        return 0;
 }
 
-int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
-                         const Page *states) {
+void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                          const Page *states) {
         _cleanup_(strlist_done) StrList sorted = { 0 };
         _cleanup_(copies_done) Copies known = { 0 };
         const bool is_ending = step->global.phase == GLOBAL_ENDING;
-        int r = strlist_copy(machines, &sorted);
 
+        must(strlist_copy(machines, &sorted));
         strlist_sort(&sorted);
         if (!is_ending) {
                 known = step->copies;
                 step->copies = (Copies){ 0 };
                 step->global.n_reached = step->global.i_turn = 0;
         }
-        for (size_t i = 0; r == 0 && i < sorted.n_items; i++) {
+        for (size_t i = 0; i < sorted.n_items; i++) {
                 const char *machine = sorted.items[i];
 
                 if (!is_ending)
-                        r = add_machine(step, machine, states, find_copy(&known, machine));
+                        add_machine(step, machine, states, find_copy(&known, machine));
                 else if (!find_copy(&step->copies, machine))
-                        r = add_joined(step, policy, machine, states);
+                        add_joined(step, policy, machine, states);
         }
 
         /* No copy runs that could be spared. */
         if (step->global.phase == GLOBAL_NEW && sorted.n_items == 0)
                 step->global.phase = GLOBAL_NONE;
-        return r;
 }
 
 /* Is the other content of an unfinished replacement being dealt with? Then no machine has the new
@@ -172,8 +167,8 @@ void global_observe(Step *step, const Page *states) {
 
 /* Lets the new content reach `n_reached` machines. `i_machine` is the one whose content changes as a
  * result. */
-static int request_reach(Step *step, const RolloutPolicy *policy, size_t n_reached,
-                         size_t i_machine, Requests *requests) {
+static void request_reach(Step *step, const RolloutPolicy *policy, size_t n_reached,
+                          size_t i_machine, Requests *requests) {
         Global *global = &step->global;
         Unit unit = { .name = step->change->name,
                       .replaces = global->content,
@@ -193,27 +188,25 @@ static int request_reach(Step *step, const RolloutPolicy *policy, size_t n_reach
         global->stored_upto = unit.upto;
         global->n_reached = n_reached;
         step->is_requested = true;
-        return requests_add(requests, step, REQUEST_OTHER, &unit);
+        requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
 /* Each machine that gets other content needs a request of its own. */
-static int move_to(Step *step, const RolloutPolicy *policy, size_t n_reached, Requests *requests) {
+static void move_to(Step *step, const RolloutPolicy *policy, size_t n_reached, Requests *requests) {
         const Global *global = &step->global;
-        int r = 0;
 
-        while (r == 0 && global->n_reached < n_reached)
-                r = request_reach(step, policy, global->n_reached + 1, global->n_reached, requests);
-        while (r == 0 && global->n_reached > n_reached)
-                r = request_reach(step, policy, global->n_reached - 1, global->n_reached - 1,
-                                  requests);
-        return r;
+        while (global->n_reached < n_reached)
+                request_reach(step, policy, global->n_reached + 1, global->n_reached, requests);
+        while (global->n_reached > n_reached)
+                request_reach(step, policy, global->n_reached - 1, global->n_reached - 1, requests);
 }
 
 /* Gives the machines from `begin` on the former content. With none left, the record is as it was. */
-static int move_back(Step *step, const RolloutPolicy *policy, size_t begin, Requests *requests) {
+static void move_back(Step *step, const RolloutPolicy *policy, size_t begin, Requests *requests) {
         if (step->global.n_reached == 0)
-                return request_reach(step, policy, 0, SIZE_MAX, requests);
-        return move_to(step, policy, begin, requests);
+                request_reach(step, policy, 0, SIZE_MAX, requests);
+        else
+                move_to(step, policy, begin, requests);
 }
 
 static size_t last_turn(const Step *step, size_t n_kept) {
@@ -227,7 +220,7 @@ static bool is_revert(const Step *step) {
         return step->former;
 }
 
-static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const size_t n_reached = global->n_reached > 0 && !is_revert(step) ? global->n_reached : 1;
         Unit unit = step_request(step, policy, step_copy(step, 0)->health);
@@ -235,9 +228,7 @@ static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         unit.replaces = n_reached == global->n_reached && !is_revert(step) ? step->change->replaces
                                                                            : global->former;
         free(global->upto);
-        global->upto = strdup(machine_id(step, n_reached - 1));
-        if (!global->upto)
-                return -ENOMEM;
+        global->upto = xstrdup(machine_id(step, n_reached - 1));
         memcpy(global->content, is_revert(step) ? step->former_hash : step->change->becomes,
                UNIT_HASH_BYTES);
         unit.options = is_revert(step) ? step->former : unit.options;
@@ -253,8 +244,7 @@ static int begin(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->n_kept = 0;
         step->question = QUESTION_RECORD;
         step->is_requested = true;
-        return requests_add(requests, step, is_revert(step) ? REQUEST_REVERT : REQUEST_OTHER,
-                            &unit);
+        requests_add(requests, step, is_revert(step) ? REQUEST_REVERT : REQUEST_OTHER, &unit);
 }
 
 void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *unit) {
@@ -273,10 +263,10 @@ void global_take_record(Step *step, const RolloutPolicy *policy, const Unit *uni
 
 /* --- failures --- */
 
-static int give_back_turn(Step *step, const RolloutPolicy *policy, size_t first,
-                          Requests *requests) {
+static void give_back_turn(Step *step, const RolloutPolicy *policy, size_t first,
+                           Requests *requests) {
         step_await_former(step, first, step->global.n_reached, 0);
-        return move_back(step, policy, first, requests);
+        move_back(step, policy, first, requests);
 }
 
 static void note_failure(Step *step) {
@@ -301,12 +291,12 @@ static void note_failure(Step *step) {
 
 /* All machines have the content that has failed, so the former one has to be rolled out like any
  * other. */
-static int revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void revert_all(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
 
         if (policy->on_failure != FAILURE_REVERTS || change->current->former ||
             step->global.n_reached < step_count_machines(step))
-                return 0;
+                return;
 
         for (size_t i = 0; i < step_count_machines(step); i++)
                 step_copy(step, i)->was_deferred = step_copy(step, i)->stage == STAGE_FAILED ||
@@ -314,23 +304,25 @@ static int revert_all(Step *step, const RolloutPolicy *policy, Requests *request
         step->state = STEP_REVERTING;
         step->former = change->current->options;
         memcpy(step->global.former, change->becomes, UNIT_HASH_BYTES);
-        return begin(step, policy, requests);
+        begin(step, policy, requests);
 }
 
-static int fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
 
         if (is_revert(step)) {
                 step->state = STEP_FAILED;
-                return 0;
+                return;
         }
         note_failure(step);
         if (step->change->workload == WORKLOAD_JOB || global->phase == GLOBAL_TAKING_BACK)
-                return 0;
-        if (global->phase == GLOBAL_ENDED)
-                return revert_all(step, policy, requests);
+                return;
+        if (global->phase == GLOBAL_ENDED) {
+                revert_all(step, policy, requests);
+                return;
+        }
         if (policy->on_failure == FAILURE_STOPS_SERVICE && step->failure != WAIT_END_SILENT)
-                return 0;
+                return;
 
         global->n_kept = policy->on_failure == FAILURE_REVERTS
                                  ? min_size(global->n_kept, global->i_failed)
@@ -338,25 +330,26 @@ static int fail(Step *step, const RolloutPolicy *policy, Requests *requests) {
         global->phase = GLOBAL_GIVING_BACK;
         step->state = STEP_REVERTING;
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
-        return give_back_turn(step, policy, global->i_turn, requests);
+        give_back_turn(step, policy, global->i_turn, requests);
 }
 
-static int advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void advance_giving_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Copy *failed;
 
         /* A machine that is lost gets the former content when it returns. */
         while ((failed = copies_find(&step->copies, STAGE_FAILED)) &&
                (failed->wait.end == WAIT_END_UNPLACED || failed->wait.end == WAIT_END_SILENT))
                 failed->stage = STAGE_EXCUSED;
-        if (!failed && step->global.n_reached > step->global.n_kept)
-                return give_back_turn(step, policy, last_turn(step, step->global.n_kept), requests);
+        if (!failed && step->global.n_reached > step->global.n_kept) {
+                give_back_turn(step, policy, last_turn(step, step->global.n_kept), requests);
+                return;
+        }
 
         step->state = failed ? STEP_FAILED : STEP_REVERTED;
         for (size_t i = 0; i < step->copies.n_items; i++)
                 if (step->copies.items[i].stage == STAGE_EXCUSED &&
                     !step->copies.items[i].was_deferred)
                         step->state = STEP_FAILED;
-        return 0;
 }
 
 /* --- advancing --- */
@@ -369,15 +362,15 @@ static size_t count_wanted(const Step *step, const RolloutPolicy *policy) {
 }
 
 /* The turn has the machines from `first` on, and at least those that have the new content. */
-static int take_turn(Step *step, const RolloutPolicy *policy, size_t first, Requests *requests) {
+static void take_turn(Step *step, const RolloutPolicy *policy, size_t first, Requests *requests) {
         Global *global = &step->global;
         size_t end = min_size(first + step->n_parallel, count_wanted(step, policy));
-        int r = end > global->n_reached ? move_to(step, policy, end, requests) : 0;
 
+        if (end > global->n_reached)
+                move_to(step, policy, end, requests);
         global->phase = GLOBAL_ADVANCING;
         global->i_turn = first;
         step_await(step, policy, first, global->n_reached);
-        return r;
 }
 
 /* The last machines of an unfinished replacement may never have been checked. The others are
@@ -394,17 +387,17 @@ static void resume(Step *step, const RolloutPolicy *policy) {
         step_await(step, policy, global->i_turn, global->n_reached);
 }
 
-static int take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void take_back_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
 
         global->phase = GLOBAL_TAKING_BACK;
         global->i_turn = last_turn(step, 0);
         step_await(step, policy, global->i_turn, global->n_reached);
-        return move_back(step, policy, global->i_turn, requests);
+        move_back(step, policy, global->i_turn, requests);
 }
 
 /* Gives all machines the content of those that have had their turns. */
-static int request_end(Step *step, const char *set, Requests *requests) {
+static void request_end(Step *step, const char *set, Requests *requests) {
         Global *global = &step->global;
         const Unit unit = { .name = step->change->name,
                             .replaces = global->content,
@@ -413,18 +406,18 @@ static int request_end(Step *step, const char *set, Requests *requests) {
                             .set = set };
 
         global->stored_upto = NULL;
-        return requests_add(requests, step, REQUEST_OTHER, &unit);
+        requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
-static int restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machine,
-                        Requests *requests) {
+static void restart_copy(Step *step, const RolloutPolicy *policy, size_t i_machine,
+                         Requests *requests) {
         const Unit whole = step_request(step, policy, step_copy(step, i_machine)->health);
 
-        return requests_add(requests, step, REQUEST_OTHER,
-                            &(Unit){ .name = step->change->name,
-                                     .machine_id = machine_id(step, i_machine),
-                                     .restart = true,
-                                     .healthy_ms = whole.healthy_ms });
+        requests_add(requests, step, REQUEST_OTHER,
+                     &(Unit){ .name = step->change->name,
+                              .machine_id = machine_id(step, i_machine),
+                              .restart = true,
+                              .healthy_ms = whole.healthy_ms });
 }
 
 bool global_is_making_way(const Step *step) {
@@ -447,7 +440,7 @@ static void forget_turn(Step *step) {
         step_set_stage(step, 0, step_count_machines(step), STAGE_UNTOUCHED);
 }
 
-static int complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void complete_turn(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const size_t first = global->n_reached;
         const size_t end = min_size(first + step->n_parallel, step_count_machines(step));
@@ -455,20 +448,21 @@ static int complete_turn(Step *step, const RolloutPolicy *policy, Requests *requ
         if (first < end) {
                 global->phase = GLOBAL_COMPLETING;
                 step_await(step, policy, first, end);
-                return move_to(step, policy, end, requests);
+                move_to(step, policy, end, requests);
+                return;
         }
 
         /* Now it is the former content, and nothing is left to take back. */
         global->phase = GLOBAL_TAKING_BACK;
         global->n_reached = 0;
         memcpy(global->former, global->content, UNIT_HASH_BYTES);
-        return request_end(step, NULL, requests);
+        request_end(step, NULL, requests);
 }
 
 /* A record has room for two contents, so one has to go. If the former one fails, the new one replaces
  * the other where that runs. If that would stop too many copies at once, the other one is first given
  * to all machines. */
-static int make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
+static void make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Requests *requests) {
         const Global *global = &step->global;
         const Copy *failed = copies_find(&step->copies, STAGE_FAILED);
         size_t n_up = 0;
@@ -477,46 +471,55 @@ static int make_way(Step *step, const RolloutPolicy *policy, bool has_failed, Re
          * behind. */
         if (failed && (failed->wait.end == WAIT_END_SILENT || policy->n_canaries > 0)) {
                 step->global.phase = GLOBAL_TAKING_BACK;
-                return fail(step, policy, requests);
+                fail(step, policy, requests);
+                return;
         }
         forget_turn(step);
-        if (global->phase == GLOBAL_COMPLETING)
-                return has_failed ? begin(step, policy, requests)
-                                  : complete_turn(step, policy, requests);
-        if (global->n_reached > 0 && !has_failed)
-                return take_back_turn(step, policy, requests);
+        if (global->phase == GLOBAL_COMPLETING) {
+                if (has_failed)
+                        begin(step, policy, requests);
+                else
+                        complete_turn(step, policy, requests);
+                return;
+        }
+        if (global->n_reached > 0 && !has_failed) {
+                take_back_turn(step, policy, requests);
+                return;
+        }
 
         for (size_t i = 0; i < global->n_reached; i++)
                 n_up += !health_is_failing(step_copy(step, i)->health);
-        return n_up > step->n_parallel ? complete_turn(step, policy, requests)
-                                       : begin(step, policy, requests);
+        if (n_up > step->n_parallel)
+                complete_turn(step, policy, requests);
+        else
+                begin(step, policy, requests);
 }
 
 /* The requested content is the former one. Where that has failed before, it gets another chance. */
-static int advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void advance_taking_back(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
-        int r = 0;
 
-        if (step->global.n_reached > 0)
-                return take_back_turn(step, policy, requests);
+        if (step->global.n_reached > 0) {
+                take_back_turn(step, policy, requests);
+                return;
+        }
 
         step->global.phase = GLOBAL_ENDED;
-        for (size_t i = 0; r == 0 && i < step_count_machines(step); i++) {
+        for (size_t i = 0; i < step_count_machines(step); i++) {
                 Copy *copy = step_copy(step, i);
 
                 if (!copy->was_deferred || copy->goal != JOB_STATE_LAUNCHED)
                         continue;
                 step_await(step, policy, i, i + 1);
                 copy_await(copy, copy->healthy_ms, false);
-                r = restart_copy(step, policy, i, requests);
+                restart_copy(step, policy, i, requests);
         }
-        if (r < 0 || !change->changes_set)
-                return r;
-        return requests_add(requests, step, REQUEST_OTHER,
-                            &(Unit){ .name = change->name, .set = policy->set });
+        if (change->changes_set)
+                requests_add(requests, step, REQUEST_OTHER,
+                             &(Unit){ .name = change->name, .set = policy->set });
 }
 
-static int end(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Global *global = &step->global;
         const bool is_paused = policy->n_canaries > 0 && !is_revert(step);
         const bool has_set = step->change->changes_set && step->change->current->former;
@@ -526,77 +529,90 @@ static int end(Step *step, const RolloutPolicy *policy, Requests *requests) {
         if (!is_paused && global->phase != GLOBAL_ENDING && global->stored_upto) {
                 global->phase = GLOBAL_ENDING;
                 step->question = QUESTION_MACHINES;
-                return 0;
+                return;
         }
 
         while ((copy = copies_find(&step->copies, STAGE_DEFERRED)))
                 copy_await(copy, copy->healthy_ms, false);
         global->phase = is_paused ? GLOBAL_PAUSED : GLOBAL_ENDED;
         step->is_requested = true;
-        return is_paused ? 0 : request_end(step, has_set ? policy->set : NULL, requests);
+        if (!is_paused)
+                request_end(step, has_set ? policy->set : NULL, requests);
 }
 
 /* A copy that has failed with the new content, and was left so, gets another chance. */
-static int restart_failed(Step *step, const RolloutPolicy *policy, Requests *requests) {
-        int r = 0;
-
-        for (size_t i = step->global.i_turn; r == 0 && i < step->global.n_reached; i++) {
+static void restart_failed(Step *step, const RolloutPolicy *policy, Requests *requests) {
+        for (size_t i = step->global.i_turn; i < step->global.n_reached; i++) {
                 const Copy *copy = step_copy(step, i);
 
                 if (step->change->is_marked && copy->goal == JOB_STATE_LAUNCHED &&
                     (health_is_failing(copy->health) || copy->health == HEALTH_ENDED))
-                        r = restart_copy(step, policy, i, requests);
+                        restart_copy(step, policy, i, requests);
         }
-        return r;
 }
 
-static int advance_new(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void advance_new(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const bool is_other = !streq(step->global.content, step->change->becomes);
 
         /* Taking a job back would run its old version. */
-        if (!step->change->current->former || (is_other && step->change->workload == WORKLOAD_JOB))
-                return begin(step, policy, requests);
-        if (is_other)
-                return take_back_turn(step, policy, requests);
+        if (!step->change->current->former ||
+            (is_other && step->change->workload == WORKLOAD_JOB)) {
+                begin(step, policy, requests);
+                return;
+        }
+        if (is_other) {
+                take_back_turn(step, policy, requests);
+                return;
+        }
         resume(step, policy);
-        return restart_failed(step, policy, requests);
+        restart_failed(step, policy, requests);
 }
 
 /* Takes one decision. */
-static int advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcome,
-                   Requests *requests) {
+static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outcome,
+                    Requests *requests) {
         const Global *global = &step->global;
 
-        if (global->phase == GLOBAL_GIVING_BACK)
-                return advance_giving_back(step, policy, requests);
-        if (global_is_making_way(step))
-                return make_way(step, policy, outcome == COPIES_FAILED, requests);
-        if (outcome == COPIES_FAILED || step->copies.n_items == 0)
-                return fail(step, policy, requests);
+        if (global->phase == GLOBAL_GIVING_BACK) {
+                advance_giving_back(step, policy, requests);
+                return;
+        }
+        if (global_is_making_way(step)) {
+                make_way(step, policy, outcome == COPIES_FAILED, requests);
+                return;
+        }
+        if (outcome == COPIES_FAILED || step->copies.n_items == 0) {
+                fail(step, policy, requests);
+                return;
+        }
 
         switch (global->phase) {
         case GLOBAL_NEW:
-                return advance_new(step, policy, requests);
+                advance_new(step, policy, requests);
+                return;
         case GLOBAL_TAKING_BACK:
-                return advance_taking_back(step, policy, requests);
+                advance_taking_back(step, policy, requests);
+                return;
         case GLOBAL_BEGUN:
-                return take_turn(step, policy, 0, requests);
+                take_turn(step, policy, 0, requests);
+                return;
         case GLOBAL_ADVANCING:
         case GLOBAL_ENDING:
-                return global->n_reached < count_wanted(step, policy)
-                               ? take_turn(step, policy, global->n_reached, requests)
-                               : end(step, policy, requests);
+                if (global->n_reached < count_wanted(step, policy))
+                        take_turn(step, policy, global->n_reached, requests);
+                else
+                        end(step, policy, requests);
+                return;
         default:
                 step->state = is_revert(step)                             ? STEP_REVERTED
                               : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
                                                                           : STEP_DONE;
-                return 0;
+                return;
         }
 }
 
-int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
+void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const size_t n_requests = requests->n_items;
-        int r = 0;
 
         assert(step->global.phase != GLOBAL_NONE);
 
@@ -605,13 +621,12 @@ int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) 
                 step->state = STEP_UNDER_WAY;
 
         /* Requests borrow the step's hashes, so they are sent before the next decision. */
-        while (r == 0 && step->question == QUESTION_NONE && requests->n_items == n_requests &&
+        while (step->question == QUESTION_NONE && requests->n_items == n_requests &&
                (step->state == STEP_UNDER_WAY || step->state == STEP_REVERTING)) {
                 CopiesOutcome outcome = copies_advance(&step->copies);
 
                 if (outcome == COPIES_OPEN)
                         break;
-                r = advance(step, policy, outcome, requests);
+                advance(step, policy, outcome, requests);
         }
-        return r;
 }

@@ -10,9 +10,9 @@
 int global_init(Step *step);
 
 /* As step_advance() and step_take_machines(). */
-int global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
-int global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
-                         const Page *states);
+void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests);
+void global_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                          const Page *states);
 
 /* Is the step on its way to a content that is neither of the two in the cluster? */
 bool global_is_making_way(const Step *step);

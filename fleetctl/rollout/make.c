@@ -2,12 +2,11 @@
 
 /* Makes the steps of a rollout: their services, their pace, and what each waits for. */
 
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/rollout/rollout.h"
-#include "lib/base/collections/array.h"
 #include "lib/base/collections/foreach.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/activation.h"
@@ -34,22 +33,18 @@ void rollout_done(Rollout *rollout) {
 /* --- services --- */
 
 /* Finds the service of a unit, or adds it. */
-static int find_service(Rollout *rollout, const char *unit, Service **ret_service) {
-        _cleanup_(freep) char *name = strdup(service_name(unit).text);
-        HashNode *node;
+static Service *find_service(Rollout *rollout, const char *unit) {
+        _cleanup_(freep) char *name = xstrdup(service_name(unit).text);
+        HashNode *node = hash_map_get(&rollout->services_by_name, name);
         Service *service;
 
-        if (!name)
-                return -ENOMEM;
-        node = hash_map_get(&rollout->services_by_name, name);
-        if (node) {
-                *ret_service = container_of(node, Service, node);
-                return 0;
-        }
+        if (node)
+                return container_of(node, Service, node);
 
-        service = *ret_service = &rollout->services[rollout->n_services++];
+        service = &rollout->services[rollout->n_services++];
         *service = (Service){ .name = TAKE(name), .group = service };
-        return hash_map_put(&rollout->services_by_name, &service->node, service->name);
+        must(hash_map_put(&rollout->services_by_name, &service->node, service->name));
+        return service;
 }
 
 static Step step_make(const Change *change, const RolloutPolicy *policy) {
@@ -61,16 +56,12 @@ static Step step_make(const Change *change, const RolloutPolicy *policy) {
         return step;
 }
 
-static int note_service(Rollout *rollout, const Change *change) {
+static void note_service(Rollout *rollout, const Change *change) {
         const Step step = step_make(change, rollout->policy);
-        Service *service;
-        int r = find_service(rollout, change->name, &service);
+        Service *service = find_service(rollout, change->name);
 
-        if (r < 0)
-                return r;
         service->is_replaced |= step_is_at_stake(&step, rollout->policy);
         service->had_replicas |= health_is_up(change->health);
-        return 0;
 }
 
 /* --- steps --- */
@@ -110,16 +101,16 @@ static void set_pace(Step *step, const RolloutPolicy *policy, bool has_stakes) {
 static int add_step(Rollout *rollout, const Change *change, bool has_stakes) {
         const RolloutPolicy *policy = rollout->policy;
         Step *step = &rollout->steps[rollout->n_steps];
-        Service *service;
-        int r = find_service(rollout, change->name, &service);
+        Service *service = find_service(rollout, change->name);
+        int r = 0;
 
-        if (r == 0 && change->kind == CHANGE_LATER && !change->is_global &&
+        if (change->kind == CHANGE_LATER && !change->is_global &&
             change_expectation(change) == EXPECT_START)
                 rollout->later[rollout->n_later++] = (Later){ change, service,
                                                               health_is_failing(change->health) };
-        if (r < 0 || change->kind == CHANGE_PRUNE || change->kind == CHANGE_LATER ||
+        if (change->kind == CHANGE_PRUNE || change->kind == CHANGE_LATER ||
             (change->kind == CHANGE_NONE && !service->is_replaced && !change->is_marked))
-                return r;
+                return 0;
         /* Only a service can show that it works by now. */
         if (change->kind == CHANGE_NONE && !service->is_replaced && !health_is_up(change->health))
                 return 0;
@@ -157,63 +148,53 @@ static void add_dependencies(const Rollout *rollout, Step *step, const StrList *
         }
 }
 
-static int add_awaited(Step *step, Step *other) {
+static void add_awaited(Step *step, Step *other) {
         Dependency *dependency;
 
         if (!other || other == step)
-                return 0;
-        dependency = ARRAY_APPEND(step->dependencies, step->n_dependencies);
-        if (!dependency)
-                return -ENOMEM;
+                return;
+        dependency = XARRAY_APPEND(step->dependencies, step->n_dependencies);
         *dependency = (Dependency){ other, .must_succeed = true, .is_awaited = true };
-        return 0;
 }
 
 /* A timer or socket waits for what its service waits for. One instance is enough for the machine, but
  * the rollout lets all pass first: a failure of any takes their new content back. */
-static int find_awaited(const Rollout *rollout, Step *step) {
+static void find_awaited(const Rollout *rollout, Step *step) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(freep) char *activated = NULL;
-        int r = unit_activates(step->change->file, step->change->name, &activated);
-        const Step *service = activated ? find_step(rollout, activated) : NULL;
+        const Step *service;
 
-        if (r == 0)
-                r = wait_for_read(step->change->file, step->change->name, &names);
-        if (r == 0 && service && service->change->file)
-                r = wait_for_read(service->change->file, service->change->name, &names);
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+        must(unit_activates(step->change->file, step->change->name, &activated));
+        service = activated ? find_step(rollout, activated) : NULL;
+        must(wait_for_read(step->change->file, step->change->name, &names));
+        if (service && service->change->file)
+                must(wait_for_read(service->change->file, service->change->name, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
                 if (!unit_name_is_template(names.items[i])) {
-                        r = add_awaited(step, find_step(rollout, names.items[i]));
+                        add_awaited(step, find_step(rollout, names.items[i]));
                         continue;
                 }
-                for (size_t k = 0; r == 0 && k < rollout->n_steps; k++)
+                for (size_t k = 0; k < rollout->n_steps; k++)
                         if (wait_for_means(names.items[i], rollout->steps[k].change->name))
-                                r = add_awaited(step, &rollout->steps[k]);
+                                add_awaited(step, &rollout->steps[k]);
         }
-        return r;
 }
 
-static int find_dependencies(const Rollout *rollout, Step *step) {
+static void find_dependencies(const Rollout *rollout, Step *step) {
         _cleanup_(unit_needs_done) UnitNeeds needs = { 0 };
         _cleanup_(strlist_done) StrList after = { 0 };
         const Change *change = step->change;
-        int r = unit_needs_after(change->file, change->name, &after);
 
-        if (r == 0)
-                r = unit_needs(change->file, change->name, &needs);
-        if (r == 0)
-                r = unit_needs_templates(change->file, change->name, &after);
-        if (r == 0 && quadlet_named(change->file, change->name, &needs.to_start) == -ENOMEM)
-                r = -ENOMEM;
-        if (r < 0)
-                return r;
+        must(unit_needs_after(change->file, change->name, &after));
+        must(unit_needs(change->file, change->name, &needs));
+        must(unit_needs_templates(change->file, change->name, &after));
+        check_oom(quadlet_named(change->file, change->name, &needs.to_start));
 
-        step->dependencies = calloc(after.n_items + needs.to_start.n_items + 1, sizeof(Dependency));
-        if (!step->dependencies)
-                return -ENOMEM;
+        step->dependencies = xcalloc(after.n_items + needs.to_start.n_items + 1,
+                                     sizeof(Dependency));
         add_dependencies(rollout, step, &needs.to_start, true);
         add_dependencies(rollout, step, &after, false);
-        return find_awaited(rollout, step);
+        find_awaited(rollout, step);
 }
 
 static void join_group(const Rollout *rollout, const Step *step, const char *name) {
@@ -226,20 +207,18 @@ static void join_group(const Rollout *rollout, const Step *step, const char *nam
 }
 
 /* A pod stops its containers, and a socket its service. */
-static int find_group(const Rollout *rollout, const Step *step) {
+static void find_group(const Rollout *rollout, const Step *step) {
         const Change *change = step->change;
         _cleanup_(freep) char *activated = NULL;
-        int r = 0;
 
         if (!step->service->is_replaced)
-                return 0;
+                return;
         for (size_t i = 0; i < change->containers.n_items; i++)
                 join_group(rollout, step, change->containers.items[i]);
         if (streq(strrchr(change->name, '.'), ".socket"))
-                r = unit_activates(change->file, change->name, &activated);
+                must(unit_activates(change->file, change->name, &activated));
         if (activated)
                 join_group(rollout, step, activated);
-        return r;
 }
 
 /* New units are created together, so that they may name each other. But a job runs after the units that
@@ -281,15 +260,13 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
 
         *rollout = (Rollout){ .policy = policy,
                               .changes = changes,
-                              .steps = calloc(changes->n_items + 1, sizeof(Step)),
-                              .services = calloc(changes->n_items + 1, sizeof(Service)),
-                              .later = calloc(changes->n_items + 1, sizeof(Later)) };
-        if (!rollout->steps || !rollout->services || !rollout->later)
-                return -ENOMEM;
+                              .steps = xcalloc(changes->n_items + 1, sizeof(Step)),
+                              .services = xcalloc(changes->n_items + 1, sizeof(Service)),
+                              .later = xcalloc(changes->n_items + 1, sizeof(Later)) };
 
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 has_stakes |= raises_stakes(&changes->items[i]);
-                r = note_service(rollout, &changes->items[i]);
+                note_service(rollout, &changes->items[i]);
         }
         for (size_t i = 0; r == 0 && i < changes->n_items; i++)
                 r = add_step(rollout, &changes->items[i], has_stakes);
@@ -297,9 +274,9 @@ int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *r
                 Step *step = &rollout->steps[i];
 
                 if (step->change->file)
-                        r = find_group(rollout, step);
-                if (r == 0 && step->change->file && policy->order == ROLLOUT_BY_DEPENDENCIES)
-                        r = find_dependencies(rollout, step);
+                        find_group(rollout, step);
+                if (step->change->file && policy->order == ROLLOUT_BY_DEPENDENCIES)
+                        find_dependencies(rollout, step);
         }
         if (r == 0)
                 find_staged(rollout);

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
+
 static int compare_names(const void *a, const void *b) {
         return strverscmp(*(const char *const *)a, *(const char *const *)b);
 }
@@ -33,16 +35,17 @@ static bool is_range(const char **names, size_t n_names) {
         return true;
 }
 
-int names_print(const char **names, size_t n_names, Buf *out) {
+void names_print(const char **names, size_t n_names, Buf *out) {
         assert(n_names > 0);
 
         qsort(names, n_names, sizeof(*names), compare_names);
 
         if (n_names == 1)
-                return buf_append_string(out, names[0]);
-        if (n_names == 2)
-                return buf_printf(out, "%s, %s", names[0], names[1]);
-        if (is_range(names, n_names))
-                return buf_printf(out, "%s .. %s", names[0], names[n_names - 1]);
-        return buf_printf(out, "%s, %s and %zu more", names[0], names[1], n_names - 2);
+                xbuf_append_string(out, names[0]);
+        else if (n_names == 2)
+                xbuf_printf(out, "%s, %s", names[0], names[1]);
+        else if (is_range(names, n_names))
+                xbuf_printf(out, "%s .. %s", names[0], names[n_names - 1]);
+        else
+                xbuf_printf(out, "%s, %s and %zu more", names[0], names[1], n_names - 2);
 }

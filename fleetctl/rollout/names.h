@@ -8,6 +8,5 @@
 #include "lib/base/buf.h"
 
 /* Append the names, after sorting them naturally (2 before 10): up to two of them, the
- * first and the last of a gapless range, or two and how many more there are. Errors as
- * buf_append(). */
-int names_print(const char **names, size_t n_names, Buf *out);
+ * first and the last of a gapless range, or two and how many more there are. */
+void names_print(const char **names, size_t n_names, Buf *out);

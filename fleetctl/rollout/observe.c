@@ -2,6 +2,7 @@
 
 #include "fleetctl/rollout/observe.h"
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/global.h"
 
@@ -57,31 +58,25 @@ static bool is_observed(const Step *step, const RolloutPolicy *policy) {
 }
 
 /* One query has all instances of a template. */
-static int add_prefix(StrList *prefixes, const char *name) {
+static void add_prefix(StrList *prefixes, const char *name) {
         const size_t n_bytes = strchr(name, '@') ? strcspn(name, "@") + 1 : strlen(name);
         const char *last = prefixes->n_items > 0 ? prefixes->items[prefixes->n_items - 1] : NULL;
 
-        if (last && strlen(last) == n_bytes && begins_with(name, last))
-                return 0;
-        return strlist_add_bytes(prefixes, name, n_bytes);
+        if (!last || strlen(last) != n_bytes || !begins_with(name, last))
+                xstrlist_add_bytes(prefixes, name, n_bytes);
 }
 
-int rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes) {
-        int r = 0;
-
+void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes) {
         FOREACH_STEP (step, rollout) {
                 const StrList *containers = &step->change->containers;
 
                 if (!is_observed(step, rollout->policy) &&
                     !(and_awaited && step->state != STEP_WAITING && !step_has_ended(step)))
                         continue;
-                r = add_prefix(ret_prefixes, step->change->name);
-                for (size_t i = 0; r == 0 && i < containers->n_items; i++)
-                        r = add_prefix(ret_prefixes, containers->items[i]);
-                if (r < 0)
-                        break;
+                add_prefix(ret_prefixes, step->change->name);
+                for (size_t i = 0; i < containers->n_items; i++)
+                        add_prefix(ret_prefixes, containers->items[i]);
         }
-        return r;
 }
 
 static void await_again(Observer *observer, Copy *copy) {

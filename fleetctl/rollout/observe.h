@@ -7,8 +7,8 @@
 #include "fleetctl/rollout/rollout.h"
 
 /* Append the name prefixes of the units whose states matter to the rollout now; with `and_awaited`,
- * also of those that it waits for. Returns 0 or -ENOMEM. */
-int rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes);
+ * also of those that it waits for. */
+void rollout_list_observed(const Rollout *rollout, bool and_awaited, StrList *ret_prefixes);
 
 /* Called for a copy that has failed after it had passed. The arguments are borrowed. */
 typedef void (*RolloutOnFailure)(const UnitState *state, const char *why, void *userdata);

@@ -188,14 +188,12 @@ typedef struct Turn {
         Requests *requests;
         const Step *first; /* that has begun, or NULL */
         size_t n_begun;
-        int error;
 } Turn;
 
 static void turn_begin(Turn *turn, Step *step) {
         const Rollout *rollout = turn->rollout;
 
-        if (turn->error == 0)
-                turn->error = step_begin(step, rollout->policy, rollout->changes, turn->requests);
+        step_begin(step, rollout->policy, rollout->changes, turn->requests);
         step->service->group->n_busy += is_under_way(step);
         turn->first = turn->first ? turn->first : step;
         turn->n_begun++;
@@ -270,7 +268,7 @@ static void break_cycle(Turn *turn) {
                 turn_begin(turn, best);
 }
 
-static int begin_turn(Rollout *rollout, Requests *requests) {
+static void begin_turn(Rollout *rollout, Requests *requests) {
         static void (*const when_idle[])(Turn * turn) = { begin_global, begin_swaps,
                                                           resume_deferred, break_cycle };
         const bool is_idle = !any_step(rollout, is_under_way);
@@ -281,59 +279,52 @@ static int begin_turn(Rollout *rollout, Requests *requests) {
         for (size_t i = 0; is_idle && turn.n_begun == 0 && i < ELEMENTSOF(when_idle); i++)
                 when_idle[i](&turn);
         rollout->n_turns += turn.n_begun > 0;
-        return turn.error;
 }
 
 /* --- the whole rollout --- */
 
 /* After a stop, outcomes are still noted, but lead to no request. */
-static int advance_stopped(Rollout *rollout, Step *step) {
-
+static void advance_stopped(Rollout *rollout, Step *step) {
         RolloutPolicy policy = *rollout->policy;
         Requests dropped = { 0 };
-        int r;
 
         if (!is_under_way(step) || step->question != QUESTION_NONE ||
             copies_find(step_awaited(step), STAGE_AWAITED))
-                return 0;
+                return;
         if (step->global.phase != GLOBAL_NONE || step->state == STEP_PREPARING) {
                 step->state = STEP_INTERRUPTED;
-                return 0;
+                return;
         }
 
         policy.on_failure = FAILURE_STOPS_SERVICE;
-        r = step_advance(step, &policy, rollout->changes, &dropped);
+        step_advance(step, &policy, rollout->changes, &dropped);
         if (dropped.n_items > 0 || step->state == STEP_TO_REVERT) {
                 step->state = STEP_FAILED;
                 step->question = QUESTION_NONE;
         }
         free(dropped.items);
-        return r;
 }
 
-int rollout_decide(Rollout *rollout, Requests *requests) {
+void rollout_decide(Rollout *rollout, Requests *requests) {
         const RolloutPolicy *policy = rollout->policy;
-        int r = 0;
 
         count(rollout);
         FOREACH_STEP (step, rollout) {
                 if (rollout->is_stopped)
-                        r = advance_stopped(rollout, step);
+                        advance_stopped(rollout, step);
                 else if (step->state == STEP_WAITING && step->is_staged && !step->is_requested)
-                        r = step_stage(step, policy, requests);
+                        step_stage(step, policy, requests);
                 else
-                        r = step_advance(step, policy, rollout->changes, requests);
-                if (r < 0)
-                        return r;
+                        step_advance(step, policy, rollout->changes, requests);
         }
         if (rollout->is_stopped)
-                return 0;
+                return;
 
         count(rollout);
         skip_blocked(rollout);
         count(rollout);
         revert_others(rollout);
-        return begin_turn(rollout, requests);
+        begin_turn(rollout, requests);
 }
 
 void rollout_stop(Rollout *rollout, const Request *unsent, size_t n_unsent) {

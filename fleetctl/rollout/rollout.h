@@ -44,16 +44,15 @@ typedef struct Rollout {
         for (Step *step = (rollout)->steps, *step##_end = step + (rollout)->n_steps; \
              step < step##_end; step++)
 
-/* Make a step for each change that needs an action or a health check. Returns 0, -ENOMEM, or as
+/* Make a step for each change that needs an action or a health check. Returns 0, or as
  * global_init(). The caller calls rollout_done(), even after an error. */
 int rollout_make(const Changes *changes, const RolloutPolicy *policy, Rollout *ret_rollout);
 
 /* Free everything and zero the struct. */
 void rollout_done(Rollout *rollout);
 
-/* Take every step as far as it can go, and append what has to be sent for that. Returns 0 or
- * -ENOMEM. */
-int rollout_decide(Rollout *rollout, Requests *requests);
+/* Take every step as far as it can go, and append what has to be sent for that. */
+void rollout_decide(Rollout *rollout, Requests *requests);
 
 /* These requests were not carried out, or, if there are none, something else has failed. What is under
  * way is still awaited. */

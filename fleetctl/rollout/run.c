@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/secrets.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/rollout/global.h"
@@ -16,8 +17,6 @@
 #include "lib/base/env.h"
 #include "lib/model/entity/service.h"
 #include "lib/unit/options/secret.h"
-
-enum { SUMMARY_MAX_BYTES = 16 * 1024 * 1024 };
 
 /* --- the steps' questions --- */
 
@@ -56,7 +55,7 @@ static UnitFile *read_former(const Run *run, Step *step) {
 }
 
 /* A failed read does not block the revert. */
-static int answer_former(const Run *run, Step *step) {
+static void answer_former(const Run *run, Step *step) {
         const Change *change = step->change;
         _cleanup_(unit_done) Unit unit = { 0 };
         UnitFile *former = NULL;
@@ -68,8 +67,9 @@ static int answer_former(const Run *run, Step *step) {
         if (!former && change->kind == CHANGE_CONTENT)
                 former = change->current->options;
         if (client_get_unit(run->cli->client, change->name, &unit, &diag) < 0)
-                return step_take_former(step, former, change->desired);
-        return step_take_former(step, unit.name ? former : NULL, unit_desired(&unit));
+                step_take_former(step, former, change->desired);
+        else
+                step_take_former(step, unit.name ? former : NULL, unit_desired(&unit));
 }
 
 /* Returns 1 if a step had a question, 0, or a negative errno with a message. */
@@ -85,7 +85,7 @@ static int answer_questions(Run *run, Diag *diag) {
                 if (r == 0 && step->question == QUESTION_MACHINES)
                         r = run_locate(run, step, diag);
                 if (r == 0 && step->question == QUESTION_FORMER)
-                        r = answer_former(run, step);
+                        answer_former(run, step);
                 if (r < 0)
                         return r;
         }
@@ -130,13 +130,14 @@ static int act(Run *run, Diag *diag) {
                 Requests requests = { 0 };
                 const size_t n_turns = run->rollout.n_turns;
                 size_t n_sent = 0;
-                int r = rollout_decide(&run->rollout, &requests);
-                const bool has_acted = requests.n_items > 0 || run->rollout.n_turns != n_turns;
+                bool has_acted;
+                int r;
 
+                rollout_decide(&run->rollout, &requests);
+                has_acted = requests.n_items > 0 || run->rollout.n_turns != n_turns;
                 if (run->rollout.n_turns != n_turns && run->tally.n_missed == 0)
                         run->tally = (WaitTally){ 0 };
-                if (r == 0)
-                        r = run_send(run, &requests, &n_sent, diag);
+                r = run_send(run, &requests, &n_sent, diag);
                 run->result.was_refused |= r == -EREMOTEIO;
                 if (r < 0)
                         stop(run, words ? words->ask_error : "Stopped", r, diag,
@@ -198,13 +199,11 @@ static int compare_last_first(const void *a, const void *b) {
 
 static int prune(Run *run) {
         const Changes *changes = run->rollout.changes;
-        _cleanup_(freep) Unit *units = calloc(changes->n_items + 1, sizeof(*units));
+        _cleanup_(freep) Unit *units = xcalloc(changes->n_items + 1, sizeof(*units));
         size_t n_units = 0, n_at_once = run->rollout.policy->n_pruned_at_once;
         uint64_t timeout_ms = 0;
         int code = EXIT_OK;
 
-        if (!units)
-                return cli_fail("Out of memory");
         FOREACH_IN_ARRAY (const Change, change, changes->items, changes->n_items) {
                 if (change->kind != CHANGE_PRUNE)
                         continue;
@@ -244,25 +243,25 @@ static void make_result(Run *run, bool is_pruned) {
                 result->has_failed |= step->service->has_failed;
                 result->has_more |= is_paused;
                 if (is_paused || step->state != STEP_DONE)
-                        (void)strlist_add_once(&result->unfinished, step->service->name);
+                        xstrlist_add_once(&result->unfinished, step->service->name);
         }
         FOREACH_IN_ARRAY (const Change, item, changes->items, changes->n_items) {
                 result->has_more |= item->kind == CHANGE_LATER;
                 if (item->kind == CHANGE_LATER || (item->kind == CHANGE_PRUNE && !is_pruned))
-                        (void)strlist_add_once(&result->unfinished, service_name(item->name).text);
+                        xstrlist_add_once(&result->unfinished, service_name(item->name).text);
         }
 }
 
 /* The closing messages of start, load and restart, worded as in fleet 1.0. */
 static void print_failure(const Run *run) {
         _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
-        _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         const Rollout *rollout = &run->rollout;
         const RolloutWords *words = rollout->policy->words;
         Diag diag = { 0 };
 
-        if (summary_of_globals(rollout, &names, "Error replacing unit", &text) == 0 &&
-            text.n_bytes > 0)
+        summary_of_globals(rollout, &names, "Error replacing unit", &text);
+        if (text.n_bytes > 0)
                 (void)fwrite(text.data, 1, text.n_bytes, stderr);
         else if (!rollout->is_stopped &&
                  wait_tally_summarise(&run->tally, job_state_to_string(run->tally_goal), &diag) !=
@@ -271,23 +270,23 @@ static void print_failure(const Run *run) {
 
         /* If the only request has failed, its message is enough. */
         buf_clear(&text);
-        if ((run->result.has_asked || rollout->has_further_turns) &&
-            summary_of_left(rollout, &names, &text) == 0 && text.n_bytes > 0)
-                (void)cli_fail("Not %s, because of that: %s", words->undone, text.data);
+        if (run->result.has_asked || rollout->has_further_turns) {
+                summary_of_left(rollout, &names, &text);
+                if (text.n_bytes > 0)
+                        (void)cli_fail("Not %s, because of that: %s", words->undone, text.data);
+        }
 }
 
 static void print_summary(const Run *run, bool is_pruned) {
         _cleanup_(machine_names_done) MachineNames names = { .client = run->cli->client };
-        _cleanup_(buf_done) Buf text = buf_make(SUMMARY_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         const Rollout *rollout = &run->rollout;
 
         (void)fflush(stdout);
-        if (summary_of_globals(rollout, &names, "Unit", &text) < 0 ||
-            summary_of_steps(rollout, is_pruned, &text) < 0)
-                (void)cli_fail("Out of memory");
-        else
-                (void)fwrite(text.data, 1, text.n_bytes,
-                             rollout_has_succeeded(rollout, false) ? stdout : stderr);
+        summary_of_globals(rollout, &names, "Unit", &text);
+        summary_of_steps(rollout, is_pruned, &text);
+        (void)fwrite(text.data, 1, text.n_bytes,
+                     rollout_has_succeeded(rollout, false) ? stdout : stderr);
 }
 
 static int conclude(Run *run) {

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/rollout/run-private.h"
 #include "fleetctl/units/plan.h"
@@ -26,48 +27,42 @@ enum {
 /* --- concurrent applies --- */
 
 /* Finds the finished steps of the services that the requests continue. */
-static int find_done(const Rollout *rollout, const Requests *requests, StrList *ret_names,
-                     const Step **ret_steps) {
-        _cleanup_(freep) bool *continues = calloc(rollout->n_services + 1, sizeof(bool));
-        int r = 0;
+static void find_done(const Rollout *rollout, const Requests *requests, StrList *ret_names,
+                      const Step **ret_steps) {
+        _cleanup_(freep) bool *continues = xcalloc(rollout->n_services + 1, sizeof(bool));
 
-        if (!continues)
-                return -ENOMEM;
         for (size_t i = 0; i < requests->n_items; i++)
                 if (requests->items[i].kind == REQUEST_CHANGE)
                         continues[requests->items[i].step->service - rollout->services] = true;
         FOREACH_STEP (step, rollout) {
-                if (r < 0 || step->state != STEP_DONE || !step->change->file ||
-                    step->change->is_global || (step->is_requested && !step->is_accepted) ||
+                if (step->state != STEP_DONE || !step->change->file || step->change->is_global ||
+                    (step->is_requested && !step->is_accepted) ||
                     !continues[step->service - rollout->services])
                         continue;
                 ret_steps[ret_names->n_items] = step;
-                r = strlist_add(ret_names, step->change->name);
+                xstrlist_add(ret_names, step->change->name);
         }
-        return r;
 }
 
 static int check_unit(const Change *change, const Unit *unit, Diag *diag) {
         char hash[UNIT_HASH_BYTES] = "none";
-        int r = unit->options ? unit_file_hash(unit->options, hash) : 0;
 
-        if (r < 0 || streq(hash, change->becomes))
-                return r;
+        if (unit->options)
+                must(unit_file_hash(unit->options, hash));
+        if (streq(hash, change->becomes))
+                return 0;
         return diag_set(diag, -ESTALE, "another command has changed %s and is rolling it out",
                         change->name);
 }
 
 static int check_concurrent(const Run *run, const Requests *requests, Diag *diag) {
-        _cleanup_(freep) const Step **steps = calloc(run->rollout.n_steps + 1, sizeof(*steps));
-        _cleanup_(freep) Unit *units = calloc(run->rollout.n_steps + 1, sizeof(*units));
+        _cleanup_(freep) const Step **steps = xcalloc(run->rollout.n_steps + 1, sizeof(*steps));
+        _cleanup_(freep) Unit *units = xcalloc(run->rollout.n_steps + 1, sizeof(*units));
         _cleanup_(strlist_done) StrList names = { 0 };
         int r;
 
-        if (!steps || !units)
-                return -ENOMEM;
-        r = find_done(&run->rollout, requests, &names, steps);
-        if (r == 0)
-                r = client_get_units(run->cli->client, &names, units, diag);
+        find_done(&run->rollout, requests, &names, steps);
+        r = client_get_units(run->cli->client, &names, units, diag);
         for (size_t i = 0; i < names.n_items; i++) {
                 if (r == 0)
                         r = check_unit(steps[i]->change, &units[i], diag);
@@ -107,14 +102,14 @@ static void print_accepted(const Run *run, const Request *request) {
 /* --- sending --- */
 
 /* How many of the next requests can go together? A request may contain each name only once. */
-static int count_distinct(const Request *requests, size_t n_requests, size_t *ret_n) {
-        _cleanup_(freep) HashNode *nodes = calloc(n_requests, sizeof(*nodes));
+static size_t count_distinct(const Request *requests, size_t n_requests) {
+        _cleanup_(freep) HashNode *nodes = xcalloc(n_requests, sizeof(*nodes));
         _cleanup_(hash_map_done) HashMap names = { 0 };
-        int r = nodes ? 0 : -ENOMEM;
+        size_t n = 0;
 
-        for (*ret_n = 0; r == 0 && *ret_n < n_requests; *ret_n += r == 0)
-                r = hash_map_put(&names, &nodes[*ret_n], requests[*ret_n].unit.name);
-        return r == -EEXIST ? 0 : r;
+        while (n < n_requests && xhash_map_add(&names, &nodes[n], requests[n].unit.name))
+                n++;
+        return n;
 }
 
 /* A revert names the content that it replaces, so it is safe to repeat. */
@@ -136,11 +131,9 @@ static int set_units(const Run *run, const Request *requests, const Unit *units,
 static int send_together(Run *run, const Request *requests, size_t n_requests, size_t *n_sent,
                          Diag *diag) {
         const bool may_split = run->rollout.policy->order == ROLLOUT_BY_DEPENDENCIES;
-        _cleanup_(freep) Unit *units = calloc(n_requests, sizeof(*units));
+        _cleanup_(freep) Unit *units = xcalloc(n_requests, sizeof(*units));
         int r = -E2BIG;
 
-        if (!units)
-                return -ENOMEM;
         for (size_t i = 0; i < n_requests; i++)
                 units[i] = requests[i].unit;
         if (!may_split || n_requests <= SEND_MAX_UNITS)
@@ -174,9 +167,8 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
                 const Request *next = requests->items + *ret_n_sent;
                 size_t n = requests->n_items - *ret_n_sent;
 
-                r = count_distinct(next, n < PLAN_MAX_UNITS ? n : PLAN_MAX_UNITS, &n);
-                if (r == 0)
-                        r = send_together(run, next, n, ret_n_sent, diag);
+                n = count_distinct(next, n < PLAN_MAX_UNITS ? n : PLAN_MAX_UNITS);
+                r = send_together(run, next, n, ret_n_sent, diag);
         }
         return r;
 }
@@ -203,32 +195,31 @@ static bool leaves_partial_version(const Change *change) {
 
 void run_mark_bad_versions(Run *run) {
         _cleanup_(freep)
-                VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = verdicts ? 0 : -ENOMEM;
+        int r = 0;
 
         FOREACH_STEP (step, &run->rollout) {
-                if (r < 0 || step->change->is_marked ||
-                    !(change_leaves_bad_version(step->change) ||
-                      leaves_partial_version(step->change)))
+                if (step->change->is_marked || !(change_leaves_bad_version(step->change) ||
+                                                 leaves_partial_version(step->change)))
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->replaces, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = true;
-                r = strlist_add(&names, step->change->name);
+                xstrlist_add(&names, step->change->name);
         }
         put_verdicts(run, &names, verdicts, r);
 }
 
 void run_send_verdicts(Run *run, bool is_final) {
         _cleanup_(freep)
-                VersionVerdict *verdicts = calloc(run->rollout.n_steps + 1, sizeof(*verdicts));
+                VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = verdicts ? 0 : -ENOMEM;
+        int r = 0;
 
         FOREACH_STEP (step, &run->rollout) {
                 const StepVerdict verdict = rollout_verdict(&run->rollout, step, is_final);
 
-                if (r < 0 || verdict == VERDICT_NONE || step->has_verdict)
+                if (verdict == VERDICT_NONE || step->has_verdict)
                         continue;
                 step->has_verdict = true;
                 /* The copies of a global unit that are restarted follow each other. */
@@ -236,7 +227,7 @@ void run_send_verdicts(Run *run, bool is_final) {
                         continue;
                 memcpy(verdicts[names.n_items].hash, step->change->becomes, UNIT_HASH_BYTES);
                 verdicts[names.n_items].has_failed = verdict == VERDICT_FAILED;
-                r = strlist_add(&names, step->change->name);
+                xstrlist_add(&names, step->change->name);
         }
         put_verdicts(run, &names, verdicts, r);
 }

@@ -5,9 +5,9 @@
 #include "fleetctl/rollout/step.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/units/found.h"
@@ -22,11 +22,9 @@ void step_done(Step *step) {
         free(step->global.upto);
 }
 
-int requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit) {
-        if (ARRAY_RESERVE(requests->items, requests->n_items + 1) < 0)
-                return -ENOMEM;
+void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit) {
+        must(ARRAY_RESERVE(requests->items, requests->n_items + 1));
         requests->items[requests->n_items++] = (Request){ *unit, step, kind };
-        return 0;
 }
 
 /* --- what a step is --- */
@@ -126,7 +124,7 @@ Unit step_request(const Step *step, const RolloutPolicy *policy, Health health) 
         return unit;
 }
 
-int step_stage(Step *step, const RolloutPolicy *policy, Requests *requests) {
+void step_stage(Step *step, const RolloutPolicy *policy, Requests *requests) {
         Unit unit = step_request(step, policy, step->health);
 
         assert(step->is_staged && !step->is_requested);
@@ -134,16 +132,16 @@ int step_stage(Step *step, const RolloutPolicy *policy, Requests *requests) {
         unit.desired_state = job_state_to_string(JOB_STATE_LOADED);
         unit.healthy_ms = 0;
         step->is_requested = true;
-        return requests_add(requests, step, REQUEST_OTHER, &unit);
+        requests_add(requests, step, REQUEST_OTHER, &unit);
 }
 
 /* Makes the one copy of a unit that is not global, or asks for the machines of one that is. */
-static int locate(Step *step, bool is_global) {
+static void locate(Step *step, bool is_global) {
         copies_done(&step->copies);
         if (!is_global || step->change->machine)
-                return step_add_machine(step, step->change->machine, step->health);
-        step->question = QUESTION_MACHINES;
-        return 0;
+                step_add_machine(step, step->change->machine, step->health);
+        else
+                step->question = QUESTION_MACHINES;
 }
 
 /* May the other instances proceed if this one finds no machine? */
@@ -160,17 +158,17 @@ static bool takes_no_turn_as_loaded(const Step *step, const RolloutPolicy *polic
                unit_desired(change->current) != JOB_STATE_LAUNCHED;
 }
 
-static int request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void request_change(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
         const bool needs_request = change->kind != CHANGE_NONE && change->kind != CHANGE_AWAIT;
         Unit unit = step_request(step, policy, step->health);
-        int r;
 
         /* Fail if another request came in since the snapshot: it may have begun a run, or started a
          * replica. */
         if (would_end_run(step, policy) || takes_no_turn_as_loaded(step, policy))
                 unit.replaces_generation = change->current->generation;
-        r = needs_request ? requests_add(requests, step, REQUEST_CHANGE, &unit) : 0;
+        if (needs_request)
+                requests_add(requests, step, REQUEST_CHANGE, &unit);
         step->is_requested |= needs_request;
         /* A job that is only given its content has no outcome for the rollback to wait for. */
         if (policy->no_block || change->kind == CHANGE_SET ||
@@ -178,14 +176,13 @@ static int request_change(Step *step, const RolloutPolicy *policy, Requests *req
             (change->workload == WORKLOAD_JOB && policy->runs == RUNS_ARE_LEFT &&
              (step->keeps_running || change->kind == CHANGE_NONE))) {
                 step->state = STEP_DONE;
-                return r;
+                return;
         }
 
         step->state = STEP_UNDER_WAY;
-        if (r == 0)
-                r = locate(step, change->is_global);
-        if (r < 0 || step->question != QUESTION_NONE)
-                return r;
+        locate(step, change->is_global);
+        if (step->question != QUESTION_NONE)
+                return;
 
         step_await(step, policy, 0, 1);
         step_copy(step, 0)->was_seen = step->has_state;
@@ -193,16 +190,16 @@ static int request_change(Step *step, const RolloutPolicy *policy, Requests *req
                                                  step->service->is_replaced;
         /* A global copy that had failed before blocks nothing. */
         step_copy(step, 0)->was_deferred = change->machine && health_is_failing(step->health);
-        return 0;
 }
 
-static int carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void carry_out(Step *step, const RolloutPolicy *policy, Requests *requests) {
         copies_done(&step->others);
-        if (step->global.phase != GLOBAL_NEW)
-                return request_change(step, policy, requests);
+        if (step->global.phase != GLOBAL_NEW) {
+                request_change(step, policy, requests);
+                return;
+        }
         step->state = STEP_UNDER_WAY;
         step->question = QUESTION_MACHINES;
-        return 0;
 }
 
 /* --- preparing --- */
@@ -215,13 +212,12 @@ static const Change *find_change(const Changes *changes, const char *name) {
 }
 
 /* Unloads the step's predecessors, or gives them their desired states back, and awaits that. */
-static int request_predecessors(Step *step, const Changes *changes, bool is_return,
-                                Requests *requests) {
+static void request_predecessors(Step *step, const Changes *changes, bool is_return,
+                                 Requests *requests) {
         const StrList *names = &step->change->predecessors;
-        int r = 0;
 
         copies_done(&step->others);
-        for (size_t i = 0; r == 0 && i < names->n_items; i++) {
+        for (size_t i = 0; i < names->n_items; i++) {
                 const Change *old = find_change(changes, names->items[i]);
                 const JobState before = change_is_swapped_out(old) ? JOB_STATE_LAUNCHED
                                                                    : unit_desired(old->current);
@@ -236,58 +232,59 @@ static int request_predecessors(Step *step, const Changes *changes, bool is_retu
                 if (is_return && old->former_workload == WORKLOAD_JOB)
                         continue;
                 copy = copies_add(&step->others, old->name, NULL, goal);
-                if (!copy)
-                        return -ENOMEM;
                 copy_await(copy, 0, false);
-                r = requests_add(requests, step, REQUEST_OTHER, &unit);
+                requests_add(requests, step, REQUEST_OTHER, &unit);
         }
-        return r;
 }
 
-static int await_run(Step *step) {
+static void await_run(Step *step) {
         const Change *change = step->change;
         Copy *copy = copies_add(&step->others, change->name, NULL, JOB_STATE_LAUNCHED);
 
-        if (!copy)
-                return -ENOMEM;
         copy_await(copy, 0, true);
         copy->wait.voice = WAIT_SAYS_TIMEOUTS;
         /* A wait also knows of a run that has been requested and has not begun. */
         if (change->former_workload != WORKLOAD_JOB || !change->current->machine_id)
                 copy->stage = STAGE_POLLED;
-        return 0;
 }
 
-int step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes,
-               Requests *requests) {
+void step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                Requests *requests) {
         assert(step->state == STEP_WAITING);
 
-        if (!is_swap(step) && !would_end_run(step, policy))
-                return carry_out(step, policy, requests);
+        if (!is_swap(step) && !would_end_run(step, policy)) {
+                carry_out(step, policy, requests);
+                return;
+        }
 
         step->state = STEP_PREPARING;
-        return is_swap(step) ? request_predecessors(step, changes, false, requests)
-                             : await_run(step);
+        if (is_swap(step))
+                request_predecessors(step, changes, false, requests);
+        else
+                await_run(step);
 }
 
-static int restore(Step *step, const Changes *changes, Requests *requests) {
+static void restore(Step *step, const Changes *changes, Requests *requests) {
         step->state = STEP_RESTORING;
-        return request_predecessors(step, changes, true, requests);
+        request_predecessors(step, changes, true, requests);
 }
 
-static int advance_preparing(Step *step, const RolloutPolicy *policy, const Changes *changes,
-                             Requests *requests) {
+static void advance_preparing(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                              Requests *requests) {
         const CopiesOutcome outcome = copies_advance(&step->others);
         const Copy *run = step->others.items;
 
         if (outcome == COPIES_OPEN)
-                return 0;
+                return;
         if (is_swap(step) && outcome == COPIES_FAILED) {
                 step->service->has_failed = true;
-                return restore(step, changes, requests);
+                restore(step, changes, requests);
+                return;
         }
-        if (is_swap(step))
-                return carry_out(step, policy, requests);
+        if (is_swap(step)) {
+                carry_out(step, policy, requests);
+                return;
+        }
 
         /* Another command has run the failed job again, and it has succeeded. */
         if (run->wait.end == WAIT_END_REACHED && step->change->kind == CHANGE_STATE &&
@@ -302,8 +299,7 @@ static int advance_preparing(Step *step, const RolloutPolicy *policy, const Chan
                 step->failure = WAIT_END_TIMEOUT;
                 step->state = STEP_LEFT;
         } else
-                return carry_out(step, policy, requests);
-        return 0;
+                carry_out(step, policy, requests);
 }
 
 /* --- failing --- */
@@ -352,13 +348,14 @@ static void fail(Step *step, const RolloutPolicy *policy, WaitEnd end) {
                 step->state = STEP_FAILED;
 }
 
-int step_take_former(Step *step, UnitFile *former, JobState desired) {
+void step_take_former(Step *step, UnitFile *former, JobState desired) {
         assert(step->question == QUESTION_FORMER);
 
         step->question = QUESTION_NONE;
         step->former = former;
         step->is_overruled = desired != step->change->desired;
-        return former ? unit_file_hash(former, step->former_hash) : 0;
+        if (former)
+                must(unit_file_hash(former, step->former_hash));
 }
 
 /* The desired state that goes with the former content. */
@@ -370,26 +367,22 @@ static JobState former_desired(const Step *step) {
         return change->kind == CHANGE_CONTENT ? unit_desired(change->current) : change->desired;
 }
 
-static int await_former(Step *step, const Unit *unit, JobState goal) {
+static void await_former(Step *step, const Unit *unit, JobState goal) {
         const Copy *before = step->copies.n_items > 0 ? step_copy(step, 0) : NULL;
         const bool must_run = before && before->wait.unit.must_run;
-        bool is_global = false;
-        int r = goal != JOB_STATE_INACTIVE ? found_is_global(unit, &is_global) : 0;
 
-        if (r == 0)
-                r = locate(step, is_global);
-        if (r < 0 || step->question != QUESTION_NONE)
-                return r;
+        locate(step, goal != JOB_STATE_INACTIVE && found_is_global(unit));
+        if (step->question != QUESTION_NONE)
+                return;
 
         step_copy(step, 0)->goal = goal;
         step_copy(step, 0)->wait.unit.must_run = must_run && goal == JOB_STATE_LAUNCHED;
         step_copy(step, 0)->wait.ends_unplaced = may_lack_machine(step);
         step_await_former(step, 0, 1,
                           goal == JOB_STATE_LAUNCHED || unit->starts_once ? step->healthy_ms : 0);
-        return 0;
 }
 
-static int request_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
+static void request_revert(Step *step, const RolloutPolicy *policy, Requests *requests) {
         const Change *change = step->change;
         const JobState goal = former_desired(step);
         const Unit unit = {
@@ -401,24 +394,23 @@ static int request_revert(Step *step, const RolloutPolicy *policy, Requests *req
                 .keeps_running = step->keeps_running,
                 .starts_once = starts_once(step, step->health) && !step->is_overruled,
         };
-        int r;
 
         if (!step->former && (!is_swap(step) || step->is_overruled)) {
                 step->state = step->failure != WAIT_END_NONE ? STEP_FAILED : STEP_DONE;
-                return 0;
+                return;
         }
 
         step->state = STEP_REVERTING;
-        r = requests_add(requests, step, REQUEST_REVERT, &unit);
+        requests_add(requests, step, REQUEST_REVERT, &unit);
         /* systemd stops a socket when its service keeps failing. */
-        if (r == 0 && unit.starts_once && change->activator && step->failure != WAIT_END_NONE)
-                r = requests_add(requests, step, REQUEST_OTHER,
-                                 &(Unit){ .name = change->activator->name,
-                                          .desired_state = change->activator->desired_state });
-        if (r == 0 && !step->is_overruled && (goal != JOB_STATE_INACTIVE || is_swap(step)))
-                return await_former(step, &unit, goal);
-        copies_done(&step->copies);
-        return r;
+        if (unit.starts_once && change->activator && step->failure != WAIT_END_NONE)
+                requests_add(requests, step, REQUEST_OTHER,
+                             &(Unit){ .name = change->activator->name,
+                                      .desired_state = change->activator->desired_state });
+        if (!step->is_overruled && (goal != JOB_STATE_INACTIVE || is_swap(step)))
+                await_former(step, &unit, goal);
+        else
+                copies_done(&step->copies);
 }
 
 /* --- outcomes --- */
@@ -455,15 +447,15 @@ static void advance_under_way(Step *step, const RolloutPolicy *policy) {
         }
 }
 
-static int advance_reverting(Step *step, const Changes *changes, Requests *requests) {
+static void advance_reverting(Step *step, const Changes *changes, Requests *requests) {
         const CopiesOutcome outcome = copies_advance(&step->copies);
 
         if (outcome == COPIES_OPEN)
-                return 0;
+                return;
         if (is_swap(step))
-                return restore(step, changes, requests);
-        step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
-        return 0;
+                restore(step, changes, requests);
+        else
+                step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
 }
 
 /* Has the wait for it ended only because its machine is still waiting (WaitFor=)? */
@@ -481,52 +473,59 @@ static bool is_still_waiting(const Step *step) {
         return any;
 }
 
-int step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
-                 Requests *requests) {
+void step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                  Requests *requests) {
         CopiesOutcome outcome;
 
         if (step->question != QUESTION_NONE)
-                return 0;
+                return;
         /* That says nothing about its content. Its request stands, so no other replica may get one: they
          * would all restart together. */
         if (is_still_waiting(step)) {
                 step->state = STEP_INTERRUPTED;
                 step->failure = WAIT_END_WAITING;
                 step->service->group->is_broken = true;
-                return 0;
+                return;
         }
-        if (step->global.phase != GLOBAL_NONE && step->state != STEP_PREPARING)
-                return global_advance(step, policy, requests);
+        if (step->global.phase != GLOBAL_NONE && step->state != STEP_PREPARING) {
+                global_advance(step, policy, requests);
+                return;
+        }
 
         switch (step->state) {
         case STEP_PREPARING:
-                return advance_preparing(step, policy, changes, requests);
+                advance_preparing(step, policy, changes, requests);
+                return;
         case STEP_UNDER_WAY:
-                if (step->copies.n_items == 0 && step->change->is_by_machine && !step->is_requested)
-                        return request_change(step, policy, requests);
+                if (step->copies.n_items == 0 && step->change->is_by_machine &&
+                    !step->is_requested) {
+                        request_change(step, policy, requests);
+                        return;
+                }
                 __attribute__((fallthrough));
         case STEP_DEFERRED:
         case STEP_DONE:
                 advance_under_way(step, policy);
-                return 0;
+                return;
         case STEP_TO_REVERT:
-                return request_revert(step, policy, requests);
+                request_revert(step, policy, requests);
+                return;
         case STEP_REVERTING:
-                return advance_reverting(step, changes, requests);
+                advance_reverting(step, changes, requests);
+                return;
         case STEP_RESTORING:
                 outcome = copies_advance(&step->others);
                 if (outcome != COPIES_OPEN)
                         step->state = outcome == COPIES_PASSED ? STEP_REVERTED : STEP_FAILED;
-                return 0;
+                return;
         default:
-                return 0;
+                return;
         }
 }
 
-int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
-                       const Page *states) {
+void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                        const Page *states) {
         const Expectation expectation = change_expectation(step->change);
-        int r = 0;
 
         assert(step->question == QUESTION_MACHINES);
 
@@ -535,26 +534,27 @@ int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *m
                 step->failure = WAIT_END_FAILED;
                 step->service->has_failed = true;
                 step->state = STEP_FAILED;
-                return 0;
+                return;
         }
-        if (step->global.phase != GLOBAL_NONE)
-                return global_take_machines(step, policy, machines, states);
+        if (step->global.phase != GLOBAL_NONE) {
+                global_take_machines(step, policy, machines, states);
+                return;
+        }
 
-        for (size_t i = 0; r == 0 && i < machines->n_items; i++) {
+        for (size_t i = 0; i < machines->n_items; i++) {
                 const UnitState *state = states_find(states, step->change->name,
                                                      machines->items[i]);
 
-                r = step_add_machine(step, machines->items[i],
-                                     state ? unit_state_health(state, expectation).health
-                                           : HEALTH_IDLE);
+                step_add_machine(step, machines->items[i],
+                                 state ? unit_state_health(state, expectation).health
+                                       : HEALTH_IDLE);
         }
-        if (r == 0 && step->state == STEP_REVERTING)
+        if (step->state == STEP_REVERTING)
                 step_await_former(step, 0, machines->n_items, 0);
-        else if (r == 0)
+        else
                 step_await(step, policy, 0, machines->n_items);
         /* What ran must run somewhere afterwards. */
         if (step->state == STEP_UNDER_WAY && machines->n_items == 0 &&
             step_is_at_stake(step, policy))
                 fail(step, policy, WAIT_END_UNPLACED);
-        return r;
 }

@@ -196,8 +196,8 @@ typedef struct Requests {
         size_t n_items;
 } Requests;
 
-/* Append a request. Returns 0 or -ENOMEM. */
-int requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit);
+/* Append a request. */
+void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit);
 
 /* Is the step finished, unless something fails? */
 static inline bool step_has_ended(const Step *step) {
@@ -219,14 +219,14 @@ bool step_is_at_stake(const Step *step, const RolloutPolicy *policy);
 /* The request for its change. `health` is that of the copy concerned. Members are borrowed. */
 Unit step_request(const Step *step, const RolloutPolicy *policy, Health health);
 
-/* Begin a waiting step; create a new unit as loaded, for its turn to come later. Return 0 or
- * -ENOMEM. */
-int step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes, Requests *requests);
-int step_stage(Step *step, const RolloutPolicy *policy, Requests *requests);
+/* Begin a waiting step; create a new unit as loaded, for its turn to come later. */
+void step_begin(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                Requests *requests);
+void step_stage(Step *step, const RolloutPolicy *policy, Requests *requests);
 
-/* Advance it according to the outcomes of its copies. Returns 0 or -ENOMEM. */
-int step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
-                 Requests *requests);
+/* Advance it according to the outcomes of its copies. */
+void step_advance(Step *step, const RolloutPolicy *policy, const Changes *changes,
+                  Requests *requests);
 
 /* May it be given its former content back, because it or another instance has failed? Then do so. */
 bool step_can_revert(const Step *step, const RolloutPolicy *policy);
@@ -236,13 +236,13 @@ void step_revert(Step *step);
 void step_resume(Step *step);
 
 /* Answer QUESTION_MACHINES with IDs in any order, or with NULL if the unit is gone. `states` has the
- * earlier health of the copies. Returns 0 or -ENOMEM. */
-int step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
-                       const Page *states);
+ * earlier health of the copies. */
+void step_take_machines(Step *step, const RolloutPolicy *policy, const StrList *machines,
+                        const Page *states);
 
 /* Answer QUESTION_FORMER. `former` is borrowed, and NULL if it is not known. `desired` is the unit's
- * desired state by now. Returns 0 or -ENOMEM. */
-int step_take_former(Step *step, UnitFile *former, JobState desired);
+ * desired state by now. */
+void step_take_former(Step *step, UnitFile *former, JobState desired);
 
 /* Free what it owns. */
 void step_done(Step *step);

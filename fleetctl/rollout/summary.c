@@ -5,9 +5,9 @@
 
 #include "fleetctl/rollout/summary.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/names.h"
@@ -59,97 +59,110 @@ static const char *find_awaited(const Step *step) {
         return NULL;
 }
 
-static int describe_left(const Step *step, const RolloutPolicy *policy, const char *verb,
-                         Buf *out) {
+static void describe_left(const Step *step, const RolloutPolicy *policy, const char *verb,
+                          Buf *out) {
         const Change *change = step->change;
         const char *gate = find_gate(step, policy);
-        int r;
 
         if (streq(change->replaces, "none"))
-                r = buf_printf(out, "%s not %s", verb, step->is_accepted ? "started" : "created");
+                xbuf_printf(out, "%s not %s", verb, step->is_accepted ? "started" : "created");
         else
-                r = buf_printf(out, "%s left alone, with %s version %.*s", verb,
-                               streq(change->replaces, change->becomes) ? "the" : "the former",
-                               UNIT_HASH_SHORT, change->replaces);
-        if (r == 0 && step->failure == WAIT_END_TIMEOUT)
-                return buf_append_string(out, ": a run of it has not ended");
-        if (r == 0 && !gate && find_awaited(step))
-                return buf_printf(out, ": WaitFor= names %s, which has not passed",
-                                  find_awaited(step));
-        if (r == 0 && !gate && !step->service->group->is_broken && step->service->group->down)
-                return buf_printf(out, ": %s is down; apply again to update that one first",
-                                  step->service->group->down);
-        return r == 0 && gate ? buf_printf(out, ": the job %s has not succeeded", gate) : r;
+                xbuf_printf(out, "%s left alone, with %s version %.*s", verb,
+                            streq(change->replaces, change->becomes) ? "the" : "the former",
+                            UNIT_HASH_SHORT, change->replaces);
+        if (step->failure == WAIT_END_TIMEOUT)
+                xbuf_append_string(out, ": a run of it has not ended");
+        else if (!gate && find_awaited(step))
+                xbuf_printf(out, ": WaitFor= names %s, which has not passed", find_awaited(step));
+        else if (!gate && !step->service->group->is_broken && step->service->group->down)
+                xbuf_printf(out, ": %s is down; apply again to update that one first",
+                            step->service->group->down);
+        else if (gate)
+                xbuf_printf(out, ": the job %s has not succeeded", gate);
 }
 
-static int describe_reverted(const Step *step, bool is_one, Buf *out) {
+static void describe_reverted(const Step *step, bool is_one, Buf *out) {
         const Change *change = step->change;
 
         if (change->predecessors.n_items > 0)
-                return buf_printf(out, "could not take the place of %s, which %s back",
-                                  change->predecessors.items[0],
-                                  change->predecessors.n_items == 1 ? "is" : "with the others is");
-        if (step->failure == WAIT_END_NONE || (change->workload == WORKLOAD_SERVICE &&
-                                               unit_desired(change->current) != JOB_STATE_LAUNCHED))
-                return buf_printf(out,
-                                  "%s the new version %.*s, and %s the former version %.*s again",
-                                  step->failure == WAIT_END_NONE ? "had" : "failed with",
-                                  UNIT_HASH_SHORT, change->becomes, is_one ? "has" : "have",
-                                  UNIT_HASH_SHORT, step->former_hash);
-        return buf_printf(
-                out, "failed with the new version %.*s, and run%s in the former version %.*s again",
-                UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
-                step->former_hash);
+                xbuf_printf(out, "could not take the place of %s, which %s back",
+                            change->predecessors.items[0],
+                            change->predecessors.n_items == 1 ? "is" : "with the others is");
+        else if (step->failure == WAIT_END_NONE ||
+                 (change->workload == WORKLOAD_SERVICE &&
+                  unit_desired(change->current) != JOB_STATE_LAUNCHED))
+                xbuf_printf(out, "%s the new version %.*s, and %s the former version %.*s again",
+                            step->failure == WAIT_END_NONE ? "had" : "failed with", UNIT_HASH_SHORT,
+                            change->becomes, is_one ? "has" : "have", UNIT_HASH_SHORT,
+                            step->former_hash);
+        else
+                xbuf_printf(out,
+                            "failed with the new version %.*s, and run%s in the former version "
+                            "%.*s again",
+                            UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
+                            step->former_hash);
 }
 
-static int describe_global(const Step *step, Buf *out) {
+static void describe_global(const Step *step, Buf *out) {
         const char *hash = step->change->becomes;
 
         if (step->state == STEP_EXCUSED)
-                return buf_printf(
-                        out, "has the new version %.*s, and still fails where it had failed before",
-                        UNIT_HASH_SHORT, hash);
-        if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
-                return buf_printf(out,
-                                  "failed with the new version %.*s on a machine; above is which "
-                                  "version runs where",
-                                  UNIT_HASH_SHORT, hash);
-        return buf_printf(out, "may have the new version %.*s on some machines", UNIT_HASH_SHORT,
-                          hash);
+                xbuf_printf(out,
+                            "has the new version %.*s, and still fails where it had failed before",
+                            UNIT_HASH_SHORT, hash);
+        else if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
+                xbuf_printf(out,
+                            "failed with the new version %.*s on a machine; above is which "
+                            "version runs where",
+                            UNIT_HASH_SHORT, hash);
+        else
+                xbuf_printf(out, "may have the new version %.*s on some machines", UNIT_HASH_SHORT,
+                            hash);
 }
 
-static int describe(const Step *step, const RolloutPolicy *policy, bool is_one, Buf *out) {
+static void describe(const Step *step, const RolloutPolicy *policy, bool is_one, Buf *out) {
         const Change *change = step->change;
         const char *is = is_one ? "is" : "are", *has = is_one ? "has" : "have";
 
-        if (step->state == STEP_LEFT || step->state == STEP_WAITING)
-                return describe_left(step, policy, is_one ? "was" : "were", out);
-        if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING)
-                return buf_printf(out,
-                                  "%s still waiting (WaitFor=), and will then start version %.*s",
-                                  is, UNIT_HASH_SHORT, change->becomes);
-        if (step->global.phase != GLOBAL_NONE)
-                return describe_global(step, out);
+        if (step->state == STEP_LEFT || step->state == STEP_WAITING) {
+                describe_left(step, policy, is_one ? "was" : "were", out);
+                return;
+        }
+        if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING) {
+                xbuf_printf(out, "%s still waiting (WaitFor=), and will then start version %.*s",
+                            is, UNIT_HASH_SHORT, change->becomes);
+                return;
+        }
+        if (step->global.phase != GLOBAL_NONE) {
+                describe_global(step, out);
+                return;
+        }
 
         switch (step->state) {
         case STEP_REVERTED:
-                return describe_reverted(step, is_one, out);
+                describe_reverted(step, is_one, out);
+                return;
         case STEP_DONE:
-                return buf_printf(out, "still %s the new version %.*s", has, UNIT_HASH_SHORT,
-                                  change->becomes);
+                xbuf_printf(out, "still %s the new version %.*s", has, UNIT_HASH_SHORT,
+                            change->becomes);
+                return;
         case STEP_DEFERRED:
         case STEP_EXCUSED:
-                return buf_printf(out, "%s version %.*s, but no machine", has, UNIT_HASH_SHORT,
-                                  change->becomes);
+                xbuf_printf(out, "%s version %.*s, but no machine", has, UNIT_HASH_SHORT,
+                            change->becomes);
+                return;
         case STEP_FAILED:
                 if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)
-                        return buf_printf(out, "%s not finished in time, and may still run", has);
-                return buf_printf(out,
-                                  "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
-                                  change->workload == WORKLOAD_JOB ? has : is,
-                                  change->workload == WORKLOAD_JOB ? "succeeded" : "up");
+                        xbuf_printf(out, "%s not finished in time, and may still run", has);
+                else
+                        xbuf_printf(out,
+                                    "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
+                                    change->workload == WORKLOAD_JOB ? has : is,
+                                    change->workload == WORKLOAD_JOB ? "succeeded" : "up");
+                return;
         default:
-                return buf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
+                xbuf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
+                return;
         }
 }
 
@@ -161,20 +174,17 @@ static bool is_listed_before(const Rollout *rollout, const Step *step) {
         return false;
 }
 
-static int append_line(const Rollout *rollout, const Step *step, const char **names, Buf *out) {
+static void append_line(const Rollout *rollout, const Step *step, const char **names, Buf *out) {
         size_t n_names = 0;
-        int r = buf_append_string(out, "  ");
 
+        xbuf_append_string(out, "  ");
         for (const Step *other = step; other < rollout->steps + rollout->n_steps; other++)
                 if (is_listed(other) && is_alike(step, other))
                         names[n_names++] = other->change->name;
-        if (r == 0)
-                r = names_print(names, n_names, out);
-        if (r == 0)
-                r = buf_append_string(out, " ");
-        if (r == 0)
-                r = describe(step, rollout->policy, n_names == 1, out);
-        return r == 0 ? buf_append_string(out, "\n") : r;
+        names_print(names, n_names, out);
+        xbuf_append_string(out, " ");
+        describe(step, rollout->policy, n_names == 1, out);
+        xbuf_append_string(out, "\n");
 }
 
 /* The copies of a global unit that are restarted in turn are changes that follow each other. */
@@ -188,7 +198,7 @@ static size_t count_units(const Changes *changes) {
         return n;
 }
 
-static int append_total(const Rollout *rollout, Buf *out) {
+static void append_total(const Rollout *rollout, Buf *out) {
         const RolloutPolicy *policy = rollout->policy;
         const size_t n_units = count_units(rollout->changes);
         const char *counted = NULL;
@@ -200,47 +210,44 @@ static int append_total(const Rollout *rollout, Buf *out) {
                 n_other += !step->change->machine || !streq_optional(counted, step->change->name);
                 counted = step->change->name;
         }
-        return policy->source ? buf_printf(out, "%zu of %zu units are as %s says.\n",
-                                           n_units - n_other, n_units, label_folder(policy->source))
-                              : buf_printf(out, "%zu of %zu units are as they should be.\n",
-                                           n_units - n_other, n_units);
+        if (policy->source)
+                xbuf_printf(out, "%zu of %zu units are as %s says.\n", n_units - n_other, n_units,
+                            label_folder(policy->source));
+        else
+                xbuf_printf(out, "%zu of %zu units are as they should be.\n", n_units - n_other,
+                            n_units);
 }
 
-int summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {
-        _cleanup_(freep) const char **names = calloc(rollout->n_steps + 1, sizeof(*names));
+void summary_of_steps(const Rollout *rollout, bool is_pruned, Buf *out) {
+        _cleanup_(freep) const char **names = xcalloc(rollout->n_steps + 1, sizeof(*names));
         const size_t n_pruned = changes_count(rollout->changes, CHANGE_PRUNE);
-        int r = names ? 0 : -ENOMEM;
 
-        if (r == 0 && !rollout_has_succeeded(rollout, false))
-                r = buf_append_string(out, "Not everything could be changed:\n");
+        if (!rollout_has_succeeded(rollout, false))
+                xbuf_append_string(out, "Not everything could be changed:\n");
         FOREACH_STEP (step, rollout)
-                if (r == 0 && is_listed(step) && !is_listed_before(rollout, step))
-                        r = append_line(rollout, step, names, out);
-        if (r == 0 && !is_pruned && n_pruned > 0)
-                r = buf_printf(out, "  %zu unit%s to be destroyed %s kept for now\n", n_pruned,
-                               n_pruned == 1 ? "" : "s", n_pruned == 1 ? "was" : "were");
-        return r < 0 ? r : append_total(rollout, out);
+                if (is_listed(step) && !is_listed_before(rollout, step))
+                        append_line(rollout, step, names, out);
+        if (!is_pruned && n_pruned > 0)
+                xbuf_printf(out, "  %zu unit%s to be destroyed %s kept for now\n", n_pruned,
+                            n_pruned == 1 ? "" : "s", n_pruned == 1 ? "was" : "were");
+        append_total(rollout, out);
 }
 
 /* --- global units --- */
 
-static int append_failed_machines(const Step *step, MachineNames *names, Buf *out) {
+static void append_failed_machines(const Step *step, MachineNames *names, Buf *out) {
         const Global *global = &step->global;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < global->n_failed && i < MACHINES_SHOWN_MAX; i++) {
-                r = buf_append_string(out, i > 0 ? ", " : "");
-                if (r == 0)
-                        r = machine_names_append(
-                                names, step_copy(step, global->i_failed + i)->wait.unit.machine_id,
-                                out);
+        for (size_t i = 0; i < global->n_failed && i < MACHINES_SHOWN_MAX; i++) {
+                xbuf_append_string(out, i > 0 ? ", " : "");
+                machine_names_append(
+                        names, step_copy(step, global->i_failed + i)->wait.unit.machine_id, out);
         }
-        if (r == 0 && global->n_failed > MACHINES_SHOWN_MAX)
-                r = buf_printf(out, " and %zu more", global->n_failed - MACHINES_SHOWN_MAX);
-        return r;
+        if (global->n_failed > MACHINES_SHOWN_MAX)
+                xbuf_printf(out, " and %zu more", global->n_failed - MACHINES_SHOWN_MAX);
 }
 
-static int append_other_machines(const Step *step, Buf *out) {
+static void append_other_machines(const Step *step, Buf *out) {
         const Global *global = &step->global;
         const bool is_given_back = global->phase == GLOBAL_GIVING_BACK;
         const size_t n_new = is_given_back ? global->n_reached
@@ -250,78 +257,75 @@ static int append_other_machines(const Step *step, Buf *out) {
                                     !streq(step->change->replaces, step->change->becomes);
 
         if (global->n_touched == global->n_failed)
-                return buf_append_string(
-                        out, has_taken_back ? "; the unfinished update before it was taken back"
-                                            : "; no other machine was touched");
-        if (step->former || n_new == 0)
-                return buf_append_string(out, step->state == STEP_REVERTED
-                                                      ? "; so it does on all other machines"
-                                                      : "; other machines may have either version");
-        return buf_printf(out,
-                          "; it runs on %zu other machine%s, and the former one still runs on %zu",
-                          n_new, n_new == 1 ? "" : "s", n_machines - global->n_failed - n_new);
+                xbuf_append_string(out, has_taken_back
+                                                ? "; the unfinished update before it was taken back"
+                                                : "; no other machine was touched");
+        else if (step->former || n_new == 0)
+                xbuf_append_string(out, step->state == STEP_REVERTED
+                                                ? "; so it does on all other machines"
+                                                : "; other machines may have either version");
+        else
+                xbuf_printf(
+                        out,
+                        "; it runs on %zu other machine%s, and the former one still runs on %zu",
+                        n_new, n_new == 1 ? "" : "s", n_machines - global->n_failed - n_new);
 }
 
-static int describe_global_failure(const Step *step, MachineNames *names, Buf *out) {
+static void describe_global_failure(const Step *step, MachineNames *names, Buf *out) {
         const char *there = " and was left there";
-        int r;
 
-        if (step->state == STEP_EXCUSED)
-                return buf_printf(
+        if (step->state == STEP_EXCUSED) {
+                xbuf_printf(
                         out,
                         "%s have the new version; it fails where the former one had failed, too",
                         step->global.phase == GLOBAL_PAUSED ? "the canaries" : "all machines");
-        if (step->global.phase == GLOBAL_TAKING_BACK) {
-                r = buf_append_string(out, "taking the unfinished update back failed on ");
-                return r < 0 ? r : append_failed_machines(step, names, out);
+                return;
         }
-        if (step->global.n_failed == 0)
-                return buf_append_string(
-                        out, "the new version fits on no machine; the former one stays");
+        if (step->global.phase == GLOBAL_TAKING_BACK) {
+                xbuf_append_string(out, "taking the unfinished update back failed on ");
+                append_failed_machines(step, names, out);
+                return;
+        }
+        if (step->global.n_failed == 0) {
+                xbuf_append_string(out, "the new version fits on no machine; the former one stays");
+                return;
+        }
 
         if (step->state == STEP_REVERTED)
                 there = ", where the former one runs again";
         else if (step->global.phase == GLOBAL_GIVING_BACK || step->former)
                 there = ", and the former one does not run there either";
-        r = buf_append_string(out, "the new version failed on ");
-        if (r == 0)
-                r = append_failed_machines(step, names, out);
-        if (r == 0)
-                r = buf_append_string(out, there);
-        return r < 0 ? r : append_other_machines(step, out);
+        xbuf_append_string(out, "the new version failed on ");
+        append_failed_machines(step, names, out);
+        xbuf_append_string(out, there);
+        append_other_machines(step, out);
 }
 
-int summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
-        int r = 0;
-
+void summary_of_globals(const Rollout *rollout, MachineNames *names, const char *prefix, Buf *out) {
         FOREACH_STEP (step, rollout) {
-                if (r < 0 || step->global.phase <= GLOBAL_NEW ||
+                if (step->global.phase <= GLOBAL_NEW ||
                     (step->state != STEP_FAILED && step->state != STEP_REVERTED &&
                      step->state != STEP_EXCUSED))
                         continue;
-                r = buf_printf(out, "%s %s: ", prefix, step->change->name);
-                if (r == 0)
-                        r = describe_global_failure(step, names, out);
-                if (r == 0)
-                        r = buf_append_string(out, "\n");
+                xbuf_printf(out, "%s %s: ", prefix, step->change->name);
+                describe_global_failure(step, names, out);
+                xbuf_append_string(out, "\n");
         }
-        return r;
 }
 
-int summary_of_left(const Rollout *rollout, MachineNames *names, Buf *out) {
+void summary_of_left(const Rollout *rollout, MachineNames *names, Buf *out) {
         size_t n = 0;
-        int r = 0;
 
         FOREACH_STEP (step, rollout) {
                 const Change *change = step->change;
 
-                if (r < 0 || step->state != STEP_LEFT || n++ >= LEFT_SHOWN_MAX)
+                if (step->state != STEP_LEFT || n++ >= LEFT_SHOWN_MAX)
                         continue;
-                r = buf_printf(out, "%s%s%s", n > 1 ? ", " : "", change->name,
-                               change->machine ? " on " : "");
-                if (r == 0 && change->machine)
-                        r = machine_names_append(names, change->machine, out);
+                xbuf_printf(out, "%s%s%s", n > 1 ? ", " : "", change->name,
+                            change->machine ? " on " : "");
+                if (change->machine)
+                        machine_names_append(names, change->machine, out);
         }
-        return r == 0 && n > LEFT_SHOWN_MAX ? buf_printf(out, " and %zu more", n - LEFT_SHOWN_MAX)
-                                            : r;
+        if (n > LEFT_SHOWN_MAX)
+                xbuf_printf(out, " and %zu more", n - LEFT_SHOWN_MAX);
 }

@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/http/post.h"
 #include "lib/base/env.h"
-#include "lib/base/text.h"
 #include "lib/http/server.h"
 #include "lib/model/json/out.h"
 
-enum { TRACE_MAX_BYTES = 64 * 1024 * 1024, POLLS_MAX = 25, POLL_MS = 200, TIMEOUT_MS = 10000 };
+enum { POLLS_MAX = 25, POLL_MS = 200, TIMEOUT_MS = 10000 };
 
 typedef struct Span {
         const char *name, *parent;
@@ -62,10 +62,9 @@ static bool next_pair(const char **list, char **ret_key, char **ret_value) {
                 if (!value)
                         continue;
                 value += 1 + strspn(value + 1, " \t");
-                *ret_key = strndup(key, strcspn(key, "= \t"));
+                *ret_key = xstrndup(key, strcspn(key, "= \t"));
                 *ret_value = http_path_decode(value, (size_t)(end - value));
-                if (*ret_key && *ret_value && !strpbrk(*ret_key, "\r\n") &&
-                    !strpbrk(*ret_value, "\r\n"))
+                if (*ret_value && !strpbrk(*ret_key, "\r\n") && !strpbrk(*ret_value, "\r\n"))
                         return true;
                 free(*ret_key);
                 free(*ret_value);
@@ -293,8 +292,8 @@ static int write_trace(Trace *trace, const TraceStart *start, const Rollout *rol
 
 static int send_trace(const Buf *body, Diag *diag) {
         const char *base = variable("OTEL_EXPORTER_OTLP_ENDPOINT") ?: "http://localhost:4318";
-        _cleanup_(freep) char *url = text_format("%s%sv1/traces", base,
-                                                 base[strlen(base) - 1] == '/' ? "" : "/");
+        _cleanup_(freep) char *url = xformat("%s%sv1/traces", base,
+                                             base[strlen(base) - 1] == '/' ? "" : "/");
         const char *list = SETTING("HEADERS"), *timeout = SETTING("TIMEOUT");
         _cleanup_(strlist_done) StrList headers = { 0 };
         const Post post = { variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") ?: url,
@@ -304,15 +303,15 @@ static int send_trace(const Buf *body, Diag *diag) {
                             SETTING("CLIENT_KEY"),
                             (timeout ? strtoul(timeout, NULL, 10) : 0) ?: TIMEOUT_MS,
                             body };
-        int r = url ? 0 : -ENOMEM;
+        int r;
 
         if (streq_optional(SETTING("PROTOCOL"), "grpc"))
                 return diag_set(diag, -EINVAL,
                                 "fleetctl speaks OTLP over HTTP only; set "
                                 "OTEL_EXPORTER_OTLP_PROTOCOL=http/json, and the endpoint for it");
         for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value))
-                r = r ?: strlist_addf(&headers, "%s: %s", key, value);
-        r = r ?: post_json(&post, diag);
+                xstrlist_addf(&headers, "%s: %s", key, value);
+        r = post_json(&post, diag);
         return r == -EIO ? diag_wrap(diag, r, "check OTEL_EXPORTER_OTLP_ENDPOINT") : r;
 }
 
@@ -352,7 +351,7 @@ TraceStart trace_begin(const Cli *cli) {
 void trace_export(const Cli *cli, const TraceStart *start, const Rollout *rollout,
                   bool has_failed) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
-        _cleanup_(buf_done) Buf body = buf_make(TRACE_MAX_BYTES);
+        _cleanup_(buf_done) Buf body = xbuf_make();
         Trace trace = { json_out_begin(&body) };
         Diag diag = { 0 };
         char name[64];

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 enum {
@@ -85,9 +86,7 @@ int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag) {
         if (port && parse_port(port, &host.port) < 0)
                 return diag_set(diag, -EINVAL, "\"%s\" names no port from 1 to %d: HOST[:PORT]",
                                 given, PORT_MAX);
-        host.name = strndup(text, n_bytes);
-        if (!host.name)
-                return -ENOMEM;
+        host.name = xstrndup(text, n_bytes);
 
         r = ssh_host_check(host.name, diag);
         if (r < 0) {
@@ -171,18 +170,14 @@ static int append_path(Buf *out, const char *path) {
 
 /* --- arguments */
 
-static int add_option(StrList *argv, const char *setting) {
-        int r = strlist_add(argv, "-o");
-
-        return r < 0 ? r : strlist_add(argv, setting);
+static void add_option(StrList *argv, const char *setting) {
+        xstrlist_add(argv, "-o");
+        xstrlist_add(argv, setting);
 }
 
-static int add_options(StrList *argv, const char *const *settings) {
-        int r = 0;
-
-        for (; r == 0 && *settings; settings++)
-                r = add_option(argv, *settings);
-        return r;
+static void add_options(StrList *argv, const char *const *settings) {
+        for (; *settings; settings++)
+                add_option(argv, *settings);
 }
 
 static int add_path_option(StrList *argv, const char *name, const char *path) {
@@ -192,7 +187,10 @@ static int add_path_option(StrList *argv, const char *name, const char *path) {
         r = buf_printf(&value, "%s=", name);
         if (r == 0)
                 r = append_path(&value, path);
-        return r < 0 ? r : add_option(argv, value.data);
+        if (r < 0)
+                return r;
+        add_option(argv, value.data);
+        return 0;
 }
 
 /* No key is checked or stored. LogLevel=ERROR hides ssh's messages that a key was "added", which
@@ -202,19 +200,20 @@ static int add_key_checks(const SshCall *call, StrList *argv) {
                                                  "UserKnownHostsFile=/dev/null",
                                                  "GlobalKnownHostsFile=/dev/null", "LogLevel=ERROR",
                                                  NULL };
-        int r;
 
-        if (call->any_host_key)
-                return add_options(argv, unchecked);
-        r = add_option(argv, "StrictHostKeyChecking=ask");
-        return r < 0 ? r : add_path_option(argv, "UserKnownHostsFile", call->known_hosts_file);
+        if (call->any_host_key) {
+                add_options(argv, unchecked);
+                return 0;
+        }
+        add_option(argv, "StrictHostKeyChecking=ask");
+        return add_path_option(argv, "UserKnownHostsFile", call->known_hosts_file);
 }
 
 /* ssh takes whole seconds, and at least one. */
-static int add_timeout(const SshCall *call, StrList *argv) {
-        return strlist_add(argv, "-o")
-                       ?: strlist_addf(argv, "ConnectTimeout=%" PRIu64,
-                                       (call->timeout_ms + MS_PER_S - 1) / MS_PER_S);
+static void add_timeout(const SshCall *call, StrList *argv) {
+        xstrlist_add(argv, "-o");
+        xstrlist_addf(argv, "ConnectTimeout=%" PRIu64,
+                      (call->timeout_ms + MS_PER_S - 1) / MS_PER_S);
 }
 
 /* A session reaches its host through the tunnel with another ssh as its proxy, over the tunnel's
@@ -247,7 +246,10 @@ static int add_proxy(const SshCall *call, StrList *argv) {
         buf_clear(&command);
         if (r == 0)
                 r = buf_printf(&command, "ProxyCommand=%s", value.data);
-        return r < 0 ? r : add_option(argv, command.data);
+        if (r < 0)
+                return r;
+        add_option(argv, command.data);
+        return 0;
 }
 
 /* ssh's exit code 255 may be its own or that of the remote command. A file that ssh creates once it
@@ -263,21 +265,25 @@ static int add_marker(const SshCall *call, StrList *argv) {
         if (r == 0)
                 r = append_percents(&value, quoted.data);
         if (r == 0)
-                r = add_option(argv, "PermitLocalCommand=yes");
-        return r < 0 ? r : add_option(argv, value.data);
+                add_option(argv, "PermitLocalCommand=yes");
+        if (r < 0)
+                return r;
+        add_option(argv, value.data);
+        return 0;
 }
 
 static int add_session(const SshCall *call, StrList *argv) {
-        int r = strlist_add(argv, call->has_terminal ? "-t" : "-T");
+        int r = 0;
 
-        if (r == 0 && call->forward_agent)
-                r = strlist_add(argv, "-A");
-        if (r == 0 && call->via)
+        xstrlist_add(argv, call->has_terminal ? "-t" : "-T");
+        if (call->forward_agent)
+                xstrlist_add(argv, "-A");
+        if (call->via)
                 r = add_proxy(call, argv);
         if (r == 0 && call->marker)
                 r = add_marker(call, argv);
         if (r == 0 && call->command)
-                r = add_option(argv, "RemoteCommand=none");
+                add_option(argv, "RemoteCommand=none");
         return r;
 }
 
@@ -286,11 +292,10 @@ static int add_master(const SshCall *call, StrList *argv) {
                                                 "RemoteCommand=none",    "ClearAllForwardings=yes",
                                                 "ForwardAgent=no",       "ForwardX11=no",
                                                 "PermitLocalCommand=no", NULL };
-        int r = strlist_add(argv, "-N");
 
-        if (r == 0)
-                r = add_options(argv, settings);
-        return r < 0 ? r : add_path_option(argv, "ControlPath", call->control_path);
+        xstrlist_add(argv, "-N");
+        add_options(argv, settings);
+        return add_path_option(argv, "ControlPath", call->control_path);
 }
 
 /* If the master is gone, ssh would open a connection of its own and ask questions. A proxy command
@@ -299,17 +304,19 @@ static int add_over_master(const SshCall *call, StrList *argv) {
         static const char *const settings[] = { "ControlMaster=no",   "BatchMode=yes",
                                                 "ProxyCommand=false", "RemoteCommand=none",
                                                 "LogLevel=ERROR",     NULL };
-        int r = add_options(argv, settings);
+        int r;
 
-        if (r == 0)
-                r = add_path_option(argv, "ControlPath", call->control_path);
-        if (r == 0 && call->purpose == SSH_FORWARD)
-                r = strlist_add(argv, "-W");
-        if (r == 0 && call->purpose == SSH_FORWARD)
-                r = strlist_add(argv, call->target);
-        if (r == 0 && call->purpose == SSH_CHANNEL)
-                r = strlist_add(argv, "-T");
-        return r;
+        add_options(argv, settings);
+        r = add_path_option(argv, "ControlPath", call->control_path);
+        if (r < 0)
+                return r;
+        if (call->purpose == SSH_FORWARD) {
+                xstrlist_add(argv, "-W");
+                xstrlist_add(argv, call->target);
+        }
+        if (call->purpose == SSH_CHANNEL)
+                xstrlist_add(argv, "-T");
+        return 0;
 }
 
 static int add_connection(const SshCall *call, StrList *argv) {
@@ -318,18 +325,17 @@ static int add_connection(const SshCall *call, StrList *argv) {
                                               NULL };
         int r = add_key_checks(call, argv);
 
-        if (r == 0)
-                r = add_timeout(call, argv);
-        if (r == 0 && call->probes_host)
-                r = add_options(argv, probes);
-        if (r == 0 && call->user)
-                r = strlist_add(argv, "-l");
-        if (r == 0 && call->user)
-                r = strlist_add(argv, call->user);
-        if (r == 0 && call->host->port)
-                r = strlist_addf(argv, "-p%u", (unsigned)call->host->port);
         if (r < 0)
                 return r;
+        add_timeout(call, argv);
+        if (call->probes_host)
+                add_options(argv, probes);
+        if (call->user) {
+                xstrlist_add(argv, "-l");
+                xstrlist_add(argv, call->user);
+        }
+        if (call->host->port)
+                xstrlist_addf(argv, "-p%u", (unsigned)call->host->port);
         return call->purpose == SSH_MASTER ? add_master(call, argv) : add_session(call, argv);
 }
 
@@ -338,26 +344,24 @@ int ssh_argv(const SshCall *call, StrList *argv) {
 
         assert(call->host && call->host->name);
 
-        r = strlist_add(argv, "ssh");
-        if (r < 0)
-                return r;
+        xstrlist_add(argv, "ssh");
 
         if (call->purpose == SSH_SESSION || call->purpose == SSH_MASTER)
                 r = add_connection(call, argv);
         else
                 r = add_over_master(call, argv);
+        if (r < 0)
+                return r;
 
-        if (r == 0 && call->is_batch)
-                r = add_options(argv, (const char *const[]){ "BatchMode=yes", NULL });
+        if (call->is_batch)
+                add_options(argv, (const char *const[]){ "BatchMode=yes", NULL });
 
         /* After "--", neither the host nor what follows it can be read as an option. */
-        if (r == 0)
-                r = strlist_add(argv, "--");
-        if (r == 0)
-                r = strlist_add(argv, call->host->name);
-        if (r == 0 && call->command)
-                r = strlist_add(argv, call->command);
-        return r;
+        xstrlist_add(argv, "--");
+        xstrlist_add(argv, call->host->name);
+        if (call->command)
+                xstrlist_add(argv, call->command);
+        return 0;
 }
 
 /* --- configuration */

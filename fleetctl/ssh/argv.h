@@ -26,7 +26,7 @@ typedef struct SshHost {
 /* Free the members and zero them. */
 void ssh_host_done(SshHost *host);
 
-/* Parse "HOST", "HOST:PORT", "[IPV6]", "[IPV6]:PORT" or a bare IPv6 address. Returns 0, -ENOMEM, or
+/* Parse "HOST", "HOST:PORT", "[IPV6]", "[IPV6]:PORT" or a bare IPv6 address. Returns 0, or
  * -EINVAL with a message. */
 int ssh_host_parse(const char *text, SshHost *ret_host, Diag *diag);
 

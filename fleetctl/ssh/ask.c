@@ -18,10 +18,10 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/scratch.h"
 #include "fleetctl/ssh/unix-socket.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 
 enum { QUESTION_MAX_BYTES = 16 * 1024 };
 
@@ -190,9 +190,7 @@ static int helper_connect(const char *argv0) {
         int n_folder = (int)(strrchr(argv0, '/') - argv0);
         int fd;
 
-        path = text_format("%.*s/ask", n_folder, argv0);
-        if (!path)
-                return -ENOMEM;
+        path = xformat("%.*s/ask", n_folder, argv0);
         return unix_socket_connect(path, &fd) < 0 ? -1 : fd;
 }
 
@@ -248,8 +246,8 @@ static int ask_on_terminal(FILE *terminal, const char *question) {
 /* Several ssh may ask at once, but there is one terminal. The lock on the scratch folder lasts until
  * the helper ends. */
 static void await_turn(const char *argv0) {
-        _cleanup_(freep) char *folder = strndup(argv0, (size_t)(strrchr(argv0, '/') - argv0));
-        int fd = folder ? open(folder, O_RDONLY | O_CLOEXEC) : -1;
+        _cleanup_(freep) char *folder = xstrndup(argv0, (size_t)(strrchr(argv0, '/') - argv0));
+        int fd = open(folder, O_RDONLY | O_CLOEXEC);
 
         if (fd >= 0)
                 (void)flock(fd, LOCK_EX);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
 #include "lib/unit/utf8.h"
@@ -47,16 +48,15 @@ void escaper_done(Escaper *escaper) {
 /* A carriage return stays only before a newline, where a terminal in raw mode needs it. Elsewhere it
  * would let a line overwrite its own beginning. */
 static void show(const char *bytes, size_t n_bytes, FILE *file) {
-        _cleanup_(buf_done) Buf text = buf_make(SIZE_MAX / 2);
-        int r = 0;
+        _cleanup_(buf_done) Buf text = xbuf_make();
 
-        while (r == 0 && n_bytes > 0) {
+        while (n_bytes > 0) {
                 const char *end = memmem(bytes, n_bytes, "\r\n", 2);
                 size_t n = end ? (size_t)(end - bytes) : n_bytes;
 
-                r = text_append(&text, bytes, n, "\t\n");
-                if (r == 0 && end) {
-                        r = buf_append_string(&text, "\r\n");
+                text_append(&text, bytes, n, "\t\n");
+                if (end) {
+                        xbuf_append_string(&text, "\r\n");
                         n += 2;
                 }
                 bytes += n;

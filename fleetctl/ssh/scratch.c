@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 enum {
@@ -91,6 +92,7 @@ int scratch_open(Diag *diag) {
         for (size_t i = first_own; i < _SCRATCH_MAX; i++)
                 (void)snprintf(paths[i], sizeof(paths[i]), "%s/%s", folder, file_names[i]);
         catch_signals();
+        oom_set_cleanup(OOM_REMOVE_SCRATCH, scratch_close);
         return 0;
 }
 

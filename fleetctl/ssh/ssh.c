@@ -26,6 +26,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/argv.h"
 #include "fleetctl/ssh/ask.h"
 #include "fleetctl/ssh/child.h"
@@ -55,13 +56,13 @@ struct Ssh {
 /* --- paths */
 
 static const char *home_of(const char *user, size_t n_bytes) {
-        _cleanup_(freep) char *name = strndup(user, n_bytes);
+        _cleanup_(freep) char *name = xstrndup(user, n_bytes);
         const char *home = n_bytes == 0 ? getenv("HOME") : NULL;
         const struct passwd *entry;
 
         if (home && home[0] != '\0')
                 return home;
-        entry = n_bytes == 0 ? getpwuid(getuid()) : name ? getpwnam(name) : NULL;
+        entry = n_bytes == 0 ? getpwuid(getuid()) : getpwnam(name);
         return entry ? entry->pw_dir : NULL;
 }
 
@@ -76,14 +77,15 @@ int ssh_expand_home(const char *text, char **ret_path, Diag *diag) {
         if (!home)
                 return diag_set(diag, -ENOENT, "no home directory is known for %s",
                                 n_user > 0 ? text : "~");
-        return asprintf(ret_path, "%s%s", home, rest) < 0 ? -ENOMEM : 0;
+        *ret_path = xformat("%s%s", home, rest);
+        return 0;
 }
 
 /* ssh creates the known-hosts file but not its folder, except for ~/.ssh. Errors are ignored: ssh
  * reports it if it cannot store a key. */
 static void make_folder_of(const char *path) {
-        _cleanup_(freep) char *folder = strdup(path);
-        char *slash = folder ? strrchr(folder, '/') : NULL;
+        _cleanup_(freep) char *folder = xstrdup(path);
+        char *slash = strrchr(folder, '/');
 
         if (!slash || slash == folder)
                 return;
@@ -107,12 +109,11 @@ static SshCall ssh_call(const Ssh *ssh, SshPurpose purpose, const SshHost *host)
 
 /* Makes an argv with a final NULL for exec. The caller frees the array; the strings belong to
  * `list`. */
-static int argv_of(const StrList *list, char ***ret_argv) {
-        *ret_argv = calloc(list->n_items + 1, sizeof(char *));
-        if (!*ret_argv)
-                return -ENOMEM;
-        memcpy(*ret_argv, list->items, list->n_items * sizeof(char *));
-        return 0;
+static char **argv_of(const StrList *list) {
+        char **argv = xcalloc(list->n_items + 1, sizeof(char *));
+
+        memcpy(argv, list->items, list->n_items * sizeof(char *));
+        return argv;
 }
 
 static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag *diag) {
@@ -122,7 +123,7 @@ static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag 
 
         r = ssh_argv(call, &list);
         if (r == 0)
-                r = argv_of(&list, &argv);
+                argv = argv_of(&list);
         if (r < 0)
                 return r == -ENOBUFS ? diag_set(diag, -E2BIG,
                                                 "the command for %s is longer than %d bytes",
@@ -136,11 +137,9 @@ static int ssh_start(const SshCall *call, ChildSpec *spec, pid_t *ret_pid, Diag 
 /* --- creating and freeing */
 
 int ssh_new(const Options *options, Ssh **ret_ssh, Diag *diag) {
-        _cleanup_(ssh_freep) Ssh *ssh = calloc(1, sizeof(*ssh));
+        _cleanup_(ssh_freep) Ssh *ssh = xcalloc(1, sizeof(*ssh));
         int r;
 
-        if (!ssh)
-                return -ENOMEM;
         ssh->options = options;
         ssh->api_fd = -1;
         ssh->ask = ASK_CLOSED;

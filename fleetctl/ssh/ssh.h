@@ -59,6 +59,6 @@ typedef struct SshJob {
 int ssh_run(Ssh *ssh, const SshJob *job, Diag *diag);
 
 /* Expand a leading ~ or ~USER to the home directory (section 2.1 of tests/compatibility.md,
- * --known-hosts-file). The caller frees the path. Returns 0, -ENOMEM, or -ENOENT with a message for
+ * --known-hosts-file). The caller frees the path. Returns 0, or -ENOENT with a message for
  * an unknown user. */
 int ssh_expand_home(const char *text, char **ret_path, Diag *diag);

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <limits.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/operations.h"
 #include "fleetctl/print/text.h"
@@ -15,7 +16,6 @@
 enum {
         JOURNAL_LINES = 200,
         JOURNAL_INDENT = 4,
-        TEXT_MAX_BYTES = 64 * 1024 * 1024,
 };
 
 typedef struct Acting {
@@ -35,23 +35,23 @@ static const Event *request_of(const Acting *acting, const Target *target) {
 
 /* --- pages */
 
-static int add_line(StrList *page, const char *text) {
-        _cleanup_(buf_done) Buf safe = buf_make(TEXT_MAX_BYTES);
-        int r = text_append(&safe, text, strlen(text), "\t");
+static void add_line(StrList *page, const char *text) {
+        _cleanup_(buf_done) Buf safe = xbuf_make();
 
-        for (char *tab = safe.data; r == 0 && tab && (tab = strchr(tab, '\t'));)
+        text_append(&safe, text, strlen(text), "\t");
+        for (char *tab = safe.data; tab && (tab = strchr(tab, '\t'));)
                 *tab = ' ';
-        return r < 0 ? r : strlist_add(page, safe.data ?: "");
+        xstrlist_add(page, safe.data ?: "");
 }
 
 /* A page does not follow the cluster, so its heading has its time. */
-static int add_heading(StrList *page, const char *what, const char *subject, const char *machine) {
+static void add_heading(StrList *page, const char *what, const char *subject, const char *machine) {
         char when[NEWS_TIME_BYTES];
         Diag heading = { 0 };
 
         (void)diag_set(&heading, 0, "%s %s%s%s, as of %s", what, subject, machine ? " on " : "",
                        machine ?: "", news_time(env_wall_us(env_system()) / US_PER_MS, when));
-        return add_line(page, heading.message);
+        add_line(page, heading.message);
 }
 
 static int ask_why(const Acting *acting, const Target *target, Why *ret_why) {
@@ -66,22 +66,21 @@ static int show_why(const Acting *acting, const Target *target) {
         _cleanup_(why_done) Why why = { 0 };
         int r = ask_why(acting, target, &why);
 
-        if (r == 0)
-                r = add_heading(&page, "why",
-                                *target->unit ? target->unit : machine_of(acting, target), NULL);
-        for (size_t i = 0; r == 0 && i < why.lines.n_items; i++)
-                r = add_line(&page, why.lines.items[i]);
-        if (r == 0)
-                view_read(acting->view, &page, WHY_LABEL_WIDTH + 1, 0);
-        return r;
+        if (r < 0)
+                return r;
+        add_heading(&page, "why", *target->unit ? target->unit : machine_of(acting, target), NULL);
+        for (size_t i = 0; i < why.lines.n_items; i++)
+                add_line(&page, why.lines.items[i]);
+        view_read(acting->view, &page, WHY_LABEL_WIDTH + 1, 0);
+        return 0;
 }
 
 static int show_journal(const Acting *acting, const Target *target) {
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(strlist_done) StrList page = { 0 };
         _cleanup_(why_done) Why why = { 0 };
         const char *unit = target->unit, *machine = target->machine;
-        int r = 0;
+        int r;
 
         if (!*unit)
                 return diag_set(acting->notice, -EINVAL, "Select a unit to read its journal.");
@@ -97,14 +96,13 @@ static int show_journal(const Acting *acting, const Target *target) {
         }
 
         r = tail_read(acting->cli, unit, machine, JOURNAL_LINES, &text, acting->notice);
-        if (r == 0)
-                r = add_heading(&page, "journal", unit,
-                                picture_machine_name(&acting->live->picture, machine));
-        for (char *rest = text.data; r == 0 && rest && *rest;)
-                r = add_line(&page, strsep(&rest, "\n"));
-        if (r == 0)
-                view_read(acting->view, &page, JOURNAL_INDENT, INT_MAX);
-        return r;
+        if (r < 0)
+                return r;
+        add_heading(&page, "journal", unit, picture_machine_name(&acting->live->picture, machine));
+        for (char *rest = text.data; rest && *rest;)
+                add_line(&page, strsep(&rest, "\n"));
+        view_read(acting->view, &page, JOURNAL_INDENT, INT_MAX);
+        return 0;
 }
 
 /* --- changes */
@@ -221,10 +219,14 @@ static int confirm(const Acting *acting, const Question *question) {
 static int act_on(const Acting *acting, Action action, const Target *target) {
         View *view = acting->view;
 
-        if (action == ACTION_OPEN || action == ACTION_CLOSE)
-                return view_set_open(view, action == ACTION_OPEN);
-        if (action == ACTION_ENTER && target->kind == TARGET_GROUP && view->mode != VIEW_READING)
-                return view_set_open(view, !view_is_open(view, target->group));
+        if (action == ACTION_OPEN || action == ACTION_CLOSE) {
+                view_set_open(view, action == ACTION_OPEN);
+                return 0;
+        }
+        if (action == ACTION_ENTER && target->kind == TARGET_GROUP && view->mode != VIEW_READING) {
+                view_set_open(view, !view_is_open(view, target->group));
+                return 0;
+        }
         if (action == ACTION_ENTER)
                 return show_why(acting, target);
         return action == ACTION_JOURNAL ? show_journal(acting, target)

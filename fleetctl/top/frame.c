@@ -9,12 +9,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/top/rows.h"
 
 enum {
-        LINE_MAX_BYTES = 16 * 1024 * 1024,
         FIGURE_BYTES = 32,
         GAP_COLUMNS = 2,
         STATE_COLUMNS = 12,
@@ -49,7 +49,6 @@ typedef struct Frame {
         size_t n_place_columns[_PANE_MAX]; /* of the second: an address, a machine or a time */
         size_t n_state_columns;
         size_t n_most_units; /* on one machine */
-        int error;           /* the first; after it nothing is drawn */
 } Frame;
 
 static size_t smaller(size_t a, size_t b) {
@@ -62,20 +61,17 @@ static size_t larger(size_t a, size_t b) {
 
 /* Draws text in `n_columns` columns, or in those that are left. */
 static void put(Frame *frame, const char *style, const char *text, size_t n_columns) {
-        int r = frame->error;
         bool is_styled;
 
         style = frame->style ?: style;
         is_styled = frame->view->has_colours && *style;
         n_columns = smaller(n_columns, frame->view->n_columns - frame->column);
         frame->column += n_columns;
-        if (r == 0 && is_styled)
-                r = buf_printf(&frame->line, "\033[%sm", style);
-        if (r == 0)
-                r = text_append_cell(&frame->line, text, n_columns);
-        if (r == 0 && is_styled)
-                r = buf_append_string(&frame->line, "\033[m");
-        frame->error = r;
+        if (is_styled)
+                xbuf_printf(&frame->line, "\033[%sm", style);
+        text_append_cell(&frame->line, text, n_columns);
+        if (is_styled)
+                xbuf_append_string(&frame->line, "\033[m");
 }
 
 static void put_cell(Frame *frame, const char *style, const char *text, size_t n_columns) {
@@ -108,9 +104,8 @@ static void put_last(Frame *frame, const char *style, const char *text) {
         put(frame, style, text, SIZE_MAX);
         while (line->n_bytes > 0 && line->data[line->n_bytes - 1] == ' ')
                 line->n_bytes--;
-        if (frame->error == 0 &&
-            (frame->view->n_lines == 0 || frame->lines->n_items < frame->view->n_lines))
-                frame->error = strlist_add_bytes(frame->lines, line->data ?: "", line->n_bytes);
+        if (frame->view->n_lines == 0 || frame->lines->n_items < frame->view->n_lines)
+                xstrlist_add_bytes(frame->lines, line->data ?: "", line->n_bytes);
         buf_clear(line);
         frame->column = 0;
         frame->style = NULL;
@@ -430,22 +425,19 @@ static size_t bytes_that_fit(const char *text, size_t n_columns) {
         return n;
 }
 
-static int wrap(const char *text, size_t n_columns, size_t n_indent, StrList *lines) {
-        _cleanup_(buf_done) Buf line = buf_make(LINE_MAX_BYTES);
+static void wrap(const char *text, size_t n_columns, size_t n_indent, StrList *lines) {
+        _cleanup_(buf_done) Buf line = xbuf_make();
         size_t n_spaces = 0;
-        int r;
 
         do {
                 const size_t n = bytes_that_fit(text, n_columns - n_spaces);
 
                 buf_clear(&line);
-                r = buf_printf(&line, "%*s%.*s", (int)n_spaces, "", (int)n, text);
-                if (r == 0)
-                        r = strlist_add(lines, line.data ?: "");
+                xbuf_printf(&line, "%*s%.*s", (int)n_spaces, "", (int)n, text);
+                xstrlist_add(lines, line.data ?: "");
                 text += n + strspn(text + n, " ");
                 n_spaces = smaller(n_indent, n_columns / 2);
-        } while (r == 0 && *text);
-        return r;
+        } while (*text);
 }
 
 static void draw_page(Frame *frame) {
@@ -453,8 +445,8 @@ static void draw_page(Frame *frame) {
         View *view = frame->view;
         size_t n;
 
-        for (size_t i = 1; frame->error == 0 && i < view->page.n_items; i++)
-                frame->error = wrap(view->page.items[i], view->n_columns, view->n_indent, &lines);
+        for (size_t i = 1; i < view->page.n_items; i++)
+                wrap(view->page.items[i], view->n_columns, view->n_indent, &lines);
         n = view->n_page_rows = smaller(lines.n_items, room_for_rows(frame, 1));
         view->first_line = smaller(view->first_line, lines.n_items - n);
         put_position(frame, view->page.items[0], view->first_line, n, lines.n_items);
@@ -517,8 +509,7 @@ static void draw_notice(Frame *frame) {
         const View *view = frame->view;
         StrList *screen = frame->lines;
 
-        if (frame->error == 0)
-                frame->error = wrap(view->notice.message, view->n_columns, 0, &lines);
+        wrap(view->notice.message, view->n_columns, 0, &lines);
         while (screen->n_items > 0 && screen->n_items + lines.n_items >= view->n_lines)
                 free(screen->items[--screen->n_items]);
         for (size_t i = 0; i < lines.n_items; i++)
@@ -528,7 +519,7 @@ static void draw_notice(Frame *frame) {
 static void draw_foot(Frame *frame) {
         const View *view = frame->view;
 
-        while (frame->error == 0 && frame->lines->n_items + FOOT_LINES < view->n_lines)
+        while (frame->lines->n_items + FOOT_LINES < view->n_lines)
                 put_last(frame, plain, "");
         if (*view->notice.message) {
                 draw_notice(frame);
@@ -582,38 +573,34 @@ static void frame_measure(Frame *frame) {
         frame->n_state_columns = frame->is_wide ? STATE_COLUMNS : NARROW_STATE_COLUMNS;
 }
 
-static int frame_list(Frame *frame, Overview *overview) {
+static void frame_list(Frame *frame, Overview *overview) {
         View *view = frame->view;
-        int r = overview_make(frame->live, view->match, overview);
 
-        if (r == 0)
-                r = rows_of_machines(overview, &frame->machines);
-        if (r == 0)
-                r = rows_of_units(overview, view, &frame->units);
+        overview_make(frame->live, view->match, overview);
+        rows_of_machines(overview, &frame->machines);
+        rows_of_units(overview, view, &frame->units);
         /* A table's first row is selected when the table first takes the keys. */
-        if (r == 0 && view->n_lines > 0 && view_cursor(view))
+        if (view->n_lines > 0 && view_cursor(view))
                 rows_seek(view->pane == PANE_MACHINES ? &frame->machines : &frame->units,
                           view_cursor(view));
         view->must_seek = false;
-        return r;
 }
 
-int frame_draw(const Live *live, View *view, StrList *lines) {
+void frame_draw(const Live *live, View *view, StrList *lines) {
         _cleanup_(overview_done) Overview overview = { 0 };
-        Frame frame = { live, &overview, view, lines, buf_make(LINE_MAX_BYTES) };
+        Frame frame = { live, &overview, view, lines, xbuf_make() };
 
-        frame.error = frame_list(&frame, &overview);
+        frame_list(&frame, &overview);
         if (live->feed.state == FEED_STARTING) {
                 put_last(&frame, plain, "Reading the cluster...");
-        } else if (frame.error == 0) {
+        } else {
                 frame_measure(&frame);
                 draw_summary(&frame);
                 (view->mode == VIEW_READING ? draw_page : draw_panes)(&frame);
         }
-        if (view->n_lines > 0 && frame.error == 0)
+        if (view->n_lines > 0)
                 draw_foot(&frame);
         free(frame.machines.items);
         free(frame.units.items);
         buf_done(&frame.line);
-        return frame.error;
 }

@@ -8,6 +8,5 @@
 #include "lib/base/collections/strlist.h"
 
 /* Append the lines, which fit the view; its position is kept within the table, and its cursors find their
- * rows. Returns 0 or an error
- * of buf_append(). */
-int frame_draw(const Live *live, View *view, StrList *lines);
+ * rows. */
+void frame_draw(const Live *live, View *view, StrList *lines);

@@ -2,21 +2,15 @@
 
 #include "fleetctl/top/rows.h"
 
-#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 
-static int rows_make(size_t n, Rows *ret_rows) {
-        *ret_rows = (Rows){ calloc(n + 1, sizeof(Row)) };
-        return ret_rows->items ? 0 : -ENOMEM;
-}
+#include "fleetctl/alloc/alloc.h"
 
-int rows_of_machines(const Overview *overview, Rows *ret_rows) {
-        int r = rows_make(overview->n_machines, ret_rows);
-
-        for (size_t i = 0; r == 0 && i < overview->n_machines; i++)
+void rows_of_machines(const Overview *overview, Rows *ret_rows) {
+        *ret_rows = (Rows){ xcalloc(overview->n_machines, sizeof(Row)) };
+        for (size_t i = 0; i < overview->n_machines; i++)
                 ret_rows->items[ret_rows->n_items++].machine = &overview->machines[i];
-        return r;
 }
 
 static void add_group(Rows *rows, const OverviewGroup *group, const View *view) {
@@ -31,14 +25,12 @@ static void add_group(Rows *rows, const OverviewGroup *group, const View *view) 
                 rows->items[rows->n_items++] = (Row){ NULL, group->units[i], group };
 }
 
-int rows_of_units(const Overview *overview, const View *view, Rows *ret_rows) {
-        int r = rows_make(overview->n_units + overview->n_groups, ret_rows);
-
-        for (size_t i = 0; r == 0 && view->n_lines == 0 && i < overview->n_units; i++)
+void rows_of_units(const Overview *overview, const View *view, Rows *ret_rows) {
+        *ret_rows = (Rows){ xcalloc(overview->n_units + overview->n_groups, sizeof(Row)) };
+        for (size_t i = 0; view->n_lines == 0 && i < overview->n_units; i++)
                 ret_rows->items[ret_rows->n_items++].unit = &overview->units[i];
-        for (size_t i = 0; r == 0 && view->n_lines > 0 && i < overview->n_groups; i++)
+        for (size_t i = 0; view->n_lines > 0 && i < overview->n_groups; i++)
                 add_group(ret_rows, &overview->groups[i], view);
-        return r;
 }
 
 static void target_set(Target *target, const Row *row) {

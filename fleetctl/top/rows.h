@@ -21,9 +21,9 @@ typedef struct Rows {
         size_t n_items;
 } Rows;
 
-/* List the machines, or the units. Without a terminal, units are not grouped. Returns 0 or -ENOMEM. */
-int rows_of_machines(const Overview *overview, Rows *ret_rows);
-int rows_of_units(const Overview *overview, const View *view, Rows *ret_rows);
+/* List the machines, or the units. Without a terminal, units are not grouped. */
+void rows_of_machines(const Overview *overview, Rows *ret_rows);
+void rows_of_units(const Overview *overview, const View *view, Rows *ret_rows);
 
 /* Find the cursor's target among the rows, and make the moves that keys have asked for. If the target is
  * gone, nothing is selected until it returns or a key moves. */

@@ -12,9 +12,11 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 static volatile sig_atomic_t must_end, must_suspend;
+static Terminal *open_terminal;
 
 static void on_signal(int number) {
         if (number == SIGTSTP)
@@ -67,6 +69,10 @@ void terminal_lend(Terminal *terminal) {
         terminal_forget(terminal);
 }
 
+static void close_open_terminal(void) {
+        terminal_close(open_terminal);
+}
+
 int terminal_open(Terminal *terminal) {
         static const int signals[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP };
         const struct sigaction action = { .sa_handler = on_signal, .sa_flags = SA_RESTART };
@@ -77,12 +83,16 @@ int terminal_open(Terminal *terminal) {
         if (tcgetattr(STDIN_FILENO, &terminal->saved) < 0)
                 return -errno;
         r = terminal_take(terminal);
-        if (r == 0)
-                (void)fputs("\033[?1049h", stdout); /* the alternate screen */
-        return r;
+        if (r < 0)
+                return r;
+        (void)fputs("\033[?1049h", stdout); /* the alternate screen */
+        open_terminal = terminal;
+        oom_set_cleanup(OOM_RESTORE_TERMINAL, close_open_terminal);
+        return 0;
 }
 
 void terminal_close(Terminal *terminal) {
+        oom_set_cleanup(OOM_RESTORE_TERMINAL, NULL);
         (void)fputs("\033[?1049l", stdout);
         terminal_lend(terminal);
 }

@@ -6,6 +6,7 @@
 
 #include <limits.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 
 enum {
@@ -48,18 +49,18 @@ bool view_is_open(const View *view, const char *group) {
         return strlist_has(&view->toggled, group) == !*view->match;
 }
 
-int view_set_open(View *view, bool is_open) {
+void view_set_open(View *view, bool is_open) {
         Target *target = &view->units.target;
 
         if (view_cursor(view) != &view->units || !*target->group ||
             view_is_open(view, target->group) == is_open)
-                return 0;
+                return;
         target->kind = TARGET_GROUP;
         view->must_seek = true;
         if (!strlist_has(&view->toggled, target->group))
-                return strlist_add(&view->toggled, target->group);
-        strlist_remove(&view->toggled, target->group);
-        return 0;
+                xstrlist_add(&view->toggled, target->group);
+        else
+                strlist_remove(&view->toggled, target->group);
 }
 
 void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line) {
@@ -76,8 +77,7 @@ static void view_help(View *view) {
 
         for (const char *line = help, *end; *line; line = end + (*end != '\0')) {
                 end = strchrnul(line, '\n');
-                if (strlist_add_bytes(&lines, line, (size_t)(end - line)) < 0)
-                        return;
+                xstrlist_add_bytes(&lines, line, (size_t)(end - line));
         }
         view_read(view, &lines, HELP_INDENT, 0);
 }
@@ -186,7 +186,7 @@ static void view_refilter(View *view) {
         }
         view->units.has_moved = view->machines.has_moved = true;
         if (target->kind == TARGET_UNIT && *target->group)
-                (void)strlist_add(&view->toggled, target->group);
+                xstrlist_add(&view->toggled, target->group);
 }
 
 static void view_type(View *view, char key) {

@@ -111,8 +111,8 @@ Cursor *view_cursor(View *view);
 /* Are the units of this group listed? */
 bool view_is_open(const View *view, const char *group);
 
-/* Open or close the group of the selected row. Returns 0 or -ENOMEM. */
-int view_set_open(View *view, bool is_open);
+/* Open or close the group of the selected row. */
+void view_set_open(View *view, bool is_open);
 
 /* Show these lines as a page, from its beginning or (INT_MAX) its end, and take them. */
 void view_read(View *view, StrList *lines, size_t n_indent, size_t first_line);

@@ -4,15 +4,16 @@
 
 #include "fleetctl/ui/data.h"
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/overview.h"
 #include "fleetctl/print/text.h"
 #include "lib/model/json/out.h"
 
 static void put_text(JsonOut *json, const char *key, const char *text) {
-        _cleanup_(buf_done) Buf safe = buf_make(json->buf->max_bytes);
+        _cleanup_(buf_done) Buf safe = xbuf_make();
 
-        if (text && json->error == 0)
-                json->error = text_append(&safe, text, strlen(text), "\t\n");
+        if (text)
+                text_append(&safe, text, strlen(text), "\t\n");
         json_out_string(json, key, safe.data);
 }
 
@@ -108,8 +109,7 @@ static void put_news(JsonOut *json, const void *all, size_t i) {
 static void put_event(JsonOut *json, const Event *event, const char *match) {
         _cleanup_(news_done) News news = { 0 };
 
-        if (json->error == 0)
-                json->error = news_of_history(event, &news);
+        news_of_history(event, &news);
         if (!news.text || (event->kind != EVENT_GAP && !overview_matches_news(&news, match)))
                 return;
         json_out_open(json, '{');
@@ -133,14 +133,14 @@ static void put_why_line(JsonOut *json, const void *lines, size_t i) {
 
 static void put_version(JsonOut *json, const void *versions, size_t i) {
         const UnitVersion *version = (const UnitVersion *)versions + i;
-        _cleanup_(buf_done) Buf text = buf_make(json->buf->max_bytes);
+        _cleanup_(buf_done) Buf text = xbuf_make();
 
         json_out_number(json, "at", version->at_s);
         put_text(json, "by", version->by);
         json_out_string(json, "hash", version->hash);
-        if (!version->options || json->error < 0)
+        if (!version->options)
                 return;
-        json->error = unit_file_print(version->options, &text);
+        must(unit_file_print(version->options, &text));
         put_text(json, "description", unit_file_get_last(version->options, "Unit", "Description"));
         put_text(json, "text", text.data);
 }
@@ -166,10 +166,8 @@ uint64_t data_edition(const Live *live) {
 int data_append_overview(Buf *out, const Live *live, const char *match) {
         _cleanup_(overview_done) Overview all = { 0 };
         JsonOut json = json_out_begin(out);
-        int r = overview_make(live, match, &all);
 
-        if (r < 0)
-                return r;
+        overview_make(live, match, &all);
         json_out_open(&json, '{');
         put_text(&json, "alarm", all.alarm.message);
         put_counts(&json, all.totals);

@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
@@ -94,11 +95,13 @@ static int get_timeline(Site *site, const HttpExchange *exchange, Buf *body, Dia
                                      .limit = name ? UNIT_EVENTS_MAX : TIMELINE_EVENTS_MAX };
         int r = check_current(site, diag);
 
-        if (r == 0)
-                r = name ? strlist_add(&units, name)
-                         : timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
-        if (r == 0)
+        if (r == 0) {
+                if (name)
+                        xstrlist_add(&units, name);
+                else
+                        timeline_narrow(&site->live->picture, match ?: "", &units, &machines);
                 r = client_history(site->cli->client, &query, &page, diag);
+        }
         return r < 0 ? r : data_append_timeline(body, &page, query.limit, match ?: "");
 }
 
@@ -125,14 +128,17 @@ static bool may_have_journal(const Picture *picture, const char *unit, const cha
 static int get_journal(Site *site, const HttpExchange *exchange, Buf *body, Diag *diag) {
         _cleanup_(freep) char *name = http_exchange_parameter(exchange, "name", 0);
         _cleanup_(freep) char *machine = http_exchange_parameter(exchange, "machine", 0);
-        _cleanup_(buf_done) Buf lines = buf_make(BODY_MAX_BYTES);
+        _cleanup_(buf_done) Buf lines = xbuf_make();
         int r;
 
         if (!name || !machine || !may_have_journal(&site->live->picture, name, machine))
                 return diag_set(diag, -ENOENT,
                                 "No machine has this unit now, so there is no journal to read.");
         r = tail_read(site->cli, name, machine, JOURNAL_LINES, &lines, diag);
-        return r < 0 ? r : text_append(body, lines.data, lines.n_bytes, "\t\n");
+        if (r < 0)
+                return r;
+        text_append(body, lines.data, lines.n_bytes, "\t\n");
+        return 0;
 }
 
 static const char text_type[] = "text/plain; charset=utf-8";
@@ -184,18 +190,21 @@ static void reply(HttpExchange *exchange, int status, const char *type, const Bu
 }
 
 static void refuse(HttpExchange *exchange, int status, const char *why) {
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+        _cleanup_(buf_done) Buf body = xbuf_make();
 
-        (void)text_append(&body, why, strlen(why), "\n");
+        text_append(&body, why, strlen(why), "\n");
         reply(exchange, status, text_type, &body);
 }
 
 static void answer(Site *site, HttpExchange *exchange, const Route *route) {
-        _cleanup_(buf_done) Buf body = buf_make(BODY_MAX_BYTES);
+        _cleanup_(buf_done) Buf body = xbuf_make();
         Diag diag = { 0 };
-        int r = route->file ? buf_append_string(&body, route->file)
-                            : route->get(site, exchange, &body, &diag);
+        int r = 0;
 
+        if (route->file)
+                xbuf_append_string(&body, route->file);
+        else
+                r = route->get(site, exchange, &body, &diag);
         if (r < 0)
                 refuse(exchange, r == -ENOENT ? 404 : 502,
                        *diag.message ? diag.message : strerror(-r));
@@ -252,11 +261,11 @@ int site_new(Site **ret_site, Cli *cli, Live *live, uint16_t port, Diag *diag) {
                                            .idle_timeout_s = 60,
                                            .request_timeout_s = 60,
                                            .reply_timeout_s = 60 };
-        _cleanup_(site_freep) Site *site = calloc(1, sizeof(*site));
+        _cleanup_(site_freep) Site *site = xcalloc(1, sizeof(*site));
         uint64_t secret[2];
         int r;
 
-        if (!site || loop_new(&site->loop, env_system()) < 0 ||
+        if (loop_new(&site->loop, env_system()) < 0 ||
             http_server_new(&site->server, site->loop, "fleetctl", &limits, on_request, site) < 0)
                 return -ENOMEM;
         site->cli = cli;

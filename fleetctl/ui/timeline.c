@@ -2,9 +2,7 @@
 
 #include "fleetctl/ui/timeline.h"
 
-#include <errno.h>
-
-#include "lib/base/text.h"
+#include "fleetctl/alloc/alloc.h"
 
 /* The part of units' names that matches, as they spell it. NULL if there is none; "" if they differ. */
 static const char *find_in_units(const Picture *picture, const char *match) {
@@ -21,39 +19,36 @@ static const char *find_in_units(const Picture *picture, const char *match) {
         return first;
 }
 
-static int find_machines(const Picture *picture, const char *match, StrList *machines) {
+static void find_machines(const Picture *picture, const char *match, StrList *machines) {
         const Event *event = NULL;
-        int r = 0;
 
-        while (r == 0 && (event = picture_next(picture, PICTURE_MACHINES, event)))
+        while ((event = picture_next(picture, PICTURE_MACHINES, event)))
                 if (strcasestr(picture_machine_name(picture, event->machine), match))
-                        r = strlist_add(machines, event->machine);
-        return r;
+                        xstrlist_add(machines, event->machine);
 }
 
-int timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines) {
+void timeline_narrow(const Picture *picture, const char *match, StrList *units, StrList *machines) {
         _cleanup_(freep) char *glob = NULL;
         const char *part;
-        int r;
 
         /* The name of a group, such as "active", means its state. */
         for (HealthGroup health = 0; health < _GROUP_MAX; health++)
                 if (streq(health_group_to_string(health), match))
-                        return 0;
+                        return;
         if (!*match || strpbrk(match, "*?[\\"))
-                return 0;
+                return;
 
         part = find_in_units(picture, match);
-        r = find_machines(picture, match, machines);
-        if (r < 0 || machines->n_items > 0) {
+        find_machines(picture, match, machines);
+        if (machines->n_items > 0) {
                 if (part || machines->n_items > HISTORY_QUERY_VALUES_MAX)
                         strlist_done(machines);
-                return r;
+                return;
         }
         if (!part || !*part)
-                return 0;
-        glob = text_format("*%.*s*", (int)strlen(match), part);
-        return glob ? strlist_add(units, glob) : -ENOMEM;
+                return;
+        glob = xformat("*%.*s*", (int)strlen(match), part);
+        xstrlist_add(units, glob);
 }
 
 const char *timeline_row(const Event *event, const News *news) {

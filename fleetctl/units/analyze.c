@@ -17,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/ssh/child.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
@@ -39,8 +40,7 @@ static int read_output(int fd, Buf *text) {
                         return -errno;
                 if (r == 0)
                         r = buf_append(text, chunk, (size_t)n);
-                if (r == -ENOMEM)
-                        return r;
+                check_oom(r);
         }
         return 0;
 }
@@ -75,12 +75,9 @@ static int run(char *const *argv, char *const *environment, Buf *ret_text, Diag 
 /* `knows_option`: leave out the faults of other units. */
 static int analyze(const StrList *paths, bool knows_option, char *const *environment, Buf *ret_text,
                    Diag *diag) {
-        _cleanup_(freep) char **argv = calloc(paths->n_items + 6, sizeof(*argv));
+        _cleanup_(freep) char **argv = xcalloc(paths->n_items + 6, sizeof(*argv));
         size_t n = 0;
         int r;
-
-        if (!argv)
-                return -ENOMEM;
 
         argv[n++] = (char *)"systemd-analyze";
         argv[n++] = (char *)"verify";
@@ -97,13 +94,10 @@ static int analyze(const StrList *paths, bool knows_option, char *const *environ
 }
 
 /* The final colon stands for the usual folders. */
-static int make_search_path(const StrList *places, Buf *ret_path) {
-        int r;
-
-        r = buf_append_string(ret_path, "SYSTEMD_UNIT_PATH=");
-        for (size_t i = 0; r == 0 && i < places->n_items; i++)
-                r = buf_printf(ret_path, "%s:", places->items[i]);
-        return r;
+static void make_search_path(const StrList *places, Buf *ret_path) {
+        xbuf_append_string(ret_path, "SYSTEMD_UNIT_PATH=");
+        for (size_t i = 0; i < places->n_items; i++)
+                xbuf_printf(ret_path, "%s:", places->items[i]);
 }
 
 bool analyze_is_warning(const char *line) {
@@ -164,9 +158,9 @@ static const char *find_message(const char *line) {
 /* "web.service: ..." or "Unit web.service ..." */
 static bool is_about_unit(const char *line) {
         const char *start = begins_with(line, "Unit ") ? line + strlen("Unit ") : line;
-        _cleanup_(freep) char *name = strndup(start, strcspn(start, ": "));
+        _cleanup_(freep) char *name = xstrndup(start, strcspn(start, ": "));
 
-        return name && unit_name_check(name, NULL) == 0;
+        return unit_name_check(name, NULL) == 0;
 }
 
 /* A value with a newline in it continues on the next lines: `in_value` says that these may follow. */
@@ -196,18 +190,17 @@ static int append_without_values(char *text, Buf *out) {
 
         while (r == 0 && (line = strsep(&text, "\n")))
                 r = append_line(line, &in_value, out);
-        return r == -ENOMEM ? r : ANALYZE_E_FINDINGS;
+        check_oom(r);
+        return ANALYZE_E_FINDINGS;
 }
 
 int analyze_units(const StrList *paths, const StrList *places, Buf *ret_text, Diag *diag) {
-        _cleanup_(buf_done) Buf path = buf_make(SIZE_MAX / 4), said = buf_make(ret_text->max_bytes);
+        _cleanup_(buf_done) Buf path = xbuf_make(), said = buf_make(ret_text->max_bytes);
         char *environment[] = { NULL, NULL };
         int r;
 
         if (places->n_items > 0) {
-                r = make_search_path(places, &path);
-                if (r < 0)
-                        return r;
+                make_search_path(places, &path);
                 environment[0] = path.data;
         }
 

@@ -8,64 +8,56 @@
 
 #include "fleetctl/units/args.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/hash-map.h"
 #include "lib/base/macro.h"
 #include "lib/unit/unit-name.h"
 
-int unit_args_path(const char *word, const char *name, char **ret_path) {
+char *unit_args_path(const char *word, const char *name) {
         const char *slash = strrchr(word, '/');
         int n_directory = slash ? (int)(slash - word + 1) : 0;
 
-        return asprintf(ret_path, "%.*s%s", n_directory, word, name) < 0 ? -ENOMEM : 0;
+        return xformat("%.*s%s", n_directory, word, name);
 }
 
-static int add_path(const char *word, const char *name, StrList *paths) {
-        _cleanup_(freep) char *path = NULL;
-        int r;
+static void add_path(const char *word, const char *name, StrList *paths) {
+        _cleanup_(freep) char *path = unit_args_path(word, name);
 
-        r = unit_args_path(word, name, &path);
-        return r < 0 ? r : strlist_add(paths, path);
+        xstrlist_add(paths, path);
 }
 
-static int add_word(const char *word, HashMap *seen, HashNode *node, StrList *names,
-                    StrList *paths) {
+static void add_word(const char *word, HashMap *seen, HashNode *node, StrList *names,
+                     StrList *paths) {
         bool is_pattern = unit_pattern_is_one(word);
         _cleanup_(freep) char *name = NULL;
-        int r;
 
-        r = is_pattern ? 0 : unit_name_mangle(word, &name);
-        if (r < 0)
-                return r;
+        if (!is_pattern)
+                must(unit_name_mangle(word, &name));
         if (hash_map_get(seen, is_pattern ? word : name))
-                return 0;
+                return;
 
-        r = strlist_add(names, is_pattern ? word : name);
-        if (r < 0)
-                return r;
-        r = hash_map_put(seen, node, names->items[names->n_items - 1]);
-        if (r < 0 || !paths)
-                return r;
-        return is_pattern ? strlist_add(paths, word) : add_path(word, name, paths);
+        xstrlist_add(names, is_pattern ? word : name);
+        must(hash_map_put(seen, node, names->items[names->n_items - 1]));
+        if (!paths)
+                return;
+        if (!is_pattern)
+                add_path(word, name, paths);
+        else
+                xstrlist_add(paths, word);
 }
 
-static int add_words(const StrList *words, StrList *names, StrList *paths) {
+static void add_words(const StrList *words, StrList *names, StrList *paths) {
         _cleanup_(hash_map_done) HashMap seen = { 0 };
-        _cleanup_(freep) HashNode *nodes = NULL;
-        int r = 0;
+        _cleanup_(freep)
+                HashNode *nodes = xcalloc(words->n_items ? words->n_items : 1, sizeof(*nodes));
 
-        nodes = calloc(words->n_items ? words->n_items : 1, sizeof(*nodes));
-        if (!nodes)
-                return -ENOMEM;
-
-        for (size_t i = 0; r == 0 && i < words->n_items; i++)
-                r = add_word(words->items[i], &seen, &nodes[i], names, paths);
-        return r;
+        for (size_t i = 0; i < words->n_items; i++)
+                add_word(words->items[i], &seen, &nodes[i], names, paths);
 }
 
 int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag) {
@@ -74,7 +66,10 @@ int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths,
 
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = expand_braces(words->items[i], &expanded, diag);
-        return r < 0 ? r : add_words(&expanded, ret_names, ret_paths);
+        if (r < 0)
+                return r;
+        add_words(&expanded, ret_names, ret_paths);
+        return 0;
 }
 
 int unit_args_template_path(const char *path, char **ret_path) {
@@ -83,5 +78,7 @@ int unit_args_template_path(const char *path, char **ret_path) {
         int r;
 
         r = unit_name_template(slash ? slash + 1 : path, &name);
-        return r < 0 ? r : unit_args_path(path, name, ret_path);
+        if (r == 0)
+                *ret_path = unit_args_path(path, name);
+        return r;
 }

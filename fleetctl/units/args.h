@@ -10,13 +10,13 @@
 /* Append the names of the units that `words` mean to `ret_names`, each once, in the order of first
  * mention, with braces expanded (expand.h). Unless `ret_paths` is NULL, append the path where each
  * unit's file would be: the word's directory with the unit's name. A pattern is appended unchanged
- * to both lists. Returns 0, -ENOMEM, or -E2BIG from expand_braces() with its message. */
+ * to both lists. Returns 0, or -E2BIG from expand_braces() with its message. */
 int unit_args_read(const StrList *words, StrList *ret_names, StrList *ret_paths, Diag *diag);
 
 /* The path where the file of unit `name` would be if the user typed `word`: in the same directory.
- * The caller frees it. Returns 0 or -ENOMEM. */
-int unit_args_path(const char *word, const char *name, char **ret_path);
+ * The caller frees it. */
+char *unit_args_path(const char *word, const char *name);
 
 /* The path where the template for the instance at `path` would be: in the same directory. The
- * caller frees it. Returns 0, -EINVAL if it is not an instance, or -ENOMEM. */
+ * caller frees it. Returns 0, or -EINVAL if it is not an instance. */
 int unit_args_template_path(const char *path, char **ret_path);

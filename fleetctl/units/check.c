@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/instances.h"
 #include "fleetctl/options/suggest.h"
 #include "lib/base/boolean.h"
@@ -44,10 +45,9 @@ static const char *const sections[] = {
 };
 
 /* Drops repeated findings, and any beyond the limit. */
-static int add(StrList *findings, const Diag *finding) {
-        if (findings->n_items >= UNIT_CHECK_MAX_FINDINGS || strlist_has(findings, finding->message))
-                return 0;
-        return strlist_add(findings, finding->message);
+static void add(StrList *findings, const Diag *finding) {
+        if (findings->n_items < UNIT_CHECK_MAX_FINDINGS && !strlist_has(findings, finding->message))
+                xstrlist_add(findings, finding->message);
 }
 
 static void append_meant(Diag *finding, const char *prefix, const Suggestions *near,
@@ -61,29 +61,29 @@ static void append_meant(Diag *finding, const char *prefix, const Suggestions *n
 
 /* --- spelling --- */
 
-static int check_section(const char *name, const char *section, StrList *ret_findings) {
+static void check_section(const char *name, const char *section, StrList *ret_findings) {
         const char *own = quadlet_section(quadlet_kind(name));
         Suggestions near = { .typed = section, .n_typed = strlen(section) };
         Diag finding = { 0 };
 
         if (streq(own, section))
-                return 0;
+                return;
         if (*own)
                 suggestions_offer(&near, own);
         for (size_t i = 0; i < ELEMENTSOF(sections); i++) {
                 if (streq(sections[i], section))
-                        return 0;
+                        return;
                 suggestions_offer(&near, sections[i]);
         }
         if (near.n_names == 0)
-                return 0;
+                return;
 
         (void)diag_set(&finding, 0, "unknown section [%.100s]", section);
         append_meant(&finding, "[", &near, "]");
-        return add(ret_findings, &finding);
+        add(ret_findings, &finding);
 }
 
-static int check_key(const char *name, const char *key, StrList *ret_findings) {
+static void check_key(const char *name, const char *key, StrList *ret_findings) {
         Suggestions near = { .typed = key, .n_typed = strlen(key) };
         Diag finding = { 0 };
 
@@ -95,7 +95,7 @@ static int check_key(const char *name, const char *key, StrList *ret_findings) {
         (void)diag_set(&finding, 0, "unrecognized requirement in [X-Fleet] section: \"%.200s\"",
                        key);
         append_meant(&finding, "", &near, "");
-        return add(ret_findings, &finding);
+        add(ret_findings, &finding);
 }
 
 /* A template is enabled under the name of a template, a socket under that of a socket. */
@@ -104,8 +104,8 @@ static bool is_alike(const char *alias, const char *name) {
                streq_optional(strrchr(alias, '.'), strrchr(name, '.'));
 }
 
-static int check_install_name(const char *name, const UnitOption *option, const char *other,
-                              StrList *ret_findings) {
+static void check_install_name(const char *name, const UnitOption *option, const char *other,
+                               StrList *ret_findings) {
         QuadletName room;
         const char *service = quadlet_service(name, &room);
         Diag finding = { 0 };
@@ -113,62 +113,59 @@ static int check_install_name(const char *name, const UnitOption *option, const 
         /* podman makes a link of any relative path. */
         if (strchr(other, '%') || streq(other, "\\") ||
             (service != name && streq(option->name, "Alias") && strchr(other, '/')))
-                return 0;
+                return;
         if (unit_name_check(other, NULL) < 0)
                 (void)diag_set(&finding, 0, "a word is not the full name of a unit");
         else if (streq(option->name, "Alias") && !is_alike(other, service))
                 (void)diag_set(&finding, 0, "%.256s is a unit of another kind", service);
         else
-                return 0;
+                return;
         (void)diag_wrap(&finding, 0,
                         "the unit can be started, but systemd cannot enable it: %s=", option->name);
-        return add(ret_findings, &finding);
+        add(ret_findings, &finding);
 }
 
 /* Checks the names for which systemd refuses to enable a unit. */
-static int check_install(const char *name, const UnitOption *option, StrList *ret_findings) {
+static void check_install(const char *name, const UnitOption *option, StrList *ret_findings) {
         static const char *const keys[] = { "Alias", "WantedBy", "RequiredBy", "UpheldBy" };
         static const char space[] = " \t\n\"'";
         bool has_names = false;
-        int r = 0;
 
         for (size_t i = 0; i < ELEMENTSOF(keys); i++)
                 has_names |= streq(option->section, "Install") && streq(option->name, keys[i]);
 
-        for (const char *word = option->value + strspn(option->value, space);
-             r == 0 && has_names && *word; word += strspn(word, space)) {
+        for (const char *word = option->value + strspn(option->value, space); has_names && *word;
+             word += strspn(word, space)) {
                 char other[UNIT_NAME_MAX_BYTES + 2]; /* an overlong name stays invalid */
                 size_t n_bytes = strcspn(word, space);
 
                 (void)snprintf(other, sizeof(other), "%.*s", (int)n_bytes, word);
-                r = check_install_name(name, option, other, ret_findings);
+                check_install_name(name, option, other, ret_findings);
                 word += n_bytes;
         }
-        return r;
 }
 
-static int check_ignored_line(const UnitFile *file, StrList *ret_findings) {
+static void check_ignored_line(const UnitFile *file, StrList *ret_findings) {
         Diag finding = { 0 };
 
         if (file->ignored_line == 0)
-                return 0;
+                return;
         (void)diag_set(&finding, 0, "line %u has no effect: it is not NAME=VALUE in a section",
                        file->ignored_line);
-        return add(ret_findings, &finding);
+        add(ret_findings, &finding);
 }
 
-int unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings) {
+void unit_check_spelling(const char *name, const UnitFile *file, StrList *ret_findings) {
         _cleanup_(strlist_done) StrList keys = { 0 };
-        int r;
 
-        r = requirements_unknown_keys(file, &keys);
-        for (size_t i = 0; r == 0 && i < keys.n_items; i++)
-                r = check_key(name, keys.items[i], ret_findings);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = check_section(name, file->options[i].section, ret_findings);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = check_install(name, &file->options[i], ret_findings);
-        return r < 0 ? r : check_ignored_line(file, ret_findings);
+        must(requirements_unknown_keys(file, &keys));
+        for (size_t i = 0; i < keys.n_items; i++)
+                check_key(name, keys.items[i], ret_findings);
+        for (size_t i = 0; i < file->n_options; i++)
+                check_section(name, file->options[i].section, ret_findings);
+        for (size_t i = 0; i < file->n_options; i++)
+                check_install(name, &file->options[i], ret_findings);
+        check_ignored_line(file, ret_findings);
 }
 
 /* --- warnings --- */
@@ -198,17 +195,17 @@ static const char *find_rootless_sign(const UnitOption *option) {
         return NULL;
 }
 
-static int check_origin(const UnitOption *option, StrList *ret_warnings) {
+static void check_origin(const UnitOption *option, StrList *ret_warnings) {
         const char *sign = find_rootless_sign(option);
         Diag warning = { 0 };
 
         if (!sign || streq(option->section, fleet_section) || streq(option->name, "Description"))
-                return 0;
+                return;
         (void)diag_set(&warning, 0,
                        "%.100s= looks written for rootless podman, but fleet runs podman as root, "
                        "where %s",
                        option->name, sign);
-        return add(ret_warnings, &warning);
+        add(ret_warnings, &warning);
 }
 
 /* Would the machine take the right file for this path (programs/quadlet/files.c)? */
@@ -220,18 +217,16 @@ static bool is_attached(const UnitFile *file, const char *path, const char *name
                           strstr(option->source, path));
 }
 
-static int check_relative(const UnitFile *file, const char *key, const char *path,
-                          StrList *ret_warnings) {
-        _cleanup_(freep) char *name = strdup(path);
+static void check_relative(const UnitFile *file, const char *key, const char *path,
+                           StrList *ret_warnings) {
+        _cleanup_(freep) char *name = xstrdup(path);
         Diag warning = { 0 };
 
-        if (!name)
-                return -ENOMEM;
         attached_path_to_name(name);
         while (begins_with(path, "./") && path[1 + strspn(path + 1, "/")])
                 path += 1 + strspn(path + 1, "/");
         if (*path == '/' || strpbrk(path, "%$") || is_attached(file, path, name))
-                return 0;
+                return;
 
         if (*name && !attached_name_is_valid(name, strlen(name)))
                 (void)diag_set(&warning, 0,
@@ -245,17 +240,16 @@ static int check_relative(const UnitFile *file, const char *key, const char *pat
                                          "path instead");
         (void)diag_wrap(&warning, 0, "%s= names %s%.150s, which its machine will not have", key,
                         *name && !begins_with(path, "../") ? "./" : "", path);
-        return add(ret_warnings, &warning);
+        add(ret_warnings, &warning);
 }
 
 /* An empty value resets the list. The specifiers of a template stay. */
-static int check_paths(const char *name, const UnitFile *file, const char *key,
-                       StrList *ret_warnings) {
+static void check_paths(const char *name, const UnitFile *file, const char *key,
+                        StrList *ret_warnings) {
         const char *section = quadlet_section(quadlet_kind(name));
         _cleanup_(strlist_done) StrList paths = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
+        for (size_t i = 0; i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
                 _cleanup_(freep) char *value = NULL;
                 const char *path;
@@ -264,53 +258,49 @@ static int check_paths(const char *name, const UnitFile *file, const char *key,
                         continue;
                 if (!*option->value)
                         strlist_done(&paths);
-                r = specifier_expand(option->value, NULL, &value);
-                for (char *rest = value; r == 0 && (path = attached_cut_path(key, &rest));)
-                        r = strlist_add(&paths, path);
+                must(specifier_expand(option->value, NULL, &value));
+                for (char *rest = value; (path = attached_cut_path(key, &rest));)
+                        xstrlist_add(&paths, path);
         }
-        for (size_t i = 0; r == 0 && i < paths.n_items; i++) {
+        for (size_t i = 0; i < paths.n_items; i++) {
                 _cleanup_(freep) char *path = NULL;
                 QuadletName room;
 
-                r = specifier_expand(
+                must(specifier_expand(
                         paths.items[i],
-                        unit_name_is_template(name) ? NULL : quadlet_service(name, &room), &path);
-                if (r == 0)
-                        r = check_relative(file, key, path, ret_warnings);
+                        unit_name_is_template(name) ? NULL : quadlet_service(name, &room), &path));
+                check_relative(file, key, path, ret_warnings);
         }
-        return r;
 }
 
 /* A container's secret without a pin is podman's. verify does not ask the cluster, so it has no pins. */
-static int check_secrets(const UnitFile *file, StrList *ret_warnings) {
+static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
         _cleanup_(strlist_done) StrList names = { 0 };
         Diag warning = { 0 };
-        int r;
 
         if (!unit_file_get_last(file, "Container", "Secret") ||
             unit_file_get_last(file, fleet_section, "MachineID"))
-                return 0;
-        r = secret_names(file, &names);
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
+                return;
+        must(secret_names(file, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
                 if (secret_pinned(file, names.items[i]) > 0)
                         continue;
                 (void)diag_set(&warning, 0,
                                "Secret=%s must exist: use 'fleetctl secret set', or run 'podman "
                                "secret create' as root on every machine that may get the unit",
                                names.items[i]);
-                return add(ret_warnings, &warning);
+                add(ret_warnings, &warning);
+                return;
         }
-        return r;
 }
 
 /* systemd-analyze does not read dependencies when it leaves out the faults of other units. */
-static int check_dependencies(const UnitFile *file, StrList *ret_warnings) {
+static void check_dependencies(const UnitFile *file, StrList *ret_warnings) {
         static const char *const keys[] = { "After",     "Before",    "BindsTo", "Conflicts",
                                             "OnFailure", "OnSuccess", "PartOf",  "Requires",
                                             "Requisite", "Upholds",   "Wants" };
-        int r = 0;
 
-        for (size_t k = 0; r == 0 && k < ELEMENTSOF(keys); k++) {
+        for (size_t k = 0; k < ELEMENTSOF(keys); k++) {
                 _cleanup_(strlist_done) StrList words = { 0 };
                 Diag warning = { 0 };
 
@@ -318,43 +308,39 @@ static int check_dependencies(const UnitFile *file, StrList *ret_warnings) {
                                "%s= has a name without a type, which systemd ignores: add .service "
                                "or the like",
                                keys[k]);
-                r = unit_read_words(file, "Unit", keys[k], NULL, &words);
-                for (size_t i = 0; r == 0 && i < words.n_items; i++)
+                must(unit_read_words(file, "Unit", keys[k], NULL, &words));
+                for (size_t i = 0; i < words.n_items; i++)
                         if (!strpbrk(words.items[i], ".%\\"))
-                                r = add(ret_warnings, &warning);
+                                add(ret_warnings, &warning);
         }
-        return r;
 }
 
 /* Says what a unit is called in DNS, unless that is obvious. */
-static int check_labels(const char *name, const UnitFile *file, StrList *ret_warnings) {
+static void check_labels(const char *name, const UnitFile *file, StrList *ret_warnings) {
         EndpointLabels labels;
         UnitNameParts parts;
-        int r = 0;
 
         if (!endpoint_has_ports(file) || !endpoint_labels(name, &labels) ||
             unit_name_split(name, &parts) < 0)
-                return 0;
+                return;
         if (strncasecmp(labels.name, parts.prefix, parts.prefix_bytes) != 0)
-                r = strlist_addf(ret_warnings, "its name in DNS is %s." ENDPOINT_DOMAIN,
-                                 labels.name);
-        if (r == 0 && parts.instance_bytes > 0 && !*labels.instance)
-                r = strlist_addf(ret_warnings,
-                                 "its instance makes no DNS label, so it is found only with the "
-                                 "others, as %s." ENDPOINT_DOMAIN,
-                                 labels.name);
-        return r;
+                xstrlist_addf(ret_warnings, "its name in DNS is %s." ENDPOINT_DOMAIN, labels.name);
+        if (parts.instance_bytes > 0 && !*labels.instance)
+                xstrlist_addf(ret_warnings,
+                              "its instance makes no DNS label, so it is found only with the "
+                              "others, as %s." ENDPOINT_DOMAIN,
+                              labels.name);
 }
 
 /* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
-static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
+static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
         const char *user = unit_file_get_last(file, "Service", "User");
         const char *dynamic = unit_file_get_last(file, "Service", "DynamicUser");
         Diag warning = { 0 };
 
         if (user && *user ? streq(user, "root") || streq(user, "0")
                           : boolean_parse(dynamic ?: "") <= 0)
-                return 0;
+                return;
         FOREACH_IN_ARRAY (const UnitOption, option, file->options, file->n_options) {
                 if (!streq(option->section, "Service") || !begins_with(option->name, "Exec") ||
                     strspn(option->value, "-@:+!") > strspn(option->value, "-@:") ||
@@ -365,54 +351,49 @@ static int check_file_access(const UnitFile *file, StrList *ret_warnings) {
                         "%.100s= names a file in /run/fleet/files, which only root can read: add "
                         "LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
                         option->name);
-                return add(ret_warnings, &warning);
+                add(ret_warnings, &warning);
+                return;
         }
-        return 0;
 }
 
-static int check_health(const char *name, const UnitFile *file, StrList *ret_warnings) {
+static void check_health(const char *name, const UnitFile *file, StrList *ret_warnings) {
         _cleanup_(health_check_done) HealthCheck check = { 0 };
         Diag warning = { 0 };
 
         if (ports_find_unreachable(file, name, &warning) ||
             (health_check_read(file, name, &check, NULL) == 0 &&
              health_check_find_obstacle(file, &check, &warning)))
-                return add(ret_warnings, &warning);
-        return 0;
+                add(ret_warnings, &warning);
 }
 
-int unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
+void unit_check_warnings(const char *name, const UnitFile *file, StrList *ret_warnings) {
         static const char *const with_paths[] = { "EnvironmentFile", "Volume", "Mount" };
         QuadletKind kind = quadlet_kind(name);
         _cleanup_(freep) char *image = NULL;
         Diag warning = { 0 };
-        int r = check_dependencies(file, ret_warnings);
 
-        if (r == 0)
-                r = check_labels(name, file, ret_warnings);
-        if (r == 0)
-                r = check_health(name, file, ret_warnings);
-        if (r == 0 && kind == QUADLET_NONE)
-                r = check_file_access(file, ret_warnings);
-        if (r == 0 && names_hide_credentials(file, &warning))
-                r = add(ret_warnings, &warning);
-        if (r == 0 && names_are_missed(file, &warning))
-                r = add(ret_warnings, &warning);
-        if (r < 0 || kind == QUADLET_NONE)
-                return r;
+        check_dependencies(file, ret_warnings);
+        check_labels(name, file, ret_warnings);
+        check_health(name, file, ret_warnings);
+        if (kind == QUADLET_NONE)
+                check_file_access(file, ret_warnings);
+        if (names_hide_credentials(file, &warning))
+                add(ret_warnings, &warning);
+        if (names_are_missed(file, &warning))
+                add(ret_warnings, &warning);
+        if (kind == QUADLET_NONE)
+                return;
 
-        r = quadlet_get(file, quadlet_section(kind), "Image", &image);
+        must(quadlet_get(file, quadlet_section(kind), "Image", &image));
         if (image && !strpbrk(image, "/:") && quadlet_check_supported(image, &warning) < 0) {
                 (void)diag_wrap(&warning, 0, "it will not start, because of its Image=");
-                r = add(ret_warnings, &warning);
+                add(ret_warnings, &warning);
         }
-        if (r == 0)
-                r = check_secrets(file, ret_warnings);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = check_origin(&file->options[i], ret_warnings);
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(with_paths); i++)
-                r = check_paths(name, file, with_paths[i], ret_warnings);
-        return r;
+        check_secrets(file, ret_warnings);
+        for (size_t i = 0; i < file->n_options; i++)
+                check_origin(&file->options[i], ret_warnings);
+        for (size_t i = 0; i < ELEMENTSOF(with_paths); i++)
+                check_paths(name, file, with_paths[i], ret_warnings);
 }
 
 /* --- values --- */
@@ -462,38 +443,34 @@ static int find_fault(const UnitOption *option, const Requirements *requirements
 }
 
 /* Values with specifiers are skipped: they are filled in later and may become anything. */
-static int check_value(const UnitOption *option, StrList *ret_findings) {
+static void check_value(const UnitOption *option, StrList *ret_findings) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         UnitOption alone[] = { *option };
         const UnitFile file = { .options = alone, .n_options = 1 };
         Diag finding = { 0 };
-        int r;
 
         if (!streq(option->section, fleet_section) || strchr(option->value, '%'))
-                return 0;
+                return;
 
-        r = requirements_new(&requirements, &file, NULL);
-        if (r < 0 || find_fault(option, requirements, &finding) == 0)
-                return r;
+        must(requirements_new(&requirements, &file, NULL));
+        if (find_fault(option, requirements, &finding) == 0)
+                return;
         (void)diag_wrap(&finding, 0, "%.100s=", option->name);
-        return add(ret_findings, &finding);
+        add(ret_findings, &finding);
 }
 
-static int check_combination(const UnitFile *file, StrList *ret_findings) {
+static void check_combination(const UnitFile *file, StrList *ret_findings) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         Diag finding = { 0 };
-        int r;
 
-        r = requirements_new(&requirements, file, NULL);
-        if (r < 0 || (requirements_check(requirements, file, &finding) == 0 &&
-                      update_options_read(file, &(UpdateOptions){ 0 }, &finding) == 0))
-                return r;
-        return add(ret_findings, &finding);
+        must(requirements_new(&requirements, file, NULL));
+        if (requirements_check(requirements, file, &finding) != 0 ||
+            update_options_read(file, &(UpdateOptions){ 0 }, &finding) != 0)
+                add(ret_findings, &finding);
 }
 
-int unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
+void unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
         Diag finding = { 0 };
-        int r = 0;
 
         if (unit_name_check(name, &finding) < 0 || quadlet_check(file, name, &finding) == -EINVAL ||
             (endpoint_check(file, NULL, NULL) == 0 &&
@@ -501,12 +478,9 @@ int unit_check(const char *name, const UnitFile *file, StrList *ret_findings) {
             (health_check_validate(file, NULL, NULL) == 0 &&
              endpoint_check(file, name, NULL) == 0 &&
              health_check_validate(file, name, &finding) == -EINVAL))
-                r = add(ret_findings, &finding);
-        if (r == 0)
-                r = check_combination(file, ret_findings);
-        if (r == 0)
-                r = unit_check_spelling(name, file, ret_findings);
-        for (size_t i = 0; r == 0 && i < file->n_options; i++)
-                r = check_value(&file->options[i], ret_findings);
-        return r;
+                add(ret_findings, &finding);
+        check_combination(file, ret_findings);
+        unit_check_spelling(name, file, ret_findings);
+        for (size_t i = 0; i < file->n_options; i++)
+                check_value(&file->options[i], ret_findings);
 }

@@ -16,9 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/buf.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 #include "lib/unit/unit-name.h"
 
 enum {
@@ -149,11 +149,9 @@ static int expand_from(Expansion *expansion, const char *word, size_t done);
 static int expand_item(Expansion *expansion, const char *word, const Group *group, const char *item,
                        size_t n_item) {
         size_t n_before = (size_t)(group->begin - word);
-        _cleanup_(freep) char *next = NULL;
+        _cleanup_(freep) char *next = xformat("%.*s%.*s%s", (int)n_before, word, (int)n_item, item,
+                                              group->end);
 
-        next = text_format("%.*s%.*s%s", (int)n_before, word, (int)n_item, item, group->end);
-        if (!next)
-                return -ENOMEM;
         return expand_from(expansion, next, n_before);
 }
 
@@ -208,7 +206,8 @@ static int expand_from(Expansion *expansion, const char *word, size_t done) {
         if (!group_find(word + done, &group)) {
                 if (expansion->words->n_items >= EXPAND_MAX_WORDS)
                         return too_much(expansion->original, expansion->diag);
-                return strlist_add(expansion->words, word);
+                xstrlist_add(expansion->words, word);
+                return 0;
         }
 
         if (expansion->n_braces == EXPAND_MAX_BRACES)
@@ -225,13 +224,17 @@ int expand_braces(const char *word, StrList *ret_words, Diag *diag) {
         Expansion expansion = { .original = word, .words = ret_words, .diag = diag };
         Group group;
 
-        if (!strchr(word, '{'))
-                return strlist_add(ret_words, word);
+        if (!strchr(word, '{')) {
+                xstrlist_add(ret_words, word);
+                return 0;
+        }
         if (strlen(word) > EXPAND_MAX_WORD_BYTES)
                 return diag_set(diag, -E2BIG, "%.100s...: longer than %d bytes", word,
                                 EXPAND_MAX_WORD_BYTES);
-        return group_find(word, &group) ? expand_from(&expansion, word, 0)
-                                        : strlist_add(ret_words, word);
+        if (group_find(word, &group))
+                return expand_from(&expansion, word, 0);
+        xstrlist_add(ret_words, word);
+        return 0;
 }
 
 /* --- patterns --- */
@@ -246,40 +249,31 @@ bool unit_pattern_is_one(const char *word) {
         return strpbrk(last_part(word), "*?[") != NULL;
 }
 
-static int to_glob(const char *name, char **ret_glob) {
-        _cleanup_(buf_done) Buf glob = buf_make(SIZE_MAX / 4);
-        int r = 0;
+static char *to_glob(const char *name) {
+        _cleanup_(buf_done) Buf glob = xbuf_make();
 
-        for (const char *c = name; r == 0 && *c; c++)
+        for (const char *c = name; *c; c++)
                 if (*c == '\\')
-                        r = buf_append_string(&glob, "\\\\");
+                        xbuf_append_string(&glob, "\\\\");
                 else if (*c == '!' && c > name && c[-1] == '[')
-                        r = buf_append_string(&glob, "^");
+                        xbuf_append_string(&glob, "^");
                 else
-                        r = buf_append(&glob, c, 1);
-        if (r == 0)
-                r = buf_append_string(&glob, "");
-        if (r < 0)
-                return r;
-
-        *ret_glob = buf_take_string(&glob);
-        return *ret_glob ? 0 : -ENOMEM;
+                        xbuf_append(&glob, c, 1);
+        return xbuf_take_string(&glob);
 }
 
 int unit_pattern_init(UnitPattern *pattern, const char *word, Diag *diag) {
         _cleanup_(freep) char *mangled = NULL;
         const char *name = last_part(word);
-        int r;
 
-        r = to_glob(name, &pattern->glob);
-        if (r == 0)
-                r = unit_name_mangle(word, &mangled);
-        if (r < 0)
-                return r;
+        pattern->glob = to_glob(name);
+        must(unit_name_mangle(word, &mangled));
 
         if (!unit_glob_is_valid(pattern->glob))
                 return diag_set(diag, -EINVAL, "%.200s: not a pattern: a [ has no ]", word);
-        return streq(mangled, name) ? 0 : to_glob(mangled, &pattern->service);
+        if (!streq(mangled, name))
+                pattern->service = to_glob(mangled);
+        return 0;
 }
 
 void unit_pattern_done(UnitPattern *pattern) {
@@ -293,9 +287,9 @@ bool unit_pattern_matches(const UnitPattern *pattern, const char *name) {
                (pattern->service && unit_glob_matches(pattern->service, name));
 }
 
-int unit_pattern_add_prefix(const char *word, StrList *prefixes) {
+void unit_pattern_add_prefix(const char *word, StrList *prefixes) {
         _cleanup_(freep) char *name = NULL;
-        int r = unit_name_mangle(word, &name);
 
-        return r < 0 ? r : strlist_add_bytes(prefixes, name, strcspn(name, "*?["));
+        must(unit_name_mangle(word, &name));
+        xstrlist_add_bytes(prefixes, name, strcspn(name, "*?["));
 }

@@ -18,7 +18,7 @@ enum {
 /* Append the words that the braces in `word` produce, in the order of a shell: "{a,b}" gives each
  * alternative, "{1..3}" and "{a..e}" each item of a range, "{1..9..2}" every second one, and
  * "{01..10}" pads with zeros. Other braces stay as they are, and so does a word without braces.
- * Returns 0, -ENOMEM, or -E2BIG with a message if a limit above is exceeded. Words that `ret_words`
+ * Returns 0, or -E2BIG with a message if a limit above is exceeded. Words that `ret_words`
  * already contains count towards EXPAND_MAX_WORDS. */
 int expand_braces(const char *word, StrList *ret_words, Diag *diag);
 
@@ -34,7 +34,7 @@ bool unit_pattern_is_one(const char *word);
 /* Make a pattern from the last part of a word. '*' and '?' work as in a shell, and so do the
  * classes "[a-z]", "[!a]" and "[^a]"; a backslash is literal, because unit names contain them. A
  * word without wildcards matches the unit of that name. The caller calls unit_pattern_done().
- * Returns 0, -ENOMEM, or -EINVAL with a message for a class without its closing bracket. */
+ * Returns 0, or -EINVAL with a message for a class without its closing bracket. */
 int unit_pattern_init(UnitPattern *pattern, const char *word, Diag *diag);
 
 /* Free the strings and zero the pattern. */
@@ -43,6 +43,5 @@ void unit_pattern_done(UnitPattern *pattern);
 /* Does the pattern match this unit? As in names, a final ".service" may be left out. */
 bool unit_pattern_matches(const UnitPattern *pattern, const char *name);
 
-/* Append what all names begin with that the word matches, as a name or as a pattern. Returns 0 or
- * -ENOMEM. */
-int unit_pattern_add_prefix(const char *word, StrList *prefixes);
+/* Append what all names begin with that the word matches, as a name or as a pattern. */
+void unit_pattern_add_prefix(const char *word, StrList *prefixes);

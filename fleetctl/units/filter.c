@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "lib/base/macro.h"
 
@@ -29,12 +30,11 @@ void filter_done(Filter *filter) {
 int filter_read_list(const char *flag, const char *text, StrList *ret_parts, Diag *diag) {
         while (text) {
                 size_t n = strcspn(text, ",");
-                int r = n > 0 ? strlist_add_bytes(ret_parts, text, n)
-                              : diag_set(diag, -EINVAL, "--%s needs values with commas between",
-                                         flag);
 
-                if (r < 0)
-                        return r;
+                if (n == 0)
+                        return diag_set(diag, -EINVAL, "--%s needs values with commas between",
+                                        flag);
+                xstrlist_add_bytes(ret_parts, text, n);
                 text = text[n] ? text + n + 1 : NULL;
         }
         return 0;
@@ -47,13 +47,11 @@ static int read_names(Filter *filter, const StrList *words, Diag *diag) {
         for (size_t i = 0; r == 0 && i < words->n_items; i++)
                 r = expand_braces(words->items[i], &names, diag);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = unit_pattern_add_prefix(names.items[i], &filter->prefixes);
+                unit_pattern_add_prefix(names.items[i], &filter->prefixes);
         if (r < 0 || names.n_items == 0)
                 return r;
 
-        filter->names = calloc(names.n_items, sizeof(*filter->names));
-        if (!filter->names)
-                return -ENOMEM;
+        filter->names = xcalloc(names.n_items, sizeof(*filter->names));
         while (r == 0 && filter->n_names < names.n_items) {
                 UnitPattern *pattern = &filter->names[filter->n_names];
 
@@ -69,33 +67,30 @@ int filter_init_units(Filter *filter, const Options *options, const StrList *wor
         if (r == 0)
                 r = filter_read_list("state", options->state, &filter->states, diag);
         if (r == 0 && options->failed)
-                r = strlist_add(&filter->states, "failed");
+                xstrlist_add(&filter->states, "failed");
         if (r == 0)
                 r = filter_read_list("dstate", options->dstate, &filter->desired, diag);
         return r < 0 ? r : filter_read_list("machine", options->machine, &filter->machines, diag);
 }
 
 static int read_metadata(Filter *filter, const StrList *pairs, Diag *diag) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < pairs->n_items; i++) {
+        for (size_t i = 0; i < pairs->n_items; i++) {
                 char *key = pairs->items[i], *equals = strchr(key, '=');
 
                 if (!equals || equals == key || equals[1] == '\0')
                         return diag_set(diag, -EINVAL, "--metadata: %.100s is not KEY=VALUE", key);
                 *equals = '\0';
-                r = metadata_set(&filter->metadata, key, equals + 1);
+                must(metadata_set(&filter->metadata, key, equals + 1));
         }
-        return r;
+        return 0;
 }
 
 int filter_init_machines(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
         _cleanup_(strlist_done) StrList pairs = { 0 };
         int r;
 
-        r = strlist_copy(words, &filter->machines);
-        if (r == 0)
-                r = filter_read_list("metadata", options->metadata, &pairs, diag);
+        must(strlist_copy(words, &filter->machines));
+        r = filter_read_list("metadata", options->metadata, &pairs, diag);
         return r < 0 ? r : read_metadata(filter, &pairs, diag);
 }
 

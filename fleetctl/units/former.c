@@ -4,8 +4,8 @@
 
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/expand.h"
-#include "lib/base/text.h"
 #include "lib/unit/quadlet.h"
 
 /* Returns 1, 0, or a negative errno. */
@@ -23,9 +23,7 @@ static int complete(Cli *cli, char **word) {
         if (quadlet_kind(*word) == QUADLET_NONE || unit_pattern_is_one(*word) ||
             access(*word, F_OK) == 0)
                 return EXIT_OK;
-        service = text_format("%s.service", *word);
-        if (!service)
-                return cli_fail("Out of memory");
+        service = xformat("%s.service", *word);
 
         if (access(service, F_OK) < 0) {
                 if (cli->command->args == COMMAND_ARGS_PATHS)

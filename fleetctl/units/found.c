@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/resolve.h"
 #include "fleetctl/units/service-name.h"
 #include "lib/unit/options/requirements.h"
@@ -108,16 +109,12 @@ int found_fail_empty(void) {
         return EXIT_OK;
 }
 
-int found_is_global(const Unit *unit, bool *ret_is_global) {
+bool found_is_global(const Unit *unit) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
-        int r;
 
-        *ret_is_global = false;
         if (!unit->options)
-                return 0;
+                return false;
 
-        r = requirements_new(&requirements, unit->options, unit->name);
-        if (r == 0)
-                *ret_is_global = requirements->global;
-        return r;
+        must(requirements_new(&requirements, unit->options, unit->name));
+        return requirements->global;
 }

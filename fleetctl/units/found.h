@@ -31,5 +31,5 @@ int found_look_up_even_damaged(Cli *cli, Found *ret_found);
  * of tests/compatibility.md, stop). */
 int found_fail_empty(void);
 
-/* Is this a global unit, according to its [X-Fleet] section? Returns 0 or -ENOMEM. */
-int found_is_global(const Unit *unit, bool *ret_is_global);
+/* Is this a global unit, according to its [X-Fleet] section? */
+bool found_is_global(const Unit *unit);

@@ -55,9 +55,9 @@ static void print_command(const Plan *plan, const char *desired, const char *com
                 const PlanInstance *instance = &plan->instances[i];
                 _cleanup_(freep) char *path = NULL;
 
-                if (!streq(desired_of(instance), desired) ||
-                    unit_args_path(instance->template->path, instance->unit->name, &path) < 0)
+                if (!streq(desired_of(instance), desired))
                         continue;
+                path = unit_args_path(instance->template->path, instance->unit->name);
                 if (n++ == 0)
                         (void)fprintf(stderr, "  fleetctl %s --replace", command);
                 (void)fprintf(stderr, " %s", path);

@@ -34,6 +34,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/beside.h"
 #include "fleetctl/folder/source.h"
 #include "fleetctl/units/args.h"
@@ -108,24 +109,20 @@ static int gather_names(Plan *plan, Client *client, const StrList *words,
         return check_count(resolved->names.n_items, diag);
 }
 
-static int gather_entries(Plan *plan) {
+static void gather_entries(Plan *plan) {
         const StrList *names = &plan->resolved.names;
-        int r = 0;
 
-        plan->entries = calloc(names->n_items + 1, sizeof(*plan->entries));
-        if (!plan->entries)
-                return -ENOMEM;
+        plan->entries = xcalloc(names->n_items + 1, sizeof(*plan->entries));
         plan->n_entries = names->n_items;
 
-        for (size_t i = 0; r == 0 && i < plan->n_entries; i++) {
+        for (size_t i = 0; i < plan->n_entries; i++) {
                 PlanEntry *entry = &plan->entries[i];
 
                 entry->name = names->items[i];
                 entry->path = plan->resolved.paths.items[i];
                 entry->is_template = unit_name_is_template(entry->name);
-                r = hash_map_put(&plan->by_name, &entry->node, entry->name);
+                must(hash_map_put(&plan->by_name, &entry->node, entry->name));
         }
-        return r;
 }
 
 /* Replacing is how a damaged unit is repaired. */
@@ -169,8 +166,8 @@ static int gather_local(PlanEntry *entry, Diag *diag) {
         if (r == SOURCE_E_NO_FILE)
                 return unit_name_is_instance(entry->name) ? gather_local_template(entry, diag) : 0;
 
-        entry->local_path = strdup(entry->path);
-        return entry->local_path ? 0 : -ENOMEM;
+        entry->local_path = xstrdup(entry->path);
+        return 0;
 }
 
 /* Does deciding on this entry require its template in the cluster? */
@@ -182,19 +179,17 @@ static bool needs_template(const PlanEntry *entry, const PlanOptions *options) {
 }
 
 /* Appends the templates that systemd will instantiate for the entry, and that are next to its file. */
-static int add_needed_beside(const PlanEntry *entry, StrList *ret_names) {
+static void add_needed_beside(const PlanEntry *entry, StrList *ret_names) {
         _cleanup_(strlist_done) StrList names = { 0 };
 
-        int r = entry->local ? unit_needs_templates(entry->local, entry->name, &names) : 0;
+        if (entry->local)
+                must(unit_needs_templates(entry->local, entry->name, &names));
+        for (size_t i = 0; i < names.n_items; i++) {
+                _cleanup_(freep) char *path = unit_args_path(entry->path, names.items[i]);
 
-        for (size_t i = 0; r == 0 && i < names.n_items; i++) {
-                _cleanup_(freep) char *path = NULL;
-
-                r = unit_args_path(entry->path, names.items[i], &path);
-                if (r == 0 && access(path, F_OK) >= 0)
-                        r = strlist_add(ret_names, names.items[i]);
+                if (access(path, F_OK) >= 0)
+                        xstrlist_add(ret_names, names.items[i]);
         }
-        return r;
 }
 
 static int gather_templates(Plan *plan, const PlanOptions *options, Client *client, Diag *diag) {
@@ -204,14 +199,12 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
         for (size_t i = 0; i < plan->n_entries; i++) {
                 _cleanup_(freep) char *name = NULL;
 
-                r = add_needed_beside(&plan->entries[i], &wanted);
-                if (r < 0)
-                        return r;
+                add_needed_beside(&plan->entries[i], &wanted);
                 if (!needs_template(&plan->entries[i], options))
                         continue;
                 r = unit_name_template(plan->entries[i].name, &name);
                 if (r == 0)
-                        r = strlist_add(&wanted, name);
+                        xstrlist_add(&wanted, name);
                 if (r < 0)
                         return r;
         }
@@ -220,9 +213,7 @@ static int gather_templates(Plan *plan, const PlanOptions *options, Client *clie
         if (r < 0 || plan->templates.n_items == 0)
                 return r;
 
-        plan->cluster_templates = calloc(plan->templates.n_items, sizeof(Unit));
-        if (!plan->cluster_templates)
-                return -ENOMEM;
+        plan->cluster_templates = xcalloc(plan->templates.n_items, sizeof(Unit));
         r = client_get_units(client, &plan->templates, plan->cluster_templates, diag);
         return excuse_damage(r, options, diag);
 }
@@ -257,12 +248,11 @@ static int no_template(const PlanEntry *entry, const char *template, Diag *diag)
                 entry->path, template);
 }
 
-static int warn_template_differs(Plan *plan, const PlanEntry *entry, const char *template) {
-        return strlist_addf(
-                &plan->warnings,
-                "WARNING: Unit %s in registry differs from local template unit file %s. Add "
-                "--replace to override.",
-                template, entry->local_path);
+static void warn_template_differs(Plan *plan, const PlanEntry *entry, const char *template) {
+        xstrlist_addf(&plan->warnings,
+                      "WARNING: Unit %s in registry differs from local template unit file %s. Add "
+                      "--replace to override.",
+                      template, entry->local_path);
 }
 
 /* Adds the instance's own drop-ins to its template's content, if there are any. */
@@ -297,11 +287,8 @@ static int find_template(Plan *plan, PlanEntry *entry, bool replace, const UnitF
                 return r;
 
         if (!named && !replace && elsewhere && entry->local &&
-            !unit_file_equals(elsewhere, entry->local)) {
-                r = warn_template_differs(plan, entry, template);
-                if (r < 0)
-                        return r;
-        }
+            !unit_file_equals(elsewhere, entry->local))
+                warn_template_differs(plan, entry, template);
 
         *ret_file = elsewhere && (named || !replace || !entry->local) ? elsewhere : entry->local;
         return 0;
@@ -337,11 +324,12 @@ static int decide_keep_drop_ins(Plan *plan, const PlanEntry *entry, Diag *diag) 
         r = beside_add_own(entry->path, entry->name, entry->current.options, &with_them, diag);
         if (r < 0 || !with_them)
                 return r;
-        return strlist_addf(
+        xstrlist_addf(
                 &plan->warnings,
                 "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace "
                 "to override.",
                 entry->name, entry->path);
+        return 0;
 }
 
 static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
@@ -352,11 +340,12 @@ static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
         if (unit_file_equals(entry->local, entry->current.options))
                 return 0;
 
-        return strlist_addf(
+        xstrlist_addf(
                 &plan->warnings,
                 "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to "
                 "override.",
                 entry->name, entry->is_local_template ? "template " : "", entry->local_path);
+        return 0;
 }
 
 static bool may_run_unseen(const PlanEntry *entry) {
@@ -382,18 +371,23 @@ static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *optio
                                 entry->name);
         /* A global unit with a former content has this one on some machines only. */
         if (entry->current.options && unit_file_equals(source, entry->current.options) &&
-            (options->only_inactive || !entry->current.former))
-                return strlist_addf(&plan->notes, "Found same Unit(%s) in Registry, nothing to do",
-                                    entry->name);
-        if (options->only_inactive && state > JOB_STATE_INACTIVE)
-                return strlist_addf(
+            (options->only_inactive || !entry->current.former)) {
+                xstrlist_addf(&plan->notes, "Found same Unit(%s) in Registry, nothing to do",
+                              entry->name);
+                return 0;
+        }
+        if (options->only_inactive && state > JOB_STATE_INACTIVE) {
+                xstrlist_addf(
                         &plan->warnings,
                         "Warning: can not replace Unit(%s) in state '%s', use the appropriate "
                         "command: fleetctl %s --replace",
                         entry->name, desired, state == JOB_STATE_LAUNCHED ? "start" : "load");
+                return 0;
+        }
 
         entry->action = PLAN_REPLACE;
-        return unit_file_copy(source, &entry->content);
+        must(unit_file_copy(source, &entry->content));
+        return 0;
 }
 
 static int decide(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag *diag) {
@@ -408,7 +402,8 @@ static int decide(Plan *plan, PlanEntry *entry, const PlanOptions *options, Diag
         if (r < 0)
                 return r;
         entry->action = PLAN_CREATE;
-        return unit_file_copy(source, &entry->content);
+        must(unit_file_copy(source, &entry->content));
+        return 0;
 }
 
 static int decide_all(Plan *plan, const PlanOptions *options, Diag *diag) {
@@ -431,52 +426,41 @@ static int decide_all(Plan *plan, const PlanOptions *options, Diag *diag) {
 
 static int list_instances_of_replaced(Plan *plan, Client *client, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < plan->n_entries; i++) {
+        for (size_t i = 0; i < plan->n_entries; i++) {
                 const PlanEntry *entry = &plan->entries[i];
 
                 if (entry->is_template && entry->action == PLAN_REPLACE)
-                        r = strlist_add_bytes(&prefixes, entry->name,
-                                              strcspn(entry->name, "@") + 1);
+                        xstrlist_add_bytes(&prefixes, entry->name, strcspn(entry->name, "@") + 1);
         }
-        if (r < 0 || prefixes.n_items == 0)
-                return r;
+        if (prefixes.n_items == 0)
+                return 0;
         return client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &plan->listed,
                            diag);
 }
 
 /* Finds the plan's entry for the template of `unit`, if the plan replaces that template. */
-static int find_replaced_template(const Plan *plan, const Unit *unit,
-                                  const PlanEntry **ret_template) {
+static const PlanEntry *find_replaced_template(const Plan *plan, const Unit *unit) {
         _cleanup_(freep) char *name = NULL;
         HashNode *node;
-        int r;
 
-        *ret_template = NULL;
         if (!unit->name || !unit_name_is_instance(unit->name))
-                return 0;
-
-        r = unit_name_template(unit->name, &name);
-        if (r < 0)
-                return r;
+                return NULL;
+        must(unit_name_template(unit->name, &name));
         node = hash_map_get(&plan->by_name, name);
-        if (node && container_of(node, PlanEntry, node)->action == PLAN_REPLACE)
-                *ret_template = container_of(node, PlanEntry, node);
-        return 0;
+        if (!node || container_of(node, PlanEntry, node)->action != PLAN_REPLACE)
+                return NULL;
+        return container_of(node, PlanEntry, node);
 }
 
-static int consider(Plan *plan, const Unit *unit) {
-        const PlanEntry *template;
-        int r;
+static void consider(Plan *plan, const Unit *unit) {
+        const PlanEntry *template = find_replaced_template(plan, unit);
 
-        r = find_replaced_template(plan, unit, &template);
-        if (r < 0 || !template || hash_map_get(&plan->by_name, unit->name))
-                return r;
+        if (!template || hash_map_get(&plan->by_name, unit->name))
+                return;
         if (unit->options && template->current.options &&
             unit_file_equals(unit->options, template->current.options))
                 plan->instances[plan->n_instances++] = (PlanInstance){ unit, template };
-        return 0;
 }
 
 /* Replacing a template does not change its instances, because each has its own content. Most users
@@ -489,11 +473,9 @@ static int find_instances(Plan *plan, Client *client, Diag *diag) {
         if (r < 0 || plan->listed.n_units == 0)
                 return r;
 
-        plan->instances = calloc(plan->listed.n_units, sizeof(*plan->instances));
-        if (!plan->instances)
-                return -ENOMEM;
+        plan->instances = xcalloc(plan->listed.n_units, sizeof(*plan->instances));
         for (size_t i = 0; r == 0 && i < plan->listed.n_units; i++)
-                r = consider(plan, &plan->listed.units[i]);
+                consider(plan, &plan->listed.units[i]);
         return r;
 }
 
@@ -505,39 +487,33 @@ static int check_options(const UnitFile *file, Diag *diag) {
 
         /* Without the unit's name, as the server checks it (section 4.6 of
          * tests/compatibility.md). */
-        r = requirements_new(&requirements, file, NULL);
-        if (r == 0)
-                r = requirements_check(requirements, file, diag);
+        must(requirements_new(&requirements, file, NULL));
+        r = requirements_check(requirements, file, diag);
         if (r == 0)
                 r = pins_check(file, diag);
         return r < 0 ? r : update_options_read(file, &(UpdateOptions){ 0 }, diag);
 }
 
-static int note_spelling(Plan *plan, const PlanEntry *entry) {
+static void note_spelling(Plan *plan, const PlanEntry *entry) {
         _cleanup_(strlist_done) StrList findings = { 0 };
-        int r;
 
-        r = unit_check_spelling(entry->name, entry->content, &findings);
-        if (r == 0)
-                r = unit_check_warnings(entry->name, entry->content, &findings);
-        for (size_t i = 0; r == 0 && i < findings.n_items; i++)
-                r = strlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
-        return r;
+        unit_check_spelling(entry->name, entry->content, &findings);
+        unit_check_warnings(entry->name, entry->content, &findings);
+        for (size_t i = 0; i < findings.n_items; i++)
+                xstrlist_addf(&plan->spelling, "Unit %s: %s", entry->name, findings.items[i]);
 }
 
-static int note_needed(Plan *plan, const PlanEntry *entry) {
+static void note_needed(Plan *plan, const PlanEntry *entry) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = add_needed_beside(entry, &names);
 
-        for (size_t i = 0; r == 0 && i < names.n_items; i++)
+        add_needed_beside(entry, &names);
+        for (size_t i = 0; i < names.n_items; i++)
                 if (!hash_map_get(&plan->by_name, names.items[i]) &&
                     !template_in_cluster(plan, names.items[i]))
-                        r = strlist_addf(
-                                &plan->warnings,
-                                "WARNING: Unit %s needs the template %s beside it, which the "
-                                "cluster does not have: submit that, too.",
-                                entry->name, names.items[i]);
-        return r;
+                        xstrlist_addf(&plan->warnings,
+                                      "WARNING: Unit %s needs the template %s beside it, which the "
+                                      "cluster does not have: submit that, too.",
+                                      entry->name, names.items[i]);
 }
 
 static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
@@ -552,16 +528,13 @@ static int check(Plan *plan, PlanEntry *entry, Diag *diag) {
                 r = check_options(entry->content, diag);
                 if (r < 0)
                         return diag_wrap(diag, r, "%s", entry->name);
-                r = note_spelling(plan, entry);
-                if (r < 0)
-                        return r;
+                note_spelling(plan, entry);
         }
 
-        r = requirements_new(&requirements, file, entry->name);
-        if (r < 0)
-                return r;
+        must(requirements_new(&requirements, file, entry->name));
         entry->is_global = requirements->global;
-        return note_needed(plan, entry);
+        note_needed(plan, entry);
+        return 0;
 }
 
 int plan_make(Client *client, const StrList *words, const PlanOptions *options, Plan *ret_plan,
@@ -572,10 +545,10 @@ int plan_make(Client *client, const StrList *words, const PlanOptions *options, 
         assert(words->n_items > 0);
 
         r = gather_names(ret_plan, client, words, options, diag);
-        if (r == 0)
-                r = gather_entries(ret_plan);
-        if (r == 0)
+        if (r == 0) {
+                gather_entries(ret_plan);
                 r = gather_units(ret_plan, options, client, diag);
+        }
         for (size_t i = 0; r == 0 && i < ret_plan->n_entries; i++)
                 r = gather_local(&ret_plan->entries[i], diag);
         ret_plan->pins.client = client;

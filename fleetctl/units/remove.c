@@ -4,9 +4,9 @@
  * wait for the unit's end. */
 
 #include <assert.h>
-#include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/wait.h"
 
 /* The units that were removed. The array is owned, the units are borrowed. */
@@ -16,32 +16,25 @@ typedef struct Removed {
         size_t n_failed;
 } Removed;
 
-static int list(const Unit *units, size_t n_units, StrList *ret_names, StrList *ret_replaces) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < n_units; i++) {
-                r = strlist_add(ret_names, units[i].name);
-                if (r == 0 && units[i].replaces)
-                        r = strlist_add(ret_replaces, units[i].replaces);
+static void list(const Unit *units, size_t n_units, StrList *ret_names, StrList *ret_replaces) {
+        for (size_t i = 0; i < n_units; i++) {
+                xstrlist_add(ret_names, units[i].name);
+                if (units[i].replaces)
+                        xstrlist_add(ret_replaces, units[i].replaces);
         }
-        return r;
 }
 
 static int request(Client *client, const Unit *units, size_t n_units, Removed *ret_removed,
                    Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 }, replaces = { 0 };
-        _cleanup_(freep) Diag *faults = NULL;
+        _cleanup_(freep) Diag *faults = xcalloc(n_units, sizeof(*faults));
         int r;
 
-        faults = calloc(n_units, sizeof(*faults));
-        ret_removed->units = calloc(n_units, sizeof(Unit));
-        if (!faults || !ret_removed->units)
-                return -ENOMEM;
+        ret_removed->units = xcalloc(n_units, sizeof(Unit));
 
-        r = list(units, n_units, &names, &replaces);
-        if (r == 0)
-                r = client_delete_units(client, &names, replaces.n_items > 0 ? &replaces : NULL,
-                                        faults, diag);
+        list(units, n_units, &names, &replaces);
+        r = client_delete_units(client, &names, replaces.n_items > 0 ? &replaces : NULL, faults,
+                                diag);
         if (r < 0)
                 return r;
 

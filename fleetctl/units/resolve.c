@@ -7,9 +7,9 @@
 #include "fleetctl/units/resolve.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/expand.h"
 #include "lib/base/collections/hash-map.h"
@@ -43,36 +43,29 @@ static void resolution_done(Resolution *resolution) {
 }
 
 /* Allocates room for the most units possible: one for each word, and every unit in the cluster. */
-static int resolution_begin(Resolution *resolution, size_t n_words) {
+static void resolution_begin(Resolution *resolution, size_t n_words) {
         resolution->n_allocated = n_words + resolution->resolved->listed.n_units + 1;
-        resolution->nodes = calloc(resolution->n_allocated, sizeof(HashNode));
-        resolution->resolved->is_match = calloc(resolution->n_allocated, sizeof(bool));
-        return resolution->nodes && resolution->resolved->is_match ? 0 : -ENOMEM;
+        resolution->nodes = xcalloc(resolution->n_allocated, sizeof(HashNode));
+        resolution->resolved->is_match = xcalloc(resolution->n_allocated, sizeof(bool));
 }
 
-static int add_unit(Resolution *resolution, const char *name, const char *path, bool is_match) {
+static void add_unit(Resolution *resolution, const char *name, const char *path, bool is_match) {
         Resolved *resolved = resolution->resolved;
         size_t n = resolved->names.n_items;
-        int r;
 
         if (hash_map_get(&resolution->seen, name))
-                return 0;
+                return;
 
-        r = strlist_add(&resolved->names, name);
-        if (r == 0)
-                r = strlist_add(&resolved->paths, path);
-        if (r < 0)
-                return r;
+        xstrlist_add(&resolved->names, name);
+        xstrlist_add(&resolved->paths, path);
         resolved->is_match[n] = is_match;
-        return hash_map_put(&resolution->seen, &resolution->nodes[n], resolved->names.items[n]);
+        must(hash_map_put(&resolution->seen, &resolution->nodes[n], resolved->names.items[n]));
 }
 
-static int add_match(Resolution *resolution, const char *word, const char *name) {
-        _cleanup_(freep) char *path = NULL;
-        int r;
+static void add_match(Resolution *resolution, const char *word, const char *name) {
+        _cleanup_(freep) char *path = unit_args_path(word, name);
 
-        r = unit_args_path(word, name, &path);
-        return r < 0 ? r : add_unit(resolution, name, path, true);
+        add_unit(resolution, name, path, true);
 }
 
 static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
@@ -88,11 +81,12 @@ static int add_matches(Resolution *resolution, const char *word, Diag *diag) {
                 if (!name || !unit_pattern_matches(&pattern, name))
                         continue;
                 any = true;
-                r = add_match(resolution, word, name);
+                add_match(resolution, word, name);
         }
         if (r < 0 || any)
                 return r;
-        return strlist_add(&resolution->resolved->unmatched, word);
+        xstrlist_add(&resolution->resolved->unmatched, word);
+        return 0;
 }
 
 static bool any_pattern(const StrList *names) {
@@ -104,13 +98,12 @@ static bool any_pattern(const StrList *names) {
 
 static int list_units(Client *client, const StrList *words, Resolved *resolved, Diag *diag) {
         _cleanup_(strlist_done) StrList prefixes = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < words->n_items; i++)
-                r = unit_pattern_add_prefix(words->items[i], &prefixes);
-        if (r == 0)
-                r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes },
-                                &resolved->listed, diag);
+        for (size_t i = 0; i < words->n_items; i++)
+                unit_pattern_add_prefix(words->items[i], &prefixes);
+        r = client_list(client, LIST_UNITS, (ListScope){ .units = &prefixes }, &resolved->listed,
+                        diag);
         resolved->is_listed = r == 0;
         return r;
 }
@@ -134,12 +127,13 @@ int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, 
         if (r == 0 && any_pattern(&names))
                 r = list_units(client, &names, ret_resolved, diag);
         if (r == 0)
-                r = resolution_begin(&resolution, names.n_items);
+                resolution_begin(&resolution, names.n_items);
 
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = unit_pattern_is_one(names.items[i])
-                            ? add_matches(&resolution, names.items[i], diag)
-                            : add_unit(&resolution, names.items[i], paths.items[i], false);
+                if (unit_pattern_is_one(names.items[i]))
+                        r = add_matches(&resolution, names.items[i], diag);
+                else
+                        add_unit(&resolution, names.items[i], paths.items[i], false);
         if (r == 0)
                 mark_named(&names, &resolution);
         return r;
@@ -169,13 +163,9 @@ void resolved_drop_matches(Resolved *resolved, bool (*is_unwanted)(const char *n
 
 /* Moves the units out of the list. All are looked up before any is moved, because moving a unit
  * clears the name that the search compares. */
-static int take_listed(Resolved *resolved, Unit *ret_units) {
+static void take_listed(Resolved *resolved, Unit *ret_units) {
         Page *listed = &resolved->listed;
-        _cleanup_(freep) Unit **found = NULL;
-
-        found = calloc(resolved->names.n_items, sizeof(*found));
-        if (!found)
-                return -ENOMEM;
+        _cleanup_(freep) Unit **found = xcalloc(resolved->names.n_items, sizeof(*found));
 
         for (size_t i = 0; i < resolved->names.n_items; i++) {
                 const Unit key = { .name = resolved->names.items[i] };
@@ -189,7 +179,6 @@ static int take_listed(Resolved *resolved, Unit *ret_units) {
                         ret_units[i] = *found[i];
                         *found[i] = (Unit){ 0 };
                 }
-        return 0;
 }
 
 /* Requests the units whose names are valid; no cluster has the others. */
@@ -197,17 +186,13 @@ static int ask(const StrList *names, Client *client, Unit *ret_units, Diag *diag
         _cleanup_(strlist_done) StrList valid = { 0 };
         _cleanup_(freep) Unit *units = NULL;
         size_t n_asked = 0;
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < names->n_items; i++)
+        for (size_t i = 0; i < names->n_items; i++)
                 if (unit_name_check(names->items[i], NULL) == 0)
-                        r = strlist_add(&valid, names->items[i]);
-        if (r < 0)
-                return r;
+                        xstrlist_add(&valid, names->items[i]);
 
-        units = calloc(valid.n_items + 1, sizeof(*units));
-        if (!units)
-                return -ENOMEM;
+        units = xcalloc(valid.n_items + 1, sizeof(*units));
 
         r = client_get_units(client, &valid, units, diag);
         for (size_t i = 0; i < names->n_items; i++)
@@ -221,15 +206,15 @@ int resolved_read_units(Resolved *resolved, Client *client, Diag *diag) {
 
         assert(!resolved->units);
 
-        resolved->units = calloc(resolved->names.n_items + 1, sizeof(Unit));
-        if (!resolved->units)
-                return -ENOMEM;
+        resolved->units = xcalloc(resolved->names.n_items + 1, sizeof(Unit));
         if (resolved->names.n_items == 0)
                 return 0;
         if (!resolved->is_listed && resolved->names.n_items >= LIST_FROM_NAMES)
                 r = list_units(client, &resolved->names, resolved, diag);
         if (r < 0)
                 return r;
-        return resolved->is_listed ? take_listed(resolved, resolved->units)
-                                   : ask(&resolved->names, client, resolved->units, diag);
+        if (!resolved->is_listed)
+                return ask(&resolved->names, client, resolved->units, diag);
+        take_listed(resolved, resolved->units);
+        return 0;
 }

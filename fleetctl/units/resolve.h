@@ -25,8 +25,8 @@ typedef struct Resolved {
 void resolved_done(Resolved *resolved);
 
 /* Resolve the words of a command line. The list of units is read only if a word is a pattern. A
- * name may be invalid as a unit name. Returns 0, or a negative errno, with a message unless it is
- * -ENOMEM. The caller calls resolved_done(), even after an error. */
+ * name may be invalid as a unit name. Returns 0, or a negative errno with a message. The caller calls
+ * resolved_done(), even after an error. */
 int resolve_words(Client *client, const StrList *words, Resolved *ret_resolved, Diag *diag);
 
 /* Read the units into `units`. Call this only once. A unit that the

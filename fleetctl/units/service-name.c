@@ -2,10 +2,9 @@
 
 #include "fleetctl/units/service-name.h"
 
-#include <errno.h>
 #include <stdio.h>
 
-#include "lib/base/text.h"
+#include "fleetctl/alloc/alloc.h"
 #include "lib/unit/unit-name.h"
 
 enum { MISSES_MAX = 8 }; /* each costs requests, and so many come from a script */
@@ -22,16 +21,15 @@ static bool has_service(const Page *page, const char *prefix, const char *suffix
 static char *find_template(Client *client, const char *name, bool *ret_exists) {
         static const char *const suffixes[] = { ".service", ".container", ".pod" };
         const char *dot = strrchr(name, '.');
-        _cleanup_(freep) char *prefix = text_format("%.*s@",
-                                                    (int)((strchr(name, '@') ?: dot) - name), name);
+        _cleanup_(freep) char *prefix = xformat("%.*s@", (int)((strchr(name, '@') ?: dot) - name),
+                                                name);
         _cleanup_(unit_done) Unit unit = { 0 };
         _cleanup_(page_done) Page page = { 0 };
 
         if (!unit_name_is_template(name) &&
             (client_get_unit(client, name, &unit, &(Diag){ 0 }) < 0 || unit.name))
                 return NULL;
-        if (!prefix ||
-            client_list(client, LIST_UNITS, (ListScope){ .units = &(StrList){ &prefix, 1 } }, &page,
+        if (client_list(client, LIST_UNITS, (ListScope){ .units = &(StrList){ &prefix, 1 } }, &page,
                         &(Diag){ 0 }) < 0)
                 return NULL;
 
@@ -41,15 +39,17 @@ static char *find_template(Client *client, const char *name, bool *ret_exists) {
                         *ret_exists = true;
                         dot = suffixes[i];
                 }
-        return text_format("%s%s", prefix, dot);
+        return xformat("%s%s", prefix, dot);
 }
 
 /* The unit that a word names, unless it is a path, a pattern or an instance. The caller frees it. */
 static char *plain_name(const char *word) {
         _cleanup_(freep) char *name = NULL;
 
-        if (strchr(word, '/') || unit_name_mangle(word, &name) < 0 ||
-            unit_name_check(name, NULL) < 0 || unit_name_is_instance(name))
+        if (strchr(word, '/'))
+                return NULL;
+        must(unit_name_mangle(word, &name));
+        if (unit_name_check(name, NULL) < 0 || unit_name_is_instance(name))
                 return NULL;
         return TAKE(name);
 }
@@ -75,8 +75,7 @@ int service_name_expand(Client *client, ServiceNameUse use, StrList *words) {
 
                 if (!dot || (use == SERVICE_NAME_PRESENT && !exists))
                         continue;
-                if (strlist_addf(words, "%.*s*%s", (int)(dot - template), template, dot) < 0)
-                        return -ENOMEM;
+                xstrlist_addf(words, "%.*s*%s", (int)(dot - template), template, dot);
                 if (use == SERVICE_NAME_PRESENT) {
                         free(words->items[i]);
                         words->items[i] = words->items[--words->n_items];
@@ -90,7 +89,7 @@ void service_name_note_miss(Client *client, const char *word) {
         _cleanup_(freep) char *name = plain_name(word);
 
         if (name && client->missed.n_items < MISSES_MAX)
-                (void)strlist_add_once(&client->missed, name);
+                xstrlist_add_once(&client->missed, name);
 }
 
 void service_name_suggest(Client *client) {

@@ -18,7 +18,7 @@ typedef enum ServiceNameUse {
         SERVICE_NAME_PAST,    /* add the pattern: the history may have either */
 } ServiceNameUse;
 
-/* Put patterns for the instances into `words`. Returns how many, or -ENOMEM. */
+/* Put patterns for the instances into `words`. Returns how many. */
 int service_name_expand(Client *client, ServiceNameUse use, StrList *words);
 
 /* Remember that the command could do nothing with the unit that this word names. */

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/folder/faults.h"
 #include "fleetctl/units/analyze.h"
 #include "fleetctl/units/args.h"
@@ -41,19 +42,19 @@ static int append_source(const char *name, const UnitFile *file, Buf *out, StrLi
         _cleanup_(unit_file_freep) UnitFile *known = NULL;
         const bool is_template = out->n_bytes == 0 && unit_name_is_template(name);
         const char *suffix = strrchr(name, '.');
-        int r = unit_file_new(&known);
+        int r;
 
-        for (size_t i = 0; r == 0 && i < file->n_options; i++) {
+        must(unit_file_new(&known));
+        for (size_t i = 0; i < file->n_options; i++) {
                 const UnitOption *option = &file->options[i];
 
                 if (!is_template || !quadlet_option_can_name(option) || !strchr(option->value, '%'))
-                        r = unit_file_add_option(known, option);
+                        must(unit_file_add_option(known, option));
                 else if (streq(option->name, "Image"))
-                        r = unit_file_add(known, option->section, "Image", "localhost/image");
+                        must(unit_file_add(known, option->section, "Image", "localhost/image"));
         }
-        if (r == 0)
-                r = buf_printf(out, "%.*s%s%s%c", (int)(suffix - name), name,
-                               is_template ? "i" : "", suffix, '\0');
+        r = buf_printf(out, "%.*s%s%s%c", (int)(suffix - name), name, is_template ? "i" : "",
+                       suffix, '\0');
         if (r == 0)
                 r = unit_file_print(known, out);
         if (r == 0)
@@ -65,9 +66,11 @@ static int append_source(const char *name, const UnitFile *file, Buf *out, StrLi
 static bool is_built(const FolderUnit *unit) {
         _cleanup_(freep) char *image = NULL, *path = NULL;
 
-        (void)quadlet_get(unit->file, quadlet_section(quadlet_kind(unit->name)), "Image", &image);
-        return image && quadlet_unsupported_header(image) &&
-               unit_args_path(unit->path, image, &path) == 0 && access(path, F_OK) == 0;
+        must(quadlet_get(unit->file, quadlet_section(quadlet_kind(unit->name)), "Image", &image));
+        if (!image || !quadlet_unsupported_header(image))
+                return false;
+        path = unit_args_path(unit->path, image);
+        return access(path, F_OK) == 0;
 }
 
 /* Each file is checked separately, so the faults of those that `unit` names are not reported here. */
@@ -87,9 +90,8 @@ static int gather(const Folder *folder, const FolderUnit *unit, Buf *out, StrLis
                 if (i == 0)
                         n_own = named.n_items;
                 else if (!source && i <= n_own)
-                        r = faults_add(ret_findings, unit->path,
-                                       "it names %s, which is missing here or cannot be read",
-                                       name);
+                        faults_add(ret_findings, unit->path,
+                                   "it names %s, which is missing here or cannot be read", name);
         }
         return r < 0 ? r : outcome;
 }
@@ -113,32 +115,33 @@ static bool is_in_a_value(const UnitFile *file, const char *word) {
 /* They quote values, with or without quotation marks, and differ from version to version. This keeps
  * the words before the first quotation mark or colon that consist of letters and are in no value. The
  * message about an unknown key has no value, but ends in a temporary path. */
-static int append_without_values(char *message, const UnitFile *file, Buf *out) {
+static void append_without_values(char *message, const UnitFile *file, Buf *out) {
         static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
         const char *path = strstr(message, " in /"), *word;
         char *quote = strpbrk(message, "'\":");
-        int r = 0;
 
-        if (path && begins_with(message, "unsupported key "))
-                return buf_printf(out, " %.*s", (int)(path - message), message);
+        if (path && begins_with(message, "unsupported key ")) {
+                xbuf_printf(out, " %.*s", (int)(path - message), message);
+                return;
+        }
         if (quote)
                 memcpy(quote, "'", 2);
-        while (r == 0 && (word = strsep(&message, " "))) {
+        while ((word = strsep(&message, " "))) {
                 bool is_plain = !word[strspn(word, letters)] && *word && !is_in_a_value(file, word);
 
-                r = buf_printf(out, " %s", is_plain ? word : "...");
+                xbuf_printf(out, " %s", is_plain ? word : "...");
         }
-        return r;
 }
 
-static int report_refusal(const Task *task, const FolderUnit *unit, char *message,
-                          StrList *ret_findings) {
-        _cleanup_(buf_done) Buf said = buf_make(SIZE_MAX / 4);
+static void report_refusal(const Task *task, const FolderUnit *unit, char *message,
+                           StrList *ret_findings) {
+        _cleanup_(buf_done) Buf said = xbuf_make();
         char *colon = strstr(message, ": ");
-        int r;
 
-        if (!colon)
-                return faults_add(ret_findings, unit->path, "%s", message);
+        if (!colon) {
+                faults_add(ret_findings, unit->path, "%s", message);
+                return;
+        }
         message = colon + strlen(": ");
 
         /* It begins with the name of the file, in quotation marks. */
@@ -149,14 +152,14 @@ static int report_refusal(const Task *task, const FolderUnit *unit, char *messag
                 (void)snprintf(label, sizeof(label), "\"%s\": ", task->sources[i].name);
                 found = strstr(message, label);
                 if (found && i > 0)
-                        return 0;
+                        return;
                 if (found) {
                         message = found + strlen(label);
                         break;
                 }
         }
-        r = append_without_values(message, unit->file, &said);
-        return r < 0 ? r : faults_add(ret_findings, unit->path, "podman refuses it:%s", said.data);
+        append_without_values(message, unit->file, &said);
+        faults_add(ret_findings, unit->path, "podman refuses it:%s", said.data);
 }
 
 /* --- services --- */
@@ -165,14 +168,13 @@ static int report_refusal(const Task *task, const FolderUnit *unit, char *messag
 static int write_remainder(const Task *task, const char *path) {
         _cleanup_(buf_done) Buf text = buf_make(UNIT_FILE_MAX_BYTES);
         UnitFile *file = task->sources->file;
-        int r = 0;
+        int r;
 
         unit_file_remove(file, quadlet_section(quadlet_kind(task->name)), NULL);
         unit_file_remove(file, "Quadlet", NULL);
         if (!unit_file_get_last(file, "Service", "ExecStart"))
-                r = unit_file_add(file, "Service", "ExecStart", "/bin/true");
-        if (r == 0)
-                r = adapt_service(task, task->sources, file);
+                must(unit_file_add(file, "Service", "ExecStart", "/bin/true"));
+        r = adapt_service(task, task->sources, file);
         if (r == 0)
                 r = unit_file_print(file, &text);
         return r < 0 ? r : file_write(path, text.data, text.n_bytes, 0644);
@@ -207,11 +209,12 @@ static int generate(Services *services, const Task *task, Diag *diag) {
         if (rename(made, task_join(services->directory, ".", quadlet_service(task->name, &room),
                                    path)) < 0)
                 return -errno;
-        return strlist_add(&services->paths, path);
+        xstrlist_add(&services->paths, path);
+        return 0;
 }
 
-int services_add(Services *services, const Folder *folder, const FolderUnit *unit,
-                 StrList *ret_findings) {
+void services_add(Services *services, const Folder *folder, const FolderUnit *unit,
+                  StrList *ret_findings) {
         _cleanup_(buf_done) Buf sources = buf_make(UNIT_FILE_MAX_BYTES);
         _cleanup_(task_done) Task task = { .name = unit->name,
                                            .manager = "--system",
@@ -227,12 +230,13 @@ int services_add(Services *services, const Folder *folder, const FolderUnit *uni
                 r = task_parse(&task, sources.data, sources.n_bytes, &diag);
         if (r == 0)
                 r = generate(services, &task, &diag);
-        if (r == -EBADMSG)
-                return report_refusal(&task, unit, diag.message, ret_findings);
-        if (r < 0 && r != -ENOMEM)
-                return faults_add(ret_findings, unit->path, "cannot make its service: %s",
-                                  strerror(-r));
-        return r < 0 ? r : 0;
+        if (r == -EBADMSG) {
+                report_refusal(&task, unit, diag.message, ret_findings);
+                return;
+        }
+        check_oom(r);
+        if (r < 0)
+                faults_add(ret_findings, unit->path, "cannot make its service: %s", strerror(-r));
 }
 
 /* "Restart=: ", for the option at this line of a file; empty if there is none. */
@@ -248,13 +252,15 @@ static void name_option(const char *path, unsigned long line, Diag *ret_label) {
                 (void)diag_set(ret_label, 0, "%.100s=: ", file->options[i].name);
 }
 
-int services_report(const Services *services, const Folder *folder, const char *line,
-                    StrList *ret_lines) {
+void services_report(const Services *services, const Folder *folder, const char *line,
+                     StrList *ret_lines) {
         const char *own = *services->directory ? strstr(line, strrchr(services->directory, '/'))
                                                : NULL;
 
-        if (!own)
-                return strlist_add_once(ret_lines, line);
+        if (!own) {
+                xstrlist_add_once(ret_lines, line);
+                return;
+        }
 
         FOREACH_IN_ARRAY (const FolderUnit, unit, folder->units, folder->n_units) {
                 QuadletName room;
@@ -273,11 +279,10 @@ int services_report(const Services *services, const Folder *folder, const char *
                 if (hint)
                         name_option(task_join(services->directory, ".", service, path), number,
                                     &label);
-                return faults_add(ret_lines, unit->path, "in its service: %s%.*s", label.message,
-                                  (int)(hint ? (size_t)(hint - message) : strlen(message)),
-                                  message);
+                faults_add(ret_lines, unit->path, "in its service: %s%.*s", label.message,
+                           (int)(hint ? (size_t)(hint - message) : strlen(message)), message);
+                return;
         }
-        return 0;
 }
 
 void services_done(Services *services) {

@@ -15,14 +15,14 @@ typedef struct Services {
 } Services;
 
 /* Make the service of a Quadlet unit of the folder; or append to `ret_findings` why there is none,
- * without values. Returns 0 or -ENOMEM. */
-int services_add(Services *services, const Folder *folder, const FolderUnit *unit,
-                 StrList *ret_findings);
+ * without values. */
+void services_add(Services *services, const Folder *folder, const FolderUnit *unit,
+                  StrList *ret_findings);
 
 /* Append a line of analyze_units(), unless the list has it. If it is about a line of a service, it
- * gets the Quadlet file and the name of the option instead. Returns 0 or -ENOMEM. */
-int services_report(const Services *services, const Folder *folder, const char *line,
-                    StrList *ret_lines);
+ * gets the Quadlet file and the name of the option instead. */
+void services_report(const Services *services, const Folder *folder, const char *line,
+                     StrList *ret_lines);
 
 /* Remove the directory. */
 void services_done(Services *services);

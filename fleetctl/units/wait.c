@@ -13,11 +13,11 @@
 #include "fleetctl/units/wait.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/progress.h"
 #include "fleetctl/print/text.h"
@@ -26,10 +26,7 @@
 #include "lib/model/machine-name.h"
 #include "lib/model/readiness.h"
 
-enum {
-        LABEL_MAX_BYTES = 512,
-        WAIT_OVER = 1, /* positive result of a callback: stop waiting */
-};
+enum { WAIT_OVER = 1 }; /* positive result of a callback: stop waiting */
 
 /* One unit to wait for. */
 typedef struct Awaited {
@@ -78,7 +75,6 @@ typedef struct Wait {
         uint64_t done_us;          /* when the first one finished */
         size_t n_failed;           /* of the finished units */
         size_t n_unplaced;         /* of the open units */
-        int error;                 /* negative errno of handling an outcome, or 0 */
         uint64_t only_unplaced_us; /* since when no machine takes any open unit; 0 = not so */
         bool is_cut_short;         /* by an outcome, or by the caller */
         Progress progress;
@@ -101,9 +97,8 @@ const FlagTable wait_flags = { down_rows, ELEMENTSOF(down_rows) - 1 }; /* withou
 static const char *where_by_id(const WaitResult *result, Buf *buf) {
         if (!result->machine_id)
                 return "";
-        if (buf_append_string(buf, " on ") < 0 ||
-            label_append(buf, result->machine_id, result->primary_ip, false) < 0)
-                return "";
+        xbuf_append_string(buf, " on ");
+        label_append(buf, result->machine_id, result->primary_ip, false);
         return buf->data;
 }
 
@@ -111,14 +106,13 @@ static const char *where_by_id(const WaitResult *result, Buf *buf) {
 static const char *where(const WaitResult *result, Buf *buf) {
         if (!result->machine_id || !result->machine_name)
                 return where_by_id(result, buf);
-        return buf_printf(buf, " on %s",
-                          machine_name_stored(result->machine_id, result->machine_name).text) < 0
-                       ? ""
-                       : buf->data;
+        xbuf_printf(buf, " on %s",
+                    machine_name_stored(result->machine_id, result->machine_name).text);
+        return buf->data;
 }
 
 static void print_reached(const Wait *wait, const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        _cleanup_(buf_done) Buf place = xbuf_make();
 
         (void)printf("%s%s%s%s\n", wait->goal->before, result->name, wait->goal->after,
                      wait->goal->has_place ? where_by_id(result, &place) : "");
@@ -134,7 +128,7 @@ static void print_timeout(const Wait *wait, const WaitResult *result) {
 }
 
 void wait_print_failed(const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        _cleanup_(buf_done) Buf place = xbuf_make();
 
         text_print_line(stderr, "Unit %s failed%s: %s", result->name, where(result, &place),
                         result->why ?: "its machine gave no reason");
@@ -145,12 +139,12 @@ static bool is_news(WaitItem *item, const char *why) {
         if (item->printed && streq(item->printed, why))
                 return false;
         free(item->printed);
-        item->printed = strdup(why);
+        item->printed = xstrdup(why);
         return true;
 }
 
 static void print_unplaced(WaitItem *item, const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        _cleanup_(buf_done) Buf place = xbuf_make();
         const char *why = result->why ? result->why : "no machine fits";
 
         if (item->voice != WAIT_SAYS_TIMEOUTS && is_news(item, why))
@@ -160,7 +154,7 @@ static void print_unplaced(WaitItem *item, const WaitResult *result) {
 }
 
 static void print_waiting(WaitItem *item, const WaitResult *result) {
-        _cleanup_(buf_done) Buf place = buf_make(LABEL_MAX_BYTES);
+        _cleanup_(buf_done) Buf place = xbuf_make();
         const char *why = result->why ? result->why : "waits";
 
         if (is_news(item, why))
@@ -266,7 +260,7 @@ static void on_scheduled(Wait *wait, Awaited *unit, const WaitResult *result) {
 
         (void)unit;
         if (machines && result->machine_id)
-                wait->error = strlist_add_once(machines, result->machine_id);
+                xstrlist_add_once(machines, result->machine_id);
 }
 
 static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
@@ -294,8 +288,6 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
                 outcomes[i].handle(wait, unit, result);
         }
 
-        if (wait->error < 0)
-                return wait->error;
         return wait->n_done == wait->n_units ? WAIT_OVER : 0;
 }
 
@@ -319,17 +311,13 @@ static bool is_still_blocked(const Wait *wait, const Awaited *unit, const Unit *
 /* Has any of the unplaced units found a machine by now? Such units no longer count as unplaced. */
 static int find_placed(Wait *wait, bool *ret_found) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        _cleanup_(freep) Unit *units = NULL;
-        int r = 0;
+        _cleanup_(freep) Unit *units = xcalloc(wait->n_unplaced, sizeof(*units));
+        int r;
 
-        units = calloc(wait->n_unplaced, sizeof(*units));
-        if (!units)
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < wait->n_units; i++)
+        for (size_t i = 0; i < wait->n_units; i++)
                 if (wait->all[i].is_unplaced)
-                        r = strlist_add(&names, wait->all[i].node.key);
-        if (r == 0)
-                r = client_get_units(wait->client, &names, units, wait->diag);
+                        xstrlist_add(&names, wait->all[i].node.key);
+        r = client_get_units(wait->client, &names, units, wait->diag);
 
         *ret_found = false;
         for (size_t i = 0; i < names.n_items; i++) {
@@ -426,14 +414,14 @@ static void request_add_units(WaitRequest *request, WaitItem *const *items, size
 
 int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items, size_t n_items,
                    Diag *diag) {
-        _cleanup_(freep) Unit *units = calloc(n_items + 1, sizeof(*units));
+        _cleanup_(freep) Unit *units = xcalloc(n_items + 1, sizeof(*units));
         _cleanup_(wait_done) Wait wait = {
                 .waiter = { wait_on_result, wait_on_tick, wait_on_break },
                 .client = client,
                 .spec = spec,
                 .goal = find_goal(spec->state),
                 .diag = diag,
-                .all = calloc(n_items + 1, sizeof(Awaited)),
+                .all = xcalloc(n_items + 1, sizeof(Awaited)),
                 .n_units = n_items,
                 .progress = progress_begin(spec->done, spec->n_before + n_items + spec->n_after),
         };
@@ -443,7 +431,7 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
                 .wants_machines = spec->ret_machines != NULL,
                 .units = units,
         };
-        int r = units && wait.all ? 0 : -ENOMEM;
+        int r = 0;
 
         assert(n_items <= WAIT_MAX_UNITS);
 
@@ -501,12 +489,10 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag) 
 /* Waits for the units of one request. */
 static int wait_for_some(Client *client, const WaitSpec *spec, const Unit *units, size_t n_units,
                          WaitTally *tally, Diag *diag) {
-        _cleanup_(freep) WaitItem *items = calloc(n_units, sizeof(*items));
-        _cleanup_(freep) WaitItem **pointers = calloc(n_units, sizeof(*pointers));
+        _cleanup_(freep) WaitItem *items = xcalloc(n_units, sizeof(*items));
+        _cleanup_(freep) WaitItem **pointers = xcalloc(n_units, sizeof(*pointers));
         int r;
 
-        if (!items || !pointers)
-                return -ENOMEM;
         for (size_t i = 0; i < n_units; i++) {
                 items[i].unit = (Unit){ .name = units[i].name, .machine_id = units[i].machine_id };
                 pointers[i] = &items[i];

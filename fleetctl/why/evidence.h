@@ -52,6 +52,6 @@ bool event_is_failure(const Event *event);
          HISTORY_KIND(EVENT_UNDRAINED) | HISTORY_KIND(EVENT_REBOOTING) |                       \
          HISTORY_KIND(EVENT_BACKUP))
 
-/* Fill in a zeroed answer. Return 0 or -ENOMEM. */
-int why_describe_unit(const Evidence *evidence, Why *ret_why);
-int why_describe_machine(const Evidence *evidence, Why *ret_why);
+/* Fill in a zeroed answer. */
+void why_describe_unit(const Evidence *evidence, Why *ret_why);
+void why_describe_machine(const Evidence *evidence, Why *ret_why);

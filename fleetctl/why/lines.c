@@ -2,12 +2,11 @@
 
 #include "fleetctl/why/lines.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/live/news.h"
 #include "fleetctl/print/text.h"
-#include "lib/base/text.h"
 #include "lib/model/machine-name.h"
 #include "lib/model/readiness.h"
 
@@ -15,19 +14,16 @@ enum { WORDS_MAX = 16 };
 
 /* --- text */
 
-int lines_end(Lines *lines) {
+void lines_end(Lines *lines) {
         strlist_done(&lines->scratch);
-        return lines->error;
 }
 
 __attribute__((format(printf, 2, 0))) static const char *keep(Lines *lines, const char *format,
                                                               va_list arguments) {
-        _cleanup_(freep) char *text = text_vformat(format, arguments);
+        _cleanup_(freep) char *text = xvformat(format, arguments);
 
-        if (text && strlist_add(&lines->scratch, text) == 0)
-                return lines->scratch.items[lines->scratch.n_items - 1];
-        lines->error = -ENOMEM;
-        return "";
+        xstrlist_add(&lines->scratch, text);
+        return lines->scratch.items[lines->scratch.n_items - 1];
 }
 
 const char *lines_format(Lines *lines, const char *format, ...) {
@@ -41,23 +37,21 @@ const char *lines_format(Lines *lines, const char *format, ...) {
 }
 
 void lines_add(Lines *lines, const char *label, const char *format, ...) {
-        _cleanup_(buf_done) Buf line = buf_make(SIZE_MAX / 2);
+        _cleanup_(buf_done) Buf line = xbuf_make();
         va_list arguments;
         const char *text;
-        int r = 0;
 
         va_start(arguments, format);
         text = keep(lines, format, arguments);
         va_end(arguments);
 
         if (label && streq_optional(label, lines->label))
-                r = buf_printf(&line, "%*s ", WHY_LABEL_WIDTH, "");
+                xbuf_printf(&line, "%*s ", WHY_LABEL_WIDTH, "");
         else if (label)
-                r = buf_printf(&line, "%*s: ", WHY_LABEL_WIDTH - 1, label);
+                xbuf_printf(&line, "%*s: ", WHY_LABEL_WIDTH - 1, label);
         lines->label = label;
-        if (r < 0 || text_append(&line, text, strlen(text), "") < 0 ||
-            strlist_add(&lines->why->lines, line.data ?: "") < 0)
-                lines->error = -ENOMEM;
+        text_append(&line, text, strlen(text), "");
+        xstrlist_add(&lines->why->lines, line.data ?: "");
 }
 
 const char *lines_time(Lines *lines, uint64_t at_ms) {
@@ -103,8 +97,7 @@ const char *lines_machine_and_id(Lines *lines, const char *id) {
 const char *lines_event(Lines *lines, const Event *event) {
         _cleanup_(news_done) News news = { 0 };
 
-        if (news_of_history(event, &news) < 0)
-                lines->error = -ENOMEM;
+        news_of_history(event, &news);
         return lines_format(lines, "%s %s", lines_time(lines, event->at_ms), news.text ?: "");
 }
 

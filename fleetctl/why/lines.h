@@ -15,11 +15,10 @@ typedef struct Lines {
         Why *why;
         const char *label; /* of the last line */
         StrList scratch;   /* the strings that the functions below have returned */
-        int error;
 } Lines;
 
-/* Free the scratch strings. Returns 0 or the first error. */
-int lines_end(Lines *lines);
+/* Free the scratch strings. */
+void lines_end(Lines *lines);
 
 /* Add a line; a NULL label makes the heading. */
 void lines_add(Lines *lines, const char *label, const char *format, ...)

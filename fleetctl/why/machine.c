@@ -133,7 +133,7 @@ static void add_advice(Lines *lines, const Machine *machine, const UnitState *wo
                 lines_add(lines, "Try", "fleetctl why %s", worst->name);
 }
 
-int why_describe_machine(const Evidence *evidence, Why *ret_why) {
+void why_describe_machine(const Evidence *evidence, Why *ret_why) {
         const Machine *machine = evidence_machine(evidence, evidence->name);
         Lines lines = { evidence, ret_why };
         const UnitState *worst;
@@ -151,5 +151,5 @@ int why_describe_machine(const Evidence *evidence, Why *ret_why) {
         (void)lines_add_failures(&lines);
         lines_add_gaps(&lines);
         add_advice(&lines, machine, worst);
-        return lines_end(&lines);
+        lines_end(&lines);
 }

@@ -3,8 +3,7 @@
 /* The answer for a unit. The present comes from the cluster, the past from the history; whatever is
  * unknown is left out. */
 
-#include <errno.h>
-
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/why/lines.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/readiness.h"
@@ -385,8 +384,7 @@ static void advise_waiting(Story *story) {
         _cleanup_(strlist_done) StrList awaited = { 0 };
         const char *why = story->state->why;
 
-        if (wait_for_read(story->evidence->unit.options, story->name, &awaited) < 0)
-                story->lines.error = -ENOMEM;
+        must(wait_for_read(story->evidence->unit.options, story->name, &awaited));
         for (size_t i = 0; why && i < awaited.n_items; i++)
                 if (strstr(why, lines_format(&story->lines, " %s", awaited.items[i])))
                         lines_add(&story->lines, "Try", "fleetctl why %s", awaited.items[i]);
@@ -476,13 +474,11 @@ static void choose_journal(Story *story) {
         machine = evidence_machine(evidence, id);
         if (!machine || machine->missing_since_s > 0)
                 return;
-        why->journal_unit = strdup(unit);
-        why->journal_machine = strdup(machine->id);
-        if (!why->journal_unit || !why->journal_machine)
-                story->lines.error = -ENOMEM;
+        why->journal_unit = xstrdup(unit);
+        why->journal_machine = xstrdup(machine->id);
 }
 
-int why_describe_unit(const Evidence *evidence, Why *ret_why) {
+void why_describe_unit(const Evidence *evidence, Why *ret_why) {
         Story story = { .lines = { evidence, ret_why },
                         .evidence = evidence,
                         .name = evidence->name,
@@ -502,5 +498,5 @@ int why_describe_unit(const Evidence *evidence, Why *ret_why) {
         lines_add_gaps(&story.lines);
         add_advice(&story);
         choose_journal(&story);
-        return lines_end(&story.lines);
+        lines_end(&story.lines);
 }

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/client/operations.h"
@@ -45,28 +46,26 @@ static int compare_events(const void *left, const void *right) {
 }
 
 /* Adds to the events that were read before. A failure becomes a line of the answer. */
-static int read_history(Client *client, const HistoryQuery *query, Evidence *evidence) {
+static void read_history(Client *client, const HistoryQuery *query, Evidence *evidence) {
         _cleanup_(history_page_done) HistoryPage page = { 0 };
         HistoryPage *all = &evidence->history;
 
         if (*evidence->unread.message ||
             client_history(client, query, &page, &evidence->unread) < 0)
-                return 0;
+                return;
         if (!all->warning)
                 all->warning = TAKE(page.warning);
         if (page.n_events == 0)
-                return 0;
-        if (ARRAY_RESERVE(all->events, all->n_events + page.n_events) < 0)
-                return -ENOMEM;
+                return;
+        must(ARRAY_RESERVE(all->events, all->n_events + page.n_events));
         memcpy(all->events + all->n_events, page.events, page.n_events * sizeof(Event));
         all->n_events += page.n_events;
         page.n_events = 0;
         qsort(all->events, all->n_events, sizeof(Event), compare_events);
-        return 0;
 }
 
 /* Several queries, lest the many states push out the last request. */
-static int read_unit_history(Client *client, Evidence *evidence) {
+static void read_unit_history(Client *client, Evidence *evidence) {
         _cleanup_(strlist_done) StrList units = { 0 };
         const char *name = evidence->name, *at = strchr(name, '@');
         char *own = evidence->only ?: (char *)evidence->unit.machine_id;
@@ -76,61 +75,53 @@ static int read_unit_history(Client *client, Evidence *evidence) {
                                         HISTORY_KIND(EVENT_VERDICT) | HISTORY_KIND(EVENT_PLACED) |
                                         HISTORY_KIND(EVENT_UNPLACED),
                                .limit = OTHERS_MAX };
-        int r = unit_name_is_template(name)
-                        ? strlist_addf(&units, "%.*s@*%s", (int)(at - name), name, at + 1)
-                        : strlist_add(&units, name);
 
-        if (r == 0)
-                r = read_history(client, &query, evidence);
-        if (r == 0 && evidence->activated)
-                r = strlist_add(&units, evidence->activated);
+        if (unit_name_is_template(name))
+                xstrlist_addf(&units, "%.*s@*%s", (int)(at - name), name, at + 1);
+        else
+                xstrlist_add(&units, name);
+        read_history(client, &query, evidence);
+        if (evidence->activated)
+                xstrlist_add(&units, evidence->activated);
         query.machines = evidence->only ? &(StrList){ &evidence->only, 1 } : NULL;
         query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED);
         query.limit = STATES_MAX;
-        if (r == 0)
-                r = read_history(client, &query, evidence);
-        if (r < 0 || !own)
-                return r;
-        return read_history(client,
-                            &(HistoryQuery){ .machines = &(StrList){ &own, 1 },
-                                             .kinds = HISTORY_KIND(EVENT_MEMBER),
-                                             .limit = OTHERS_MAX },
-                            evidence);
+        read_history(client, &query, evidence);
+        if (own)
+                read_history(client,
+                             &(HistoryQuery){ .machines = &(StrList){ &own, 1 },
+                                              .kinds = HISTORY_KIND(EVENT_MEMBER),
+                                              .limit = OTHERS_MAX },
+                             evidence);
 }
 
 /* --- a unit */
 
 /* A service that is only loaded may be waiting for a unit with the same name. */
-static int read_activator(Client *client, Evidence *evidence) {
+static void read_activator(Client *client, Evidence *evidence) {
         static const char *const suffixes[] = { "timer", "socket", "path" };
         _cleanup_(strlist_done) StrList names = { 0 };
         Unit units[ELEMENTSOF(suffixes)] = { 0 };
         QuadletName room;
         const char *service = quadlet_service(evidence->name, &room), *dot = strrchr(service, '.');
-        int r = 0;
 
         if (!dot || !streq(dot, ".service"))
-                return 0;
-        for (size_t i = 0; r == 0 && i < ELEMENTSOF(suffixes); i++)
-                r = strlist_addf(&names, "%.*s.%s", (int)(dot - service), service, suffixes[i]);
-        if (r == 0)
-                (void)client_get_units(client, &names, units, &(Diag){ 0 });
+                return;
+        for (size_t i = 0; i < ELEMENTSOF(suffixes); i++)
+                xstrlist_addf(&names, "%.*s.%s", (int)(dot - service), service, suffixes[i]);
+        (void)client_get_units(client, &names, units, &(Diag){ 0 });
         for (size_t i = 0; i < ELEMENTSOF(units); i++) {
-                if (r == 0 && !evidence->activator &&
-                    streq_optional(units[i].desired_state, "launched"))
+                if (!evidence->activator && streq_optional(units[i].desired_state, "launched"))
                         evidence->activator = (char *)TAKE(units[i].name);
                 unit_done(&units[i]);
         }
-        return r;
 }
 
-static int read_file(Client *client, const char *machine, Evidence *evidence) {
+static void read_file(Client *client, const char *machine, Evidence *evidence) {
         _cleanup_(requirements_freep) Requirements *requirements = NULL;
         const Unit *unit = &evidence->unit;
-        int r = requirements_new(&requirements, unit->options, evidence->name);
 
-        if (r < 0)
-                return r;
+        must(requirements_new(&requirements, unit->options, evidence->name));
         evidence->is_global = requirements->global;
         evidence->is_exclusive = requirements->exclusive;
         (void)client_get_versions(client, evidence->name, &evidence->versions, &(Diag){ 0 });
@@ -138,16 +129,12 @@ static int read_file(Client *client, const char *machine, Evidence *evidence) {
                 (void)releases_get(client, evidence->versions.set, 0, &evidence->releases,
                                    &(Diag){ 0 });
         if (unit_name_is_template(evidence->name))
-                return 0;
-        if (machine && evidence->is_global) {
-                evidence->only = strdup(machine);
-                if (!evidence->only)
-                        return -ENOMEM;
-        }
-        r = unit_activates(unit->options, evidence->name, &evidence->activated);
-        return r == 0 && streq_optional(unit->desired_state, "loaded")
-                       ? read_activator(client, evidence)
-                       : r;
+                return;
+        if (machine && evidence->is_global)
+                evidence->only = xstrdup(machine);
+        must(unit_activates(unit->options, evidence->name, &evidence->activated));
+        if (streq_optional(unit->desired_state, "loaded"))
+                read_activator(client, evidence);
 }
 
 static int read_states(Client *client, Evidence *evidence, Diag *diag) {
@@ -168,8 +155,9 @@ static int read_states(Client *client, Evidence *evidence, Diag *diag) {
         return r;
 }
 
-static int want_machine(StrList *ids, const char *id) {
-        return id && ids->n_items < MACHINES_MAX ? strlist_add_once(ids, id) : 0;
+static void want_machine(StrList *ids, const char *id) {
+        if (id && ids->n_items < MACHINES_MAX)
+                xstrlist_add_once(ids, id);
 }
 
 /* Those that the answer is likely to name, or to read a journal on. */
@@ -178,15 +166,17 @@ static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
                 evidence, HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_REMOVED), evidence->name);
         const char *own = evidence->only ?: evidence->unit.machine_id;
         _cleanup_(strlist_done) StrList ids = { 0 };
-        int r = want_machine(&ids, own) ?: want_machine(&ids, last ? last->machine : NULL);
+        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < evidence->states.n_states; i++) {
+        want_machine(&ids, own);
+        want_machine(&ids, last ? last->machine : NULL);
+        for (size_t i = 0; i < evidence->states.n_states; i++) {
                 const UnitState *state = &evidence->states.states[i];
 
                 if (state->why || state->fell || !streq_optional(state->active, "active"))
-                        r = want_machine(&ids, state->machine_id);
+                        want_machine(&ids, state->machine_id);
         }
-        if (r == 0 && ids.n_items > 0)
+        if (ids.n_items > 0)
                 r = client_list(client, LIST_MACHINES_AND_FACTS, (ListScope){ .machines = &ids },
                                 &evidence->machines, diag);
         return r == 0 && own && !evidence_machine(evidence, own)
@@ -197,27 +187,30 @@ static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
 int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why, Diag *diag) {
         _cleanup_(evidence_done)
                 Evidence evidence = { .now_ms = env_wall_us(env_system()) / US_PER_MS,
-                                      .name = strdup(name) };
+                                      .name = xstrdup(name) };
         Client *client = cli->client;
-        int r = evidence.name ? unit_name_check(name, diag) : -ENOMEM;
+        int r = unit_name_check(name, diag);
 
         if (r == 0)
                 r = client_get_unit(client, name, &evidence.unit, diag);
         if (r == -ENODATA)
                 r = 0;
         if (r == 0 && evidence.unit.options)
-                r = read_file(client, machine, &evidence);
+                read_file(client, machine, &evidence);
         if (r == 0)
                 r = read_states(client, &evidence, diag);
         if (r == 0)
-                r = read_unit_history(client, &evidence);
+                read_unit_history(client, &evidence);
         if (r < 0)
                 return r;
         if (!evidence.unit.name && evidence.states.n_states + evidence.instances.n_units == 0 &&
             !evidence_last(&evidence, ~HISTORY_KIND(EVENT_GAP), NULL))
                 return diag_set(diag, -ENOENT, "neither the cluster nor its history has a unit %s",
                                 name);
-        return read_machines(client, &evidence, diag) ?: why_describe_unit(&evidence, ret_why);
+        r = read_machines(client, &evidence, diag);
+        if (r == 0)
+                why_describe_unit(&evidence, ret_why);
+        return r;
 }
 
 /* --- a machine */
@@ -228,17 +221,18 @@ static int find_listed(Client *client, const char *word, Evidence *evidence, Dia
         const StrList words = { &(char *){ (char *)word }, 1 };
         ListScope scope = machines_scope_of(&words);
         const Machine *found = NULL;
-        int r = n_id_bytes == LABEL_ID_SHORT || n_id_bytes == MACHINE_ID_DIGITS
-                        ? strlist_add_bytes(&prefixes, word, n_id_bytes)
-                        : 0;
+        int r;
 
+        if (n_id_bytes == LABEL_ID_SHORT || n_id_bytes == MACHINE_ID_DIGITS)
+                xstrlist_add_bytes(&prefixes, word, n_id_bytes);
         scope.machines = &prefixes;
-        if (r == 0)
-                r = machines_read(client, scope, &evidence->machines, diag);
+        r = machines_read(client, scope, &evidence->machines, diag);
         if (r == 0)
                 r = machines_find_one(&evidence->machines, word, 1, &found, diag);
-        if (found)
-                return text_copy(found->id, (const char **)&evidence->name);
+        if (found) {
+                must(text_copy(found->id, (const char **)&evidence->name));
+                return 0;
+        }
         return r == -ENXIO ? 0 : r;
 }
 
@@ -270,14 +264,14 @@ static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
         const Machine *machine = evidence_machine(evidence, evidence->name);
         const StrList ids = { &evidence->name, 1 };
         HistoryQuery query = { .machines = &ids, .kinds = WHY_MACHINE_KINDS, .limit = OTHERS_MAX };
-        int r = read_history(client, &query, evidence);
+        int r;
 
+        read_history(client, &query, evidence);
         query.kinds = HISTORY_KIND(EVENT_STATE) | HISTORY_KIND(EVENT_PLACED);
         query.limit = STATES_MAX;
-        if (r == 0)
-                r = read_history(client, &query, evidence);
-        if (r < 0 || !machine || machine->missing_since_s > 0)
-                return r;
+        read_history(client, &query, evidence);
+        if (!machine || machine->missing_since_s > 0)
+                return 0;
         if (machine->is_drained)
                 (void)operations_progress(&(OperationsClient){ client, 1 },
                                           &(OperationSpec){ OPERATION_DRAIN, machine->id },
@@ -301,6 +295,8 @@ int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {
         if (!evidence.name)
                 return diag_set(diag, -ENOENT,
                                 "neither the cluster nor its history has a machine %.100s", word);
-        return read_machine(cli->client, &evidence, diag)
-                       ?: why_describe_machine(&evidence, ret_why);
+        r = read_machine(cli->client, &evidence, diag);
+        if (r == 0)
+                why_describe_machine(&evidence, ret_why);
+        return r;
 }

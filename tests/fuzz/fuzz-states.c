@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n_bytes) {
         _cleanup_(strlist_done) StrList faults = { 0 };
         _cleanup_(freep) char *text = fuzz_string(data, n_bytes);
 
-        fuzz_require(states_apply(text, "fleet.states", &folder, &faults) == 0, "it has failed");
+        states_apply(text, "fleet.states", &folder, &faults);
         fuzz_require(units[0].desired >= 0 && units[0].desired < _JOB_STATE_MAX,
                      "an invalid state");
         fuzz_require(units[1].desired == JOB_STATE_INACTIVE, "a template is started");

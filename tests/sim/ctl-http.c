@@ -37,10 +37,9 @@ typedef struct Call {
         uint64_t readable_us; /* when what the daemon has sent arrives; 0 = there is nothing */
 } Call;
 
-int http_add_header(Http *http, const char *header) {
+void http_add_header(Http *http, const char *header) {
         (void)http;
         (void)header;
-        return 0;
 }
 
 int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag) {

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/env.h"
 
 int multi_open(Multi *multi) {
@@ -18,7 +19,8 @@ int multi_open(Multi *multi) {
                 (void)curl_multi_setopt(multi->handle, CURLMOPT_MAX_TOTAL_CONNECTIONS,
                                         (long)HTTP_RELAYED_MAX);
         /* "Expect: 100-continue" would delay large bodies by a second. */
-        return multi_add_header(multi, "Expect:");
+        multi_add_header(multi, "Expect:");
+        return 0;
 }
 
 void multi_done(Multi *multi) {
@@ -29,13 +31,8 @@ void multi_done(Multi *multi) {
         crls_done(&multi->crls);
 }
 
-int multi_add_header(Multi *multi, const char *header) {
-        struct curl_slist *list = curl_slist_append(multi->headers, header);
-
-        if (!list)
-                return -ENOMEM;
-        multi->headers = list;
-        return 0;
+void multi_add_header(Multi *multi, const char *header) {
+        multi->headers = must_have(curl_slist_append(multi->headers, header));
 }
 
 int multi_turn(Multi *multi) {

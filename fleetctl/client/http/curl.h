@@ -43,8 +43,8 @@ int multi_open(Multi *multi);
 /* Free it, open or not, after its transfers. */
 void multi_done(Multi *multi);
 
-/* Add a line to the headers that transfers may ask for. Returns 0 or -ENOMEM. */
-int multi_add_header(Multi *multi, const char *header);
+/* Add a line to the headers that transfers may ask for. */
+void multi_add_header(Multi *multi, const char *header);
 
 /* Send and receive what is possible now. Returns 0 or -ENOMEM. */
 int multi_turn(Multi *multi);

@@ -14,10 +14,9 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "lib/base/collections/array.h"
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/log.h"
 #include "lib/base/macro.h"
-#include "lib/base/text.h"
 
 enum { SOCKET_PATH_MAX_BYTES = sizeof(((struct sockaddr_un *)NULL)->sun_path) - 1 }; /* unix(7) */
 
@@ -41,9 +40,9 @@ static int parse_unix(const char *scheme, const char *rest, Endpoint *endpoint, 
                 return diag_set(diag, -EINVAL, "the socket path is longer than %d bytes: %s",
                                 SOCKET_PATH_MAX_BYTES, rest);
 
-        endpoint->socket_path = strdup(rest);
-        endpoint->base_url = strdup("http://domain-sock");
-        return endpoint->socket_path && endpoint->base_url ? 0 : -ENOMEM;
+        endpoint->socket_path = xstrdup(rest);
+        endpoint->base_url = xstrdup("http://domain-sock");
+        return 0;
 }
 
 static int parse_http(const char *scheme, const char *rest, Endpoint *endpoint, Diag *diag) {
@@ -55,8 +54,8 @@ static int parse_http(const char *scheme, const char *rest, Endpoint *endpoint, 
                 return diag_set(diag, -EINVAL, "the endpoint \"%s\" names no host: %s://HOST:PORT",
                                 endpoint->text, scheme);
 
-        endpoint->base_url = text_format("%s://%.*s", scheme, (int)n, rest);
-        return endpoint->base_url ? 0 : -ENOMEM;
+        endpoint->base_url = xformat("%s://%.*s", scheme, (int)n, rest);
+        return 0;
 }
 
 static int parse_one(Endpoint *endpoint, Diag *diag) {
@@ -67,9 +66,7 @@ static int parse_one(Endpoint *endpoint, Diag *diag) {
                 return diag_set(diag, -EINVAL, "URL scheme undefined in \"%s\": %s", endpoint->text,
                                 how_to_write);
 
-        scheme = strndup(endpoint->text, (size_t)(mark - endpoint->text));
-        if (!scheme)
-                return -ENOMEM;
+        scheme = xstrndup(endpoint->text, (size_t)(mark - endpoint->text));
         for (char *c = scheme; *c; c++)
                 *c = (char)tolower((unsigned char)*c);
 
@@ -86,9 +83,7 @@ int endpoint_parse(const char *text, Endpoint *ret_endpoint, Diag *diag) {
         size_t n_first = strcspn(text, ",");
         int r;
 
-        endpoint.text = strndup(text, n_first);
-        if (!endpoint.text)
-                return -ENOMEM;
+        endpoint.text = xstrndup(text, n_first);
         if (text[n_first] == ',')
                 log_line(LOG_WARNING, "multiple endpoints provided but only the first (%s) is used",
                          endpoint.text);
@@ -119,18 +114,17 @@ int endpoint_append_target(const Endpoint *endpoint, Buf *out) {
 int endpoint_parse_list(const char *text, Endpoint *first, EndpointQueue *others, Diag *diag) {
         static const char separators[] = ", \t";
 
-        for (Endpoint *endpoint = first; endpoint;
-             endpoint = ARRAY_APPEND(others->items, others->n_items)) {
+        for (Endpoint *endpoint = first;;
+             endpoint = XARRAY_APPEND(others->items, others->n_items)) {
                 size_t n_bytes = strcspn(text, separators);
                 int r;
 
-                endpoint->text = strndup(text, n_bytes);
-                r = endpoint->text ? parse_one(endpoint, diag) : -ENOMEM;
+                endpoint->text = xstrndup(text, n_bytes);
+                r = parse_one(endpoint, diag);
                 text += n_bytes + strspn(text + n_bytes, separators);
                 if (r < 0 || !*text)
                         return r;
         }
-        return -ENOMEM;
 }
 
 void endpoint_queue_rotate(EndpointQueue *queue, Endpoint *current) {

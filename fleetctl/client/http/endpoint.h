@@ -21,7 +21,7 @@ void endpoint_done(Endpoint *endpoint);
 
 /* Parse unix:///PATH (or file:///PATH, its old name), http://HOST[:PORT] or https://HOST[:PORT]. In
  * a comma-separated list only the first endpoint counts; a warning is logged about the rest.
- * Returns 0, -ENOMEM, or -EINVAL with a message. */
+ * Returns 0, or -EINVAL with a message. */
 int endpoint_parse(const char *text, Endpoint *ret_endpoint, Diag *diag);
 
 /* Append HOST:PORT of a TCP endpoint. The port defaults to that of the scheme. Errors as

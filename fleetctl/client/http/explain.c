@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/http/http.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/macro.h"
@@ -324,16 +325,18 @@ static void append_gist(Buf *out, const char *body) {
         const char *gist = title ? title + strlen("<title>") : body;
         size_t n = strcspn(gist, "<\r\n");
 
-        if (n > 0 && buf_append_string(out, " \"") == 0 &&
-            text_append(out, gist, n < GIST_MAX_BYTES ? n : GIST_MAX_BYTES, "") == 0)
-                (void)buf_append_string(out, "\"");
+        if (n > 0) {
+                xbuf_append_string(out, " \"");
+                text_append(out, gist, n < GIST_MAX_BYTES ? n : GIST_MAX_BYTES, "");
+                xbuf_append_string(out, "\"");
+        }
 }
 
 int http_check_sender(const HttpRequest *request, const Endpoint *endpoint, Diag *diag) {
         const char *body = request->reply.data ? request->reply.data : "";
         bool is_temporary = request->status >= 502 && request->status <= 504;
         bool is_in_doubt = request->status >= 500 && !streq(request->method, "GET");
-        _cleanup_(buf_done) Buf gist = buf_make(sizeof(diag->message));
+        _cleanup_(buf_done) Buf gist = xbuf_make();
 
         body += strspn(body, " \t\r\n");
         if (*body == '\0' || *body == '{' || (*body != '<' && request->status < 300))

@@ -25,6 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/http/curl.h"
 #include "fleetctl/client/http/endpoint.h"
 #include "fleetctl/client/http/explain.h"
@@ -90,8 +91,8 @@ Http *http_free(Http *http) {
         return NULL;
 }
 
-int http_add_header(Http *http, const char *header) {
-        return multi_add_header(&http->multi, header);
+void http_add_header(Http *http, const char *header) {
+        multi_add_header(&http->multi, header);
 }
 
 /* A tunnel always accepts the connection, so only the first endpoint counts. */
@@ -118,9 +119,7 @@ int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *d
         _cleanup_(http_freep) Http *http = NULL;
         int r;
 
-        http = calloc(1, sizeof(*http));
-        if (!http)
-                return -ENOMEM;
+        http = xcalloc(1, sizeof(*http));
 
         r = http_take_endpoints(http, options, relay, diag);
         if (r < 0)
@@ -134,7 +133,9 @@ int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *d
         http->multi.endpoint = &http->endpoint;
         http->multi.relay_path = relay ? relay->socket_path : NULL;
         http->multi.connect_timeout_us = http->timeout_us;
-        r = multi_open(&http->multi) ?: http_add_header(http, "Content-Type: application/json");
+        r = multi_open(&http->multi);
+        if (r == 0)
+                http_add_header(http, "Content-Type: application/json");
         if (r < 0)
                 return r;
 

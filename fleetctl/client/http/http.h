@@ -88,9 +88,8 @@ struct HttpStream {
  * directly. Returns 0, -ENOMEM, or with a message -EINVAL for a bad endpoint. */
 int http_new(const Options *options, HttpTunnel *relay, Http **ret_http, Diag *diag);
 
-/* Send this line, "Name: value", with every DELETE and every request with a body. Returns 0 or
- * -ENOMEM. */
-int http_add_header(Http *http, const char *header);
+/* Send this line, "Name: value", with every DELETE and every request with a body. */
+void http_add_header(Http *http, const char *header);
 
 /* Close all connections. Takes NULL; returns NULL. */
 Http *http_free(Http *http);

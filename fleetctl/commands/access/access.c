@@ -5,9 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/maintenance/maintenance.h"
-
-enum { JSON_MAX_BYTES = 64 * 1024 * 1024 };
 
 int access_check_name(const char *name, Diag *diag) {
         if (person_name_is_valid(name))
@@ -32,17 +31,18 @@ int access_fail(const char *context, int error, const Diag *diag) {
 }
 
 int access_print_rows(const Options *options, Table *table, const Schema *schema, Rows rows) {
-        _cleanup_(buf_done) Buf json = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf json = xbuf_make();
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < rows.n_items; i++) {
                 const void *row = (const char *)rows.items + i * rows.item_bytes;
 
-                if (options->is_json)
-                        r = buf_append_string(&json, i > 0 ? "," : "")
-                                    ?: schema_append(schema, row, &json);
-                else
-                        r = table_add_row(table, row, options);
+                if (options->is_json) {
+                        xbuf_append_string(&json, i > 0 ? "," : "");
+                        r = schema_append(schema, row, &json);
+                } else {
+                        table_add_row(table, row, options);
+                }
         }
         if (r == 0 && options->is_json)
                 (void)printf("[%s]\n", json.data ?: "");

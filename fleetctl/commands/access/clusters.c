@@ -2,7 +2,6 @@
 
 /* list-clusters, use-cluster, logout: the logins of this workstation. They ask no cluster. */
 
-#include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -23,7 +22,7 @@ static const Column columns[] = {
         { "user", .offset = offsetof(Row, user) },
 };
 
-static int add_row(Table *table, const char *name, const char *chosen) {
+static void add_row(Table *table, const char *name, const char *chosen) {
         Row row = { name, streq_optional(chosen, name) ? "yes" : "no" };
         _cleanup_(login_freep) Login *login = NULL;
         char date[DATE_BYTES];
@@ -39,7 +38,7 @@ static int add_row(Table *table, const char *name, const char *chosen) {
                                       ? "expired"
                                       : date_format(login->certificate.expires_s, date);
         }
-        return table_add_row(table, &row, NULL);
+        table_add_row(table, &row, NULL);
 }
 
 static int run_list(Cli *cli) {
@@ -53,7 +52,7 @@ static int run_list(Cli *cli) {
                 return cli_fail_usage(cli, r, &diag);
         r = login_list(&names, &diag);
         for (size_t i = 0; r == 0 && i < names.n_items; i++)
-                r = add_row(&table, names.items[i], chosen);
+                add_row(&table, names.items[i], chosen);
         if (r < 0)
                 return access_fail("Cannot list the clusters", r, &diag);
         table_print(&table, !cli->options.no_legend, stdout);

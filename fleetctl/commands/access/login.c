@@ -10,12 +10,12 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/login.h"
 #include "fleetctl/commands/access/access.h"
 #include "lib/base/env.h"
 #include "lib/base/system/file.h"
-#include "lib/base/text.h"
 #include "lib/pki/client.h"
 #include "lib/pki/files.h"
 
@@ -92,10 +92,9 @@ static int find_key(Attempt *attempt, const StrList *names) {
 }
 
 static void drop_pending_key(const Attempt *attempt) {
-        _cleanup_(freep) char *path = text_format("%s/%s", attempt->pending, attempt->key_name);
+        _cleanup_(freep) char *path = xformat("%s/%s", attempt->pending, attempt->key_name);
 
-        if (path)
-                (void)unlink(path);
+        (void)unlink(path);
 }
 
 /* Is it a login of the same person to the same cluster? */
@@ -116,8 +115,8 @@ static int take_given_name(Attempt *attempt, const Options *options) {
                                 login->name, login->certificate.name,
                                 streq(login->pin, attempt->token.pin) ? ""
                                                                       : " under another authority");
-        attempt->name = strdup(options->cluster);
-        return attempt->name ? 0 : -ENOMEM;
+        attempt->name = xstrdup(options->cluster);
+        return 0;
 }
 
 static int choose_name(Attempt *attempt, const StrList *names) {
@@ -130,28 +129,27 @@ static int choose_name(Attempt *attempt, const StrList *names) {
         if (attempt->name)
                 return 0;
 
-        attempt->name = strndup(attempt->host, HOST_NAME_BYTES);
-        for (unsigned n = 2; attempt->name && strlist_has(names, attempt->name); n++) {
+        attempt->name = xstrndup(attempt->host, HOST_NAME_BYTES);
+        for (unsigned n = 2; strlist_has(names, attempt->name); n++) {
                 free(attempt->name);
-                attempt->name = text_format("%.*s-%u", HOST_NAME_BYTES, attempt->host, n);
+                attempt->name = xformat("%.*s-%u", HOST_NAME_BYTES, attempt->host, n);
         }
-        return attempt->name ? login_name_check(attempt->name, &attempt->diag) : -ENOMEM;
+        return login_name_check(attempt->name, &attempt->diag);
 }
 
 /* The token's ID comes last: from then on a repeated command takes the key from here. */
 static int write_files(Attempt *attempt, const char *directory) {
         const PkiGrant *grant = &attempt->grant;
         bool is_ipv6 = strchr(grant->host, ':');
-        _cleanup_(freep) char *endpoint = text_format("https://%s%s%s:%d\n", is_ipv6 ? "[" : "",
-                                                      grant->host, is_ipv6 ? "]" : "", API_PORT);
+        _cleanup_(freep) char *endpoint = xformat("https://%s%s%s:%d\n", is_ipv6 ? "[" : "",
+                                                  grant->host, is_ipv6 ? "]" : "", API_PORT);
         const char *const files[][2] = {
                 { LOGIN_KEY, attempt->key },        { LOGIN_CERTIFICATE, grant->certificate },
                 { LOGIN_CA, grant->machines_ca },   { LOGIN_ENDPOINTS, endpoint },
                 { LOGIN_TOKEN, attempt->token.id },
         };
-        int r = endpoint ? login_write_lines(directory, LOGIN_AUTHORITIES, &grant->authorities,
-                                             &attempt->diag)
-                         : -ENOMEM;
+        int r = login_write_lines(directory, LOGIN_AUTHORITIES, &grant->authorities,
+                                  &attempt->diag);
 
         for (size_t i = 0; r == 0 && i < ELEMENTSOF(files); i++)
                 r = pki_file_write(directory, files[i][0], files[i][1], 0600, &attempt->diag);
@@ -173,10 +171,9 @@ static void await_admission(const Login *login, const Options *options) {
 }
 
 static int save(Attempt *attempt, const Options *options) {
-        _cleanup_(freep) char *below = text_format("/clusters/%s", attempt->name),
-                              *directory = NULL;
+        _cleanup_(freep) char *below = xformat("/clusters/%s", attempt->name), *directory = NULL;
         _cleanup_(login_freep) Login *login = NULL;
-        int lock_fd, r = below ? login_path(below, &directory, &attempt->diag) : -ENOMEM;
+        int lock_fd, r = login_path(below, &directory, &attempt->diag);
 
         if (r < 0)
                 return r;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/access/access.h"
 #include "fleetctl/maintenance/maintenance.h"
@@ -67,31 +68,30 @@ const Command cmd_whoami = {
 
 /* list-users */
 
-static int append_key(Buf *cell, const void *row, const void *context) {
-        return buf_printf(cell, "%.*s",
-                          ((const Options *)context)->full ? FINGERPRINT_BYTES : KEY_SHORT,
-                          ((const KeyEntry *)row)->fingerprint);
+static void append_key(Buf *cell, const void *row, const void *context) {
+        xbuf_printf(cell, "%.*s", ((const Options *)context)->full ? FINGERPRINT_BYTES : KEY_SHORT,
+                    ((const KeyEntry *)row)->fingerprint);
 }
 
-static int append_role(Buf *cell, const void *row, const void *context) {
+static void append_role(Buf *cell, const void *row, const void *context) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
 
         (void)context;
-        return key->revoked_s > 0 ? 0 : buf_append_string(cell, role_to_string(key->role));
+        if (key->revoked_s == 0)
+                xbuf_append_string(cell, role_to_string(key->role));
 }
 
-static int append_state(Buf *cell, const void *row, const void *context) {
+static void append_state(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_append_string(cell,
-                                 ((const KeyEntry *)row)->key.revoked_s > 0 ? "revoked" : "valid");
+        xbuf_append_string(cell, ((const KeyEntry *)row)->key.revoked_s > 0 ? "revoked" : "valid");
 }
 
-static int append_since(Buf *cell, const void *row, const void *context) {
+static void append_since(Buf *cell, const void *row, const void *context) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
         char date[DATE_BYTES];
 
         (void)context;
-        return buf_append_string(cell, date_format(key->revoked_s ?: key->issued_s, date));
+        xbuf_append_string(cell, date_format(key->revoked_s ?: key->issued_s, date));
 }
 
 static const Column columns[] = {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/access/access.h"
 #include "fleetctl/print/date.h"
@@ -153,37 +154,35 @@ const Command cmd_create_token = {
 
 /* list-tokens */
 
-static int append_kind(Buf *cell, const void *row, const void *context) {
+static void append_kind(Buf *cell, const void *row, const void *context) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
         (void)context;
-        return buf_append_string(cell, token->kind == HOLDER_PERSON ? "invitation"
-                                       : token->is_for_store        ? "store"
-                                                                    : "join");
+        xbuf_append_string(cell, token->kind == HOLDER_PERSON ? "invitation"
+                                 : token->is_for_store        ? "store"
+                                                              : "join");
 }
 
-static int append_role(Buf *cell, const void *row, const void *context) {
+static void append_role(Buf *cell, const void *row, const void *context) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
         (void)context;
-        return token->role == ROLE_NONE ? 0 : buf_append_string(cell, role_to_string(token->role));
+        if (token->role != ROLE_NONE)
+                xbuf_append_string(cell, role_to_string(token->role));
 }
 
-static int append_state(Buf *cell, const void *row, const void *context) {
+static void append_state(Buf *cell, const void *row, const void *context) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
         (void)context;
-        return buf_append_string(cell, token->used_by      ? "used"
-                                       : token->is_revoked ? "revoked"
-                                                           : "valid");
+        xbuf_append_string(cell, token->used_by ? "used" : token->is_revoked ? "revoked" : "valid");
 }
 
-static int append_expires(Buf *cell, const void *row, const void *context) {
+static void append_expires(Buf *cell, const void *row, const void *context) {
         char date[DATE_BYTES];
 
         (void)context;
-        return buf_append_string(cell,
-                                 date_format(((const TokenEntry *)row)->token.expires_s, date));
+        xbuf_append_string(cell, date_format(((const TokenEntry *)row)->token.expires_s, date));
 }
 
 static const Column columns[] = {

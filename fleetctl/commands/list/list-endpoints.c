@@ -5,37 +5,34 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/label.h"
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
 
-enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };
-
-static int append_name(Buf *cell, const void *row, const void *context) {
+static void append_name(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
+        xbuf_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
 }
 
-static int append_machine(Buf *cell, const void *row, const void *context) {
-        return label_append_id(cell, ((const EndpointEntry *)row)->machine_id,
-                               ((const Options *)context)->full);
+static void append_machine(Buf *cell, const void *row, const void *context) {
+        label_append_id(cell, ((const EndpointEntry *)row)->machine_id,
+                        ((const Options *)context)->full);
 }
 
 /* As in Port=. */
-static int append_ports(Buf *cell, const void *row, const void *context) {
+static void append_ports(Buf *cell, const void *row, const void *context) {
         const EndpointRecord *record = &((const EndpointEntry *)row)->record;
-        int r = 0;
 
         (void)context;
-        for (size_t i = 0; r == 0 && i < record->n_ports; i++) {
+        for (size_t i = 0; i < record->n_ports; i++) {
                 const PortRecord *port = &record->ports[i];
 
-                r = buf_printf(cell, "%s%s%s%u%s", i > 0 ? "," : "", port->name ?: "",
-                               port->name ? ":" : "", port->number, port->is_udp ? "/udp" : "");
+                xbuf_printf(cell, "%s%s%s%u%s", i > 0 ? "," : "", port->name ?: "",
+                            port->name ? ":" : "", port->number, port->is_udp ? "/udp" : "");
         }
-        return r;
 }
 
 static const Column columns[] = {
@@ -72,8 +69,8 @@ static int compare_entries(const void *a, const void *b) {
 }
 
 static int print(const Cli *cli, const Filter *filter, const EndpointList *list, Table *table) {
-        _cleanup_(buf_done) Buf text = buf_make(JSON_MAX_BYTES);
-        int r = 0;
+        _cleanup_(buf_done) Buf text = xbuf_make();
+        int r;
 
         if (cli->options.is_json) {
                 r = endpoint_list_encode_array(list, keeps, filter, &text);
@@ -81,12 +78,11 @@ static int print(const Cli *cli, const Filter *filter, const EndpointList *list,
                         (void)puts(text.data);
                 return r;
         }
-        for (size_t i = 0; r == 0 && i < list->n_items; i++)
+        for (size_t i = 0; i < list->n_items; i++)
                 if (keeps(&list->items[i], filter))
-                        r = table_add_row(table, &list->items[i], &cli->options);
-        if (r == 0)
-                table_print(table, !cli->options.no_legend, stdout);
-        return r;
+                        table_add_row(table, &list->items[i], &cli->options);
+        table_print(table, !cli->options.no_legend, stdout);
+        return 0;
 }
 
 static int run(Cli *cli) {

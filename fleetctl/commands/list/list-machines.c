@@ -6,113 +6,116 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 
-enum { REMARK_MAX_BYTES = 1024 * 1024 };
-
 /* "missing since 2026-02-03 04:05:06", in local time. */
-static int append_since(Buf *cell, uint64_t seconds) {
+static void append_since(Buf *cell, uint64_t seconds) {
         char text[DATE_BYTES];
 
         if (!*date_format_exact(seconds, text))
-                return buf_append_string(cell, "missing");
-        return buf_printf(cell, "missing since %s", text);
+                xbuf_append_string(cell, "missing");
+        else
+                xbuf_printf(cell, "missing since %s", text);
 }
 
-static int append_hostname(Buf *cell, const void *row, const void *context) {
+static void append_hostname(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return listing_append_text(cell, machine_hostname(row));
+        listing_append_text(cell, machine_hostname(row));
 }
 
 /* How many units the machine reports. */
-static int append_units(Buf *cell, const void *row, const void *context) {
+static void append_units(Buf *cell, const void *row, const void *context) {
         const Page *page = ((const ListContext *)context)->states;
         const UnitState key = { .machine_id = ((const Machine *)row)->id }, *first = NULL, *last;
 
         if (page->n_states > 0)
                 first = bsearch(&key, page->states, page->n_states, sizeof(key),
                                 sort_states_by_machine);
-        if (!first)
-                return buf_append_string(cell, "0");
+        if (!first) {
+                xbuf_append_string(cell, "0");
+                return;
+        }
 
         last = first;
         while (first > page->states && sort_states_by_machine(first - 1, &key) == 0)
                 first--;
         while (last < page->states + page->n_states && sort_states_by_machine(last, &key) == 0)
                 last++;
-        return buf_printf(cell, "%td", last - first);
+        xbuf_printf(cell, "%td", last - first);
 }
 
-static int append_machine(Buf *cell, const void *row, const void *context) {
+static void append_machine(Buf *cell, const void *row, const void *context) {
         const Machine *machine = row;
         const ListContext *list = context;
 
-        return machine->id ? label_append_id(cell, machine->id, list->full) : 0;
+        if (machine->id)
+                label_append_id(cell, machine->id, list->full);
 }
 
 /* Metadata is already sorted by key. */
-static int append_pairs(Buf *cell, const Metadata *metadata) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < metadata->n_entries; i++)
-                r = buf_printf(cell, "%s%s=%s", i > 0 ? "," : "", metadata->entries[i].key,
-                               metadata->entries[i].value);
-        return r;
+static void append_pairs(Buf *cell, const Metadata *metadata) {
+        for (size_t i = 0; i < metadata->n_entries; i++)
+                xbuf_printf(cell, "%s%s=%s", i > 0 ? "," : "", metadata->entries[i].key,
+                            metadata->entries[i].value);
 }
 
-static int append_facts(Buf *cell, const void *row, const void *context) {
+static void append_facts(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return append_pairs(cell, &((const Machine *)row)->facts);
+        append_pairs(cell, &((const Machine *)row)->facts);
 }
 
-static int append_memory(Buf *cell, const void *row, const void *context) {
+static void append_memory(Buf *cell, const void *row, const void *context) {
         const Machine *machine = row;
         const char *mib = metadata_get(&machine->metadata, "memory");
 
         (void)context;
         if (!mib)
                 mib = metadata_get(&machine->facts, "memory");
-        return mib ? buf_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M") : 0;
+        if (mib)
+                xbuf_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M");
 }
 
-static int append_metadata(Buf *cell, const void *row, const void *context) {
+static void append_metadata(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return append_pairs(cell, &((const Machine *)row)->metadata);
+        append_pairs(cell, &((const Machine *)row)->metadata);
 }
 
 /* Since when the machine is missing, or the first of "leaving", "drained" and "unhealthy" that
  * applies. */
-static int append_state(Buf *cell, const void *row, const void *context) {
+static void append_state(Buf *cell, const void *row, const void *context) {
         const Machine *machine = row;
 
         (void)context;
         if (machine->missing_since_s > 0)
-                return append_since(cell, machine->missing_since_s);
-        if (machine->is_leaving)
-                return listing_append_text(cell, "leaving");
-        if (machine->is_drained)
-                return listing_append_text(cell, "drained");
-        return listing_append_text(cell, machine->unhealthy ? "unhealthy" : NULL);
+                append_since(cell, machine->missing_since_s);
+        else if (machine->is_leaving)
+                listing_append_text(cell, "leaving");
+        else if (machine->is_drained)
+                listing_append_text(cell, "drained");
+        else
+                listing_append_text(cell, machine->unhealthy ? "unhealthy" : NULL);
 }
 
 /* The machine's part in a replicated store. */
-static int append_store(Buf *cell, const void *row, const void *context) {
+static void append_store(Buf *cell, const void *row, const void *context) {
         const QuorumMember *member = quorum_find(((const ListContext *)context)->quorum,
                                                  ((const Machine *)row)->id ?: "");
 
         if (!member)
-                return 0;
+                return;
         if (member->health == QUORUM_DOWN)
-                return buf_append_string(cell, "down");
-        if (member->is_learner)
-                return buf_append_string(cell, "learner");
-        if (member->health == QUORUM_BEHIND)
-                return buf_append_string(cell, "behind");
-        return buf_append_string(cell, member->is_leader ? "leader" : "follower");
+                xbuf_append_string(cell, "down");
+        else if (member->is_learner)
+                xbuf_append_string(cell, "learner");
+        else if (member->health == QUORUM_BEHIND)
+                xbuf_append_string(cell, "behind");
+        else
+                xbuf_append_string(cell, member->is_leader ? "leader" : "follower");
 }
 
 static const char *reason(const void *row, const char **ret_name) {
@@ -142,7 +145,7 @@ static const Column columns[] = {
  * separately, on stderr. */
 static void print_retained(Cli *cli) {
         _cleanup_(pause_record_done) PauseRecord retained = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(REMARK_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         Diag diag = { 0 };
 
         if (client_retained(cli->client, &retained, &diag) < 0 || retained.n_machines == 0)
@@ -155,15 +158,14 @@ static void print_retained(Cli *cli) {
         for (size_t i = 0; i < retained.n_machines; i++) {
                 const Machine *machine = &retained.machines[i];
 
-                if (label_append(&text, machine->id, machine->primary_ip, cli->options.full) < 0 ||
-                    (machine_hostname(machine) &&
-                     buf_printf(&text, "\t%s",
-                                machine_name(machine->id, machine_hostname(machine), false).text) <
-                             0) ||
-                    buf_append_string(&text, "\t") < 0 ||
-                    append_since(&text, machine->missing_since_s) < 0 ||
-                    buf_append_string(&text, "\n") < 0)
-                        return;
+                label_append(&text, machine->id, machine->primary_ip, cli->options.full);
+                if (machine_hostname(machine))
+                        xbuf_printf(
+                                &text, "\t%s",
+                                machine_name(machine->id, machine_hostname(machine), false).text);
+                xbuf_append_string(&text, "\t");
+                append_since(&text, machine->missing_since_s);
+                xbuf_append_string(&text, "\n");
         }
         (void)fwrite(text.data, 1, text.n_bytes, stderr);
         if (retained.n_more > 0)
@@ -172,19 +174,21 @@ static void print_retained(Cli *cli) {
                               "that will not come back: fleetctl evict MACHINE\n");
 }
 
-static int append_name(MachineNames *names, const Machine *machine, bool full, Buf *out) {
-        return full ? label_append_id(out, machine->id, true)
-                    : machine_names_append(names, machine->id, out);
+static void append_name(MachineNames *names, const Machine *machine, bool full, Buf *out) {
+        if (full)
+                label_append_id(out, machine->id, true);
+        else
+                machine_names_append(names, machine->id, out);
 }
 
 static void print_drained(MachineNames *names, const Page *page, bool full) {
-        _cleanup_(buf_done) Buf ids = buf_make(REMARK_MAX_BYTES);
+        _cleanup_(buf_done) Buf ids = xbuf_make();
 
         for (size_t i = 0; i < page->n_machines; i++)
-                if (page->machines[i].is_drained &&
-                    (buf_append_string(&ids, " ") < 0 ||
-                     append_name(names, &page->machines[i], full, &ids) < 0))
-                        return;
+                if (page->machines[i].is_drained) {
+                        xbuf_append_string(&ids, " ");
+                        append_name(names, &page->machines[i], full, &ids);
+                }
         if (ids.n_bytes == 0)
                 return;
         (void)fflush(stdout);
@@ -198,12 +202,13 @@ static void remark(Client *client, const Page *page, bool full) {
         print_drained(&names, page, full);
         for (size_t i = 0; i < page->n_machines; i++) {
                 const Machine *machine = &page->machines[i];
-                _cleanup_(buf_done) Buf line = buf_make(REMARK_MAX_BYTES);
+                _cleanup_(buf_done) Buf line = xbuf_make();
 
-                if (!machine->unhealthy || append_name(&names, machine, full, &line) < 0 ||
-                    buf_append_string(&line, " is unhealthy: ") < 0 ||
-                    text_append_flat(&line, machine->unhealthy) < 0)
+                if (!machine->unhealthy)
                         continue;
+                append_name(&names, machine, full, &line);
+                xbuf_append_string(&line, " is unhealthy: ");
+                text_append_flat(&line, machine->unhealthy);
                 (void)fflush(stdout);
                 (void)fprintf(stderr, "%s%s\n", gap, line.data);
                 gap = "";

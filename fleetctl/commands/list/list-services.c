@@ -5,48 +5,46 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/commands/list/listing.h"
 #include "lib/base/collections/foreach.h"
 
-enum { JSON_MAX_BYTES = 1024 * 1024 * 1024 };
-
-static int append_wanted(Buf *cell, const void *row, const void *context) {
+static void append_wanted(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->n_wanted);
+        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->n_wanted);
 }
 
-static int append_running(Buf *cell, const void *row, const void *context) {
+static void append_running(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_running);
+        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_running);
 }
 
-static int append_healthy(Buf *cell, const void *row, const void *context) {
+static void append_healthy(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_healthy);
+        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_healthy);
 }
 
 /* "732c82e", or with their copies: "732c82e(2),ed34813(1)". */
-static int append_versions(Buf *cell, const void *row, const void *context) {
+static void append_versions(Buf *cell, const void *row, const void *context) {
         const ServiceEntry *entry = row;
         const int n_digits = ((const Options *)context)->full ? UNIT_HASH_BYTES : UNIT_HASH_SHORT;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < entry->n_versions; i++) {
-                r = buf_printf(cell, "%s%.*s", i > 0 ? "," : "", n_digits, entry->versions[i].hash);
-                if (r == 0 && entry->n_versions > 1)
-                        r = buf_printf(cell, "(%" PRIu64 ")", entry->versions[i].n_copies);
+        for (size_t i = 0; i < entry->n_versions; i++) {
+                xbuf_printf(cell, "%s%.*s", i > 0 ? "," : "", n_digits, entry->versions[i].hash);
+                if (entry->n_versions > 1)
+                        xbuf_printf(cell, "(%" PRIu64 ")", entry->versions[i].n_copies);
         }
-        return r;
 }
 
-static int append_update(Buf *cell, const void *row, const void *context) {
+static void append_update(Buf *cell, const void *row, const void *context) {
         const ServiceEntry *entry = row;
 
         (void)context;
-        return entry->update && entry->release > 0
-                       ? buf_printf(cell, "%s (release %" PRIu64 ")", entry->update, entry->release)
-                       : listing_append_text(cell, entry->update);
+        if (entry->update && entry->release > 0)
+                xbuf_printf(cell, "%s (release %" PRIu64 ")", entry->update, entry->release);
+        else
+                listing_append_text(cell, entry->update);
 }
 
 static const Column columns[] = {
@@ -86,11 +84,11 @@ static void select_rows(ServiceList *list, const Filter *filter, const char *set
 }
 
 static int print(const Options *options, const ServiceList *list, Table *table) {
-        _cleanup_(buf_done) Buf text = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         int r = options->is_json ? service_list_encode_array(list, &text) : 0;
 
         for (size_t i = 0; r == 0 && !options->is_json && i < list->n_items; i++)
-                r = table_add_row(table, &list->items[i], options);
+                table_add_row(table, &list->items[i], options);
         if (r == 0 && options->is_json)
                 (void)puts(text.data);
         else if (r == 0)

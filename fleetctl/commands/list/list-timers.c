@@ -5,9 +5,9 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"
-#include "lib/base/text.h"
 #include "lib/unit/activation.h"
 
 /* A success with a reason is from take_remaining(). */
@@ -16,37 +16,38 @@ static bool is_running(const UnitState *timer) {
                !(timer->facts.result == UNIT_RESULT_SUCCESS && timer->why);
 }
 
-static int append_duration(Buf *cell, const void *row, const void *context) {
+static void append_duration(Buf *cell, const void *row, const void *context) {
         const UnitState *timer = row;
         char text[SPAN_TEXT_BYTES];
 
         (void)context;
-        if (is_running(timer) || timer->facts.run_ms == 0)
-                return 0;
-        return buf_append_string(cell, span_format(timer->facts.run_ms, text));
+        if (!is_running(timer) && timer->facts.run_ms != 0)
+                xbuf_append_string(cell, span_format(timer->facts.run_ms, text));
 }
 
-static int append_hostname(Buf *cell, const void *row, const void *context) {
-        return listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
+static void append_hostname(Buf *cell, const void *row, const void *context) {
+        listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
 }
 
-static int append_last(Buf *cell, const void *row, const void *context) {
+static void append_last(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return listing_append_time(cell, ((const UnitState *)row)->facts.last_run_s);
+        listing_append_time(cell, ((const UnitState *)row)->facts.last_run_s);
 }
 
-static int append_machine(Buf *cell, const void *row, const void *context) {
-        return listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
+static void append_machine(Buf *cell, const void *row, const void *context) {
+        listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
 }
 
-static int append_next(Buf *cell, const void *row, const void *context) {
+static void append_next(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return listing_append_time(cell, ((const UnitState *)row)->facts.next_run_s);
+        listing_append_time(cell, ((const UnitState *)row)->facts.next_run_s);
 }
 
-static int append_result(Buf *cell, const void *row, const void *context) {
-        return is_running(row) ? buf_append_string(cell, "running")
-                               : listing_append_result(cell, row, context);
+static void append_result(Buf *cell, const void *row, const void *context) {
+        if (is_running(row))
+                xbuf_append_string(cell, "running");
+        else
+                listing_append_result(cell, row, context);
 }
 
 static const Column columns[] = {
@@ -79,50 +80,49 @@ static void keep_timers(Page *page) {
 
 /* Adds the service of each timer, in their order; an empty name if the timer's content is not known. */
 static int read_services(Client *client, const StrList *timers, StrList *services, Diag *diag) {
-        _cleanup_(freep) Unit *units = calloc(timers->n_items, sizeof(*units));
-        int r = units ? client_get_units(client, timers, units, diag) : -ENOMEM;
+        _cleanup_(freep) Unit *units = xcalloc(timers->n_items, sizeof(*units));
+        int r = client_get_units(client, timers, units, diag);
 
         if (r == -ENODATA)
                 r = 0;
-        for (size_t i = 0; units && i < timers->n_items; i++) {
+        for (size_t i = 0; i < timers->n_items; i++) {
                 _cleanup_(freep) char *service = NULL;
 
                 if (r == 0 && units[i].options)
-                        r = unit_activates(units[i].options, timers->items[i], &service);
+                        must(unit_activates(units[i].options, timers->items[i], &service));
                 if (r == 0)
-                        r = strlist_add(services, service ?: "");
+                        xstrlist_add(services, service ?: "");
                 unit_done(&units[i]);
         }
         return r;
 }
 
 /* With RemainAfterExit=, systemd calls the timer running for as long as its service stays active. */
-static int take_remaining(UnitState *timer, const UnitState *service) {
+static void take_remaining(UnitState *timer, const UnitState *service) {
         timer->facts.result = UNIT_RESULT_SUCCESS;
         timer->facts.ended_s = service->facts.since_s;
         if (!timer->why)
-                timer->why = text_format("it does not fire while %s stays active", service->name);
-        return timer->why ? 0 : -ENOMEM;
+                timer->why = xformat("it does not fire while %s stays active", service->name);
 }
 
-static int take_run(UnitState *timer, const UnitState *service) {
+static void take_run(UnitState *timer, const UnitState *service) {
         const UnitFacts own = timer->facts;
         char words[UNIT_FACTS_TEXT_BYTES];
 
-        if (service && streq_optional(service->sub, "exited") && is_running(timer))
-                return take_remaining(timer, service);
+        if (service && streq_optional(service->sub, "exited") && is_running(timer)) {
+                take_remaining(timer, service);
+                return;
+        }
         if (!service || service->facts.result == UNIT_RESULT_NONE)
-                return 0;
+                return;
 
         timer->facts = service->facts;
         timer->facts.since_s = own.since_s;
         timer->facts.next_run_s = own.next_run_s;
         timer->facts.last_run_s = own.last_run_s;
-        if (timer->why || !unit_result_is_failure(timer->facts.result))
-                return 0;
-        timer->why = text_format("%s %s", service->name,
-                                 unit_facts_describe(&service->facts, words));
-        return timer->why ? 0 : -ENOMEM;
+        if (!timer->why && unit_result_is_failure(timer->facts.result))
+                timer->why = xformat("%s %s", service->name,
+                                     unit_facts_describe(&service->facts, words));
 }
 
 /* The page is sorted, so the copies of a global timer follow each other. */
@@ -134,14 +134,14 @@ static int join_services(Client *client, Page *page, Diag *diag) {
         _cleanup_(strlist_done) StrList timers = { 0 }, services = { 0 };
         _cleanup_(page_done) Page states = { 0 };
         size_t n_timers = 0;
-        int r = 0;
+        int r;
 
         keep_timers(page);
-        for (size_t i = 0; r == 0 && i < page->n_states; i++)
+        for (size_t i = 0; i < page->n_states; i++)
                 if (is_first_copy(page, i))
-                        r = strlist_add(&timers, page->states[i].name);
-        if (r < 0 || timers.n_items == 0)
-                return r;
+                        xstrlist_add(&timers, page->states[i].name);
+        if (timers.n_items == 0)
+                return 0;
 
         r = read_services(client, &timers, &services, diag);
         if (r == 0)
@@ -151,8 +151,8 @@ static int join_services(Client *client, Page *page, Diag *diag) {
                 UnitState *timer = &page->states[i];
 
                 n_timers += is_first_copy(page, i);
-                r = take_run(timer, states_find(&states, services.items[n_timers - 1],
-                                                timer->machine_id ?: ""));
+                take_run(timer, states_find(&states, services.items[n_timers - 1],
+                                            timer->machine_id ?: ""));
         }
         return r;
 }
@@ -162,16 +162,15 @@ static int join_services(Client *client, Page *page, Diag *diag) {
 /* A name without a suffix means a timer here. */
 static int init_filter(Filter *filter, const Options *options, const StrList *words, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < words->n_items; i++) {
+        for (size_t i = 0; i < words->n_items; i++) {
                 const char *word = words->items[i];
                 const bool is_whole = streq_optional(strrchr(word, '.'), ".timer") ||
                                       (*word && word[strlen(word) - 1] == '*');
 
-                r = strlist_addf(&names, "%s%s", word, is_whole ? "" : ".timer");
+                xstrlist_addf(&names, "%s%s", word, is_whole ? "" : ".timer");
         }
-        return r < 0 ? r : filter_init_units(filter, options, &names, diag);
+        return filter_init_units(filter, options, &names, diag);
 }
 
 static const char *reason(const void *row, const char **ret_name) {

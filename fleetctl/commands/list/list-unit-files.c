@@ -5,10 +5,10 @@
 
 #include <errno.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 #include "fleetctl/rollout/snapshot.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/text.h"
 #include "lib/model/job-state.h"
 
 static int compare_unit(const void *name, const void *state) {
@@ -16,7 +16,7 @@ static int compare_unit(const void *name, const void *state) {
 }
 
 /* The unit's active state; for a global unit, every distinct state that its machines report. */
-static int append_active(Buf *cell, const void *row, const void *context) {
+static void append_active(Buf *cell, const void *row, const void *context) {
         const Page *page = ((const ListContext *)context)->states;
         const char *name = ((const Unit *)row)->name;
         const UnitState *end = page->states + page->n_states;
@@ -24,68 +24,52 @@ static int append_active(Buf *cell, const void *row, const void *context) {
                                                      : bsearch(name, page->states, page->n_states,
                                                                sizeof(*state), compare_unit);
         StrList words = { 0 };
-        int r = 0;
 
         while (state && state > page->states && streq(state[-1].name, name))
                 state--;
-        for (; r == 0 && state && state < end && streq(state->name, name); state++) {
+        for (; state && state < end && streq(state->name, name); state++) {
                 if (!state->active || strlist_has(&words, state->active))
                         continue;
-                r = strlist_add(&words, state->active);
-                if (r == 0)
-                        r = buf_printf(cell, "%s%s", words.n_items > 1 ? "," : "", state->active);
+                xstrlist_add(&words, state->active);
+                xbuf_printf(cell, "%s%s", words.n_items > 1 ? "," : "", state->active);
         }
         strlist_done(&words);
-        return r;
 }
 
-static int append_desc(Buf *cell, const void *row, const void *context) {
+static void append_desc(Buf *cell, const void *row, const void *context) {
         const Unit *unit = row;
 
         (void)context;
-        return unit->options ? listing_append_text(
-                                       cell, unit_file_get(unit->options, "Unit", "Description"))
-                             : 0;
+        if (unit->options)
+                listing_append_text(cell, unit_file_get(unit->options, "Unit", "Description"));
 }
 
-static int append_global(Buf *cell, const void *row, const void *context) {
-        bool is_global;
-        int r = found_is_global(row, &is_global);
-
+static void append_global(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return r < 0 ? r : buf_append_string(cell, is_global ? "true" : "false");
+        xbuf_append_string(cell, found_is_global(row) ? "true" : "false");
 }
 
-static int append_hash(Buf *cell, const void *row, const void *context) {
+static void append_hash(Buf *cell, const void *row, const void *context) {
         const Unit *unit = row;
         char hash[UNIT_HASH_BYTES];
-        int r;
 
         if (!unit->options)
-                return 0;
-        r = unit_file_hash(unit->options, hash);
-        return r < 0 ? r : listing_append_hash(cell, hash, context);
+                return;
+        must(unit_file_hash(unit->options, hash));
+        listing_append_hash(cell, hash, context);
 }
 
-static int append_state(Buf *cell, const void *row, const void *context) {
-        bool is_global;
-        int r = found_is_global(row, &is_global);
-
+static void append_state(Buf *cell, const void *row, const void *context) {
         (void)context;
-        if (r < 0 || is_global)
-                return r;
-        return listing_append_text(cell, ((const Unit *)row)->current_state);
+        if (!found_is_global(row))
+                listing_append_text(cell, ((const Unit *)row)->current_state);
 }
 
-static int append_target(Buf *cell, const void *row, const void *context) {
-        bool is_global;
-        int r = found_is_global(row, &is_global);
-
-        if (r < 0)
-                return r;
-        if (is_global)
-                return buf_append_string(cell, "global");
-        return listing_append_machine(cell, ((const Unit *)row)->machine_id, context);
+static void append_target(Buf *cell, const void *row, const void *context) {
+        if (found_is_global(row))
+                xbuf_append_string(cell, "global");
+        else
+                listing_append_machine(cell, ((const Unit *)row)->machine_id, context);
 }
 
 static const Column columns[] = {
@@ -141,41 +125,37 @@ static const char *reason(const void *row, const char **ret_name) {
         return ((const Unit *)row)->why;
 }
 
-static int explain_copies(Unit *unit, const Page *page) {
+static void explain_copies(Unit *unit, const Page *page) {
         size_t n_states, n_differing = 0;
         const UnitState *states = states_of_unit(page, unit->name, &n_states);
 
         for (size_t i = 0; i < n_states; i++)
                 n_differing += states[i].is_differing;
-        if (n_differing == 0)
-                return 0;
-        unit->why = text_format("on %zu of %zu machines, %s", n_differing, n_states,
-                                health_why_differs);
-        return unit->why ? 0 : -ENOMEM;
+        if (n_differing > 0)
+                unit->why = xformat("on %zu of %zu machines, %s", n_differing, n_states,
+                                    health_why_differs);
 }
 
 /* The server's reason comes from the state on the unit's machine, and a global unit names none. */
 static int explain_globals(Client *client, Page *page, Diag *diag) {
         _cleanup_(strlist_done) StrList names = { 0 };
         _cleanup_(page_done) Page states = { 0 };
-        int r = 0;
+        int r;
 
-        for (size_t i = 0; r == 0 && i < page->n_units; i++) {
+        for (size_t i = 0; i < page->n_units; i++) {
                 const Unit *unit = &page->units[i];
-                bool is_global = false;
 
-                if (!unit->why && !unit->machine_id && unit_desired(unit) != JOB_STATE_INACTIVE)
-                        r = found_is_global(unit, &is_global);
-                if (r == 0 && is_global)
-                        r = strlist_add(&names, unit->name);
+                if (!unit->why && !unit->machine_id && unit_desired(unit) != JOB_STATE_INACTIVE &&
+                    found_is_global(unit))
+                        xstrlist_add(&names, unit->name);
         }
-        if (r < 0 || names.n_items == 0)
-                return r;
+        if (names.n_items == 0)
+                return 0;
 
         r = client_list(client, LIST_STATES, (ListScope){ .units = &names }, &states, diag);
         for (size_t i = 0; r == 0 && i < page->n_units; i++)
                 if (!page->units[i].why && !page->units[i].machine_id)
-                        r = explain_copies(&page->units[i], &states);
+                        explain_copies(&page->units[i], &states);
         return r;
 }
 

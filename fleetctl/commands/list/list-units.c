@@ -6,16 +6,16 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
 
-static int append_hash(Buf *cell, const void *row, const void *context) {
-        return listing_append_hash(cell, ((const UnitState *)row)->hash, context);
+static void append_hash(Buf *cell, const void *row, const void *context) {
+        listing_append_hash(cell, ((const UnitState *)row)->hash, context);
 }
 
-static int append_hostname(Buf *cell, const void *row, const void *context) {
-        return listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
+static void append_hostname(Buf *cell, const void *row, const void *context) {
+        listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
 }
 
-static int append_machine(Buf *cell, const void *row, const void *context) {
-        return listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
+static void append_machine(Buf *cell, const void *row, const void *context) {
+        listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
 }
 
 static const Column columns[] = {

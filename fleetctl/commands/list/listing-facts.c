@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/commands/list/listing.h"
 
-#include <errno.h>
 #include <inttypes.h>
 
 #include "fleetctl/print/date.h"
 #include "fleetctl/rollout/snapshot.h"
-#include "lib/base/text.h"
 
 /* A unit that has just moved may still have a state on its former machine. */
 static bool is_copy_of(const UnitState *state, const Unit *unit) {
@@ -45,43 +44,44 @@ static UnitFacts facts_of(const void *row, const ListContext *context) {
         return facts;
 }
 
-int listing_append_time(Buf *cell, uint32_t at_s) {
+void listing_append_time(Buf *cell, uint32_t at_s) {
         char text[DATE_BYTES];
 
-        return buf_append_string(cell, date_format_exact(at_s, text));
+        xbuf_append_string(cell, date_format_exact(at_s, text));
 }
 
-int listing_append_ended(Buf *cell, const void *row, const void *context) {
-        return listing_append_time(cell, facts_of(row, context).ended_s);
+void listing_append_ended(Buf *cell, const void *row, const void *context) {
+        listing_append_time(cell, facts_of(row, context).ended_s);
 }
 
-int listing_append_since(Buf *cell, const void *row, const void *context) {
-        return listing_append_time(cell, facts_of(row, context).since_s);
+void listing_append_since(Buf *cell, const void *row, const void *context) {
+        listing_append_time(cell, facts_of(row, context).since_s);
 }
 
-int listing_append_result(Buf *cell, const void *row, const void *context) {
-        return buf_append_string(cell, unit_result_to_string(facts_of(row, context).result));
+void listing_append_result(Buf *cell, const void *row, const void *context) {
+        xbuf_append_string(cell, unit_result_to_string(facts_of(row, context).result));
 }
 
-int listing_append_exit(Buf *cell, const void *row, const void *context) {
+void listing_append_exit(Buf *cell, const void *row, const void *context) {
         const UnitFacts facts = facts_of(row, context);
         const char *name = facts.signal <= UINT8_MAX ? sigabbrev_np((int)facts.signal) : NULL;
 
-        if (facts.signal > 0)
-                return name ? buf_printf(cell, "SIG%s", name)
-                            : buf_printf(cell, "SIG%" PRIu32, facts.signal);
-        if (facts.exit_status > 0 || facts.result == UNIT_RESULT_SUCCESS)
-                return buf_printf(cell, "%" PRIu32, facts.exit_status);
-        return 0;
+        if (facts.signal > 0) {
+                if (name)
+                        xbuf_printf(cell, "SIG%s", name);
+                else
+                        xbuf_printf(cell, "SIG%" PRIu32, facts.signal);
+        } else if (facts.exit_status > 0 || facts.result == UNIT_RESULT_SUCCESS) {
+                xbuf_printf(cell, "%" PRIu32, facts.exit_status);
+        }
 }
 
 /* A state without a time is from a daemon that does not count. */
-int listing_append_restarts(Buf *cell, const void *row, const void *context) {
+void listing_append_restarts(Buf *cell, const void *row, const void *context) {
         const UnitFacts facts = facts_of(row, context);
 
-        return facts.since_s > 0 || facts.n_restarts > 0
-                       ? buf_printf(cell, "%" PRIu32, facts.n_restarts)
-                       : 0;
+        if (facts.since_s > 0 || facts.n_restarts > 0)
+                xbuf_printf(cell, "%" PRIu32, facts.n_restarts);
 }
 
 bool listing_shows_facts(const Table *table) {
@@ -93,20 +93,17 @@ bool listing_shows_facts(const Table *table) {
         return false;
 }
 
-static int add_reason(const char **why, const char *fell) {
+static void add_reason(const char **why, const char *fell) {
         const char *both;
 
         if (!fell)
-                return 0;
-        both = *why ? text_format("%s; %s", *why, fell) : strdup(fell);
-        if (!both)
-                return -ENOMEM;
+                return;
+        both = *why ? xformat("%s; %s", *why, fell) : xstrdup(fell);
         free_text(*why);
         *why = both;
-        return 0;
 }
 
-static int explain_unit(Unit *unit, const Page *page) {
+static void explain_unit(Unit *unit, const Page *page) {
         size_t n_states, n_fallen = 0;
         const UnitState *states = states_of_unit(page, unit->name, &n_states);
         _cleanup_(freep) char *counted = NULL;
@@ -117,44 +114,49 @@ static int explain_unit(Unit *unit, const Page *page) {
                         fell = fell ?: states[i].fell;
                         n_fallen++;
                 }
-        if (!fell || unit->machine_id)
-                return add_reason(&unit->why, fell);
-        counted = text_format("on %zu of %zu machines, %s%s", n_fallen, n_states,
-                              n_fallen > 1 ? "for example, " : "", fell);
-        return counted ? add_reason(&unit->why, counted) : -ENOMEM;
+        if (!fell || unit->machine_id) {
+                add_reason(&unit->why, fell);
+                return;
+        }
+        counted = xformat("on %zu of %zu machines, %s%s", n_fallen, n_states,
+                          n_fallen > 1 ? "for example, " : "", fell);
+        add_reason(&unit->why, counted);
 }
 
-int listing_explain_failures(Page *page, const Page *states) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < page->n_states; i++)
-                r = add_reason(&page->states[i].why, page->states[i].fell);
-        for (size_t i = 0; r == 0 && i < page->n_units; i++)
-                r = explain_unit(&page->units[i], states);
-        return r;
+void listing_explain_failures(Page *page, const Page *states) {
+        for (size_t i = 0; i < page->n_states; i++)
+                add_reason(&page->states[i].why, page->states[i].fell);
+        for (size_t i = 0; i < page->n_units; i++)
+                explain_unit(&page->units[i], states);
 }
 
 static int encode_unit(const Unit *unit, const Page *page, Buf *out) {
-        _cleanup_(buf_done) Buf object = buf_make(out->max_bytes);
+        _cleanup_(buf_done) Buf object = xbuf_make();
         Page own = { 0 };
         int r = unit_encode(unit, &object);
 
         own.states = (UnitState *)states_of_unit(page, unit->name, &own.n_states);
-        if (r == 0)
-                r = buf_append_string(out, "{\"states\":");
-        if (r == 0)
+        if (r == 0) {
+                xbuf_append_string(out, "{\"states\":");
                 r = page_encode_array(&own, out);
+        }
         /* It has at least a name. */
-        return r < 0 ? r : buf_printf(out, ",%s", object.data + 1);
+        if (r < 0)
+                return r;
+        xbuf_printf(out, ",%s", object.data + 1);
+        return 0;
 }
 
 int listing_encode_with_states(const Page *page, const Page *states, Buf *out) {
-        int r = buf_append_string(out, "[");
+        int r = 0;
 
+        xbuf_append_string(out, "[");
         for (size_t i = 0; r == 0 && i < page->n_units; i++) {
-                r = buf_append_string(out, i > 0 ? "," : "");
-                if (r == 0)
-                        r = encode_unit(&page->units[i], states, out);
+                xbuf_append_string(out, i > 0 ? "," : "");
+                r = encode_unit(&page->units[i], states, out);
         }
-        return r < 0 ? r : buf_append_string(out, "]");
+        if (r < 0)
+                return r;
+        xbuf_append_string(out, "]");
+        return 0;
 }

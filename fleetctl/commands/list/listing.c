@@ -5,6 +5,7 @@
  * before anything is printed, so a list is either complete or missing. */
 
 #include "fleetctl/commands/list/listing.h"
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/print/text.h"
 
 #include <assert.h>
@@ -20,9 +21,8 @@
 #include "lib/unit/unit-file.h"
 
 enum {
-        JSON_MAX_BYTES = 1024 * 1024 * 1024, /* units with their contents */
-        REASONS_MAX = 10,                    /* reasons printed after a table */
-        FEW_MACHINES = 4,                    /* worth a request each */
+        REASONS_MAX = 10, /* reasons printed after a table */
+        FEW_MACHINES = 4, /* worth a request each */
 };
 
 static const Machine *find_machine(const Page *machines, const char *machine_id) {
@@ -33,29 +33,28 @@ static const Machine *find_machine(const Page *machines, const char *machine_id)
         return bsearch(&key, machines->machines, machines->n_machines, sizeof(key), sort_machines);
 }
 
-int listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context) {
+void listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context) {
         const Machine *machine = find_machine(context->machines, machine_id);
 
-        if (!machine_id)
-                return 0;
-        return label_append(cell, machine_id, machine ? machine->primary_ip : NULL, context->full);
+        if (machine_id)
+                label_append(cell, machine_id, machine ? machine->primary_ip : NULL, context->full);
 }
 
-int listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context) {
+void listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context) {
         const Machine *machine = find_machine(context->machines, machine_id);
 
-        return listing_append_text(cell, machine ? machine_hostname(machine) : NULL);
+        listing_append_text(cell, machine ? machine_hostname(machine) : NULL);
 }
 
-int listing_append_hash(Buf *cell, const char *hash, const ListContext *context) {
-        if (!hash)
-                return 0;
-        return buf_printf(cell, "%.*s", context->full ? UNIT_HASH_BYTES - 1 : UNIT_HASH_SHORT,
-                          hash);
+void listing_append_hash(Buf *cell, const char *hash, const ListContext *context) {
+        if (hash)
+                xbuf_printf(cell, "%.*s", context->full ? UNIT_HASH_BYTES - 1 : UNIT_HASH_SHORT,
+                            hash);
 }
 
-int listing_append_text(Buf *cell, const char *text) {
-        return text ? buf_append_string(cell, text) : 0;
+void listing_append_text(Buf *cell, const char *text) {
+        if (text)
+                xbuf_append_string(cell, text);
 }
 
 static Usages usages_of(const void *row, const ListContext *context) {
@@ -69,22 +68,24 @@ static Usages usages_of(const void *row, const ListContext *context) {
 }
 
 /* Always in MiB, so that columns can be compared and sorted. */
-int listing_append_reserved(Buf *cell, const void *row, const void *context) {
+void listing_append_reserved(Buf *cell, const void *row, const void *context) {
         const Usages usages = usages_of(row, context);
         uint64_t mib = 0;
 
         for (size_t i = 0; i < usages.n_items; i++)
                 mib += usages.items[i].reserved_mib;
-        return usages.n_items > 0 ? buf_printf(cell, "%" PRIu64 "M", mib) : 0;
+        if (usages.n_items > 0)
+                xbuf_printf(cell, "%" PRIu64 "M", mib);
 }
 
-int listing_append_used(Buf *cell, const void *row, const void *context) {
+void listing_append_used(Buf *cell, const void *row, const void *context) {
         const Usages usages = usages_of(row, context);
         uint64_t mib = 0;
 
         for (size_t i = 0; i < usages.n_items; i++)
                 mib += usages.items[i].used_mib;
-        return mib > 0 ? buf_printf(cell, "%" PRIu64 "M", mib) : 0;
+        if (mib > 0)
+                xbuf_printf(cell, "%" PRIu64 "M", mib);
 }
 
 int listing_report_units_error(int error, const Diag *diag) {
@@ -195,7 +196,7 @@ static int fetch(const ListRun *run, Page *page, Diag *diag) {
 static int print_json(const ListRun *run, Diag *diag) {
         const bool has_states = run->has_facts && run->listing->kind == LIST_UNITS;
         _cleanup_(page_done) Page page = { 0 }, states = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(JSON_MAX_BYTES);
+        _cleanup_(buf_done) Buf text = xbuf_make();
         int r;
 
         r = fetch(run, &page, diag);
@@ -214,13 +215,11 @@ static int print_json(const ListRun *run, Diag *diag) {
 
 /* --- as a table --- */
 
-static int fill(const ListContext *context, const ListRun *run, Page *page, Table *table) {
+static void fill(const ListContext *context, const ListRun *run, Page *page, Table *table) {
         const Rows rows = page_rows(page, run->listing->kind);
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < *rows.n_rows; i++)
-                r = table_add_row(table, rows.bytes + i * rows.row_bytes, context);
-        return r;
+        for (size_t i = 0; i < *rows.n_rows; i++)
+                table_add_row(table, rows.bytes + i * rows.row_bytes, context);
 }
 
 /* At a terminal, explains units that are not where they should be. Programs can select the column
@@ -249,18 +248,16 @@ static void print_reasons(const ListRun *run, Page *page) {
 static int fetch_machines(const ListRun *run, ListKind kind, const Page *page, Page *machines,
                           Diag *diag) {
         _cleanup_(strlist_done) StrList ids = { 0 };
-        int r = 0;
 
-        for (size_t i = 0;
-             r == 0 && ids.n_items <= FEW_MACHINES && i < page->n_units + page->n_states; i++) {
+        for (size_t i = 0; ids.n_items <= FEW_MACHINES && i < page->n_units + page->n_states; i++) {
                 const char *id = i < page->n_units ? page->units[i].machine_id
                                                    : page->states[i - page->n_units].machine_id;
 
                 if (id)
-                        r = strlist_add_once(&ids, id);
+                        xstrlist_add_once(&ids, id);
         }
-        if (r < 0 || ids.n_items == 0)
-                return r;
+        if (ids.n_items == 0)
+                return 0;
         return client_list(run->cli->client, kind,
                            (ListScope){ .machines = ids.n_items > FEW_MACHINES ? NULL : &ids },
                            machines, diag);
@@ -303,13 +300,13 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
         if (r == 0)
                 r = fetch_context(run, table, &page, &machines, &states, diag);
         if (r == 0 && run->has_reasons)
-                r = listing_explain_failures(&page, &states);
+                listing_explain_failures(&page, &states);
         if (r == 0 && (table_has_column(table, "reserved") || table_has_column(table, "used")))
                 r = client_memory(run->cli->client, &usages, diag);
         if (r == 0 && table_has_column(table, "store"))
                 r = operations_get_members(&(OperationsClient){ run->cli->client }, &quorum, diag);
         if (r == 0)
-                r = fill(&context, run, &page, table);
+                fill(&context, run, &page, table);
         if (r < 0)
                 return r;
 

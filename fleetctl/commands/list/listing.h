@@ -63,21 +63,21 @@ typedef struct Listing {
 int listing_run(Cli *cli, const Listing *listing);
 
 /* Append a machine's label, with its address if known (section 2.4 of tests/compatibility.md). NULL
- * appends nothing. Errors as buf_append(). */
-int listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context);
+ * appends nothing. */
+void listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context);
 
 /* The same for its host name. */
-int listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context);
+void listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context);
 
-/* Append a hash, shortened unless --full is given. NULL appends nothing. Errors as buf_append(). */
-int listing_append_hash(Buf *cell, const char *hash, const ListContext *context);
+/* Append a hash, shortened unless --full is given. NULL appends nothing. */
+void listing_append_hash(Buf *cell, const char *hash, const ListContext *context);
 
 /* The columns "reserved" and "used" of any list. Empty if the row's machine has not answered. */
-int listing_append_reserved(Buf *cell, const void *row, const void *context);
-int listing_append_used(Buf *cell, const void *row, const void *context);
+void listing_append_reserved(Buf *cell, const void *row, const void *context);
+void listing_append_used(Buf *cell, const void *row, const void *context);
 
-/* Append text. NULL appends nothing. Errors as buf_append(). */
-int listing_append_text(Buf *cell, const char *text);
+/* Append text. NULL appends nothing. */
+void listing_append_text(Buf *cell, const char *text);
 
 /* Report "Error retrieving list of units from repository: ...". Returns the exit code. */
 int listing_report_units_error(int error, const Diag *diag);
@@ -87,21 +87,21 @@ int listing_report_units_error(int error, const Diag *diag);
  * of its restarts. */
 
 /* Column.append() of the columns with these names. */
-int listing_append_ended(Buf *cell, const void *row, const void *context);
-int listing_append_exit(Buf *cell, const void *row, const void *context);
-int listing_append_restarts(Buf *cell, const void *row, const void *context);
-int listing_append_result(Buf *cell, const void *row, const void *context);
-int listing_append_since(Buf *cell, const void *row, const void *context);
+void listing_append_ended(Buf *cell, const void *row, const void *context);
+void listing_append_exit(Buf *cell, const void *row, const void *context);
+void listing_append_restarts(Buf *cell, const void *row, const void *context);
+void listing_append_result(Buf *cell, const void *row, const void *context);
+void listing_append_since(Buf *cell, const void *row, const void *context);
 
 /* Is one of them selected? */
 bool listing_shows_facts(const Table *table);
 
-/* Append seconds since the epoch as local time; 0 appends nothing. Errors as buf_append(). */
-int listing_append_time(Buf *cell, uint32_t at_s);
+/* Append seconds since the epoch as local time; 0 appends nothing. */
+void listing_append_time(Buf *cell, uint32_t at_s);
 
 /* Add to the `why` of each row how the unit has stopped unexpectedly. A list of units takes that from
- * `states`, which is sorted. Returns 0 or -ENOMEM. */
-int listing_explain_failures(Page *page, const Page *states);
+ * `states`, which is sorted. */
+void listing_explain_failures(Page *page, const Page *states);
 
 /* Append a list of units as a JSON array, each with its `states`. Returns like an encoder. */
 int listing_encode_with_states(const Page *page, const Page *states, Buf *out);

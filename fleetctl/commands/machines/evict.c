@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/print/label.h"
@@ -39,15 +40,18 @@ static int choose_machine(const Evict *evict, const char *word, StrList *ids, Di
         const Machine *machine;
         const int r = machines_find_one(&evict->machines, word, min_digits, &machine, diag);
 
-        if (r == -ENXIO && machine_word_id_bytes(word) == ID_BYTES)
-                return strlist_add_bytes(ids, word, ID_BYTES);
+        if (r == -ENXIO && machine_word_id_bytes(word) == ID_BYTES) {
+                xstrlist_add_bytes(ids, word, ID_BYTES);
+                return 0;
+        }
         if (r < 0)
                 return r;
         if (machine->missing_since_s == 0)
                 return diag_set(diag, -EBUSY,
                                 "%s is in the cluster: stop fleet there, and its units move",
                                 name_of(evict, machine->id).text);
-        return strlist_add_once(ids, machine->id);
+        xstrlist_add_once(ids, machine->id);
+        return 0;
 }
 
 static int wait_for(const Evict *evict, const Cli *cli, const StrList *ids, const char *state,
@@ -55,11 +59,9 @@ static int wait_for(const Evict *evict, const Cli *cli, const StrList *ids, cons
         const WaitSpec spec = { .state = state,
                                 .done = state,
                                 .block_attempts = cli->options.block_attempts };
-        _cleanup_(freep) Unit *moving = calloc(evict->units.n_units + 1, sizeof(Unit));
+        _cleanup_(freep) Unit *moving = xcalloc(evict->units.n_units + 1, sizeof(Unit));
         size_t n = 0;
 
-        if (!moving)
-                return -ENOMEM;
         for (size_t i = 0; i < evict->units.n_units; i++) {
                 const Unit *unit = &evict->units.units[i];
 
@@ -76,12 +78,14 @@ static int evict_all(Evict *evict, const StrList *chosen, StrList *ret_ids) {
         for (size_t i = 0; i < chosen->n_items; i++) {
                 const char *id = chosen->items[i];
                 Diag diag = { 0 };
-                const int r = client_evict(evict->client, id, &diag) ?: strlist_add(ret_ids, id);
+                const int r = client_evict(evict->client, id, &diag);
 
-                if (r == 0)
+                if (r == 0) {
+                        xstrlist_add(ret_ids, id);
                         (void)printf("Machine %s given up\n", name_of(evict, id).text);
-                else
+                } else {
                         code = cli_fail_because("Error giving up a machine", r, &diag);
+                }
         }
         (void)fflush(stdout);
         return code;

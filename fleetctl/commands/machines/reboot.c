@@ -4,6 +4,7 @@
  * only when all are done, so that a second run knows which machines have rebooted. */
 
 #include "fleetctl/maintenance/reboot.h"
+#include "fleetctl/alloc/alloc.h"
 
 #include <errno.h>
 
@@ -63,11 +64,9 @@ static int take_turns(Maintenance *maintenance, RebootTurn *turns, size_t n_turn
 
 static int reboot_all(Maintenance *maintenance) {
         size_t n_turns = maintenance->chosen.n_items;
-        _cleanup_(freep) RebootTurn *turns = calloc(n_turns, sizeof(*turns));
+        _cleanup_(freep) RebootTurn *turns = xcalloc(n_turns, sizeof(*turns));
         int code;
 
-        if (!turns)
-                return maintenance_fail(maintenance, "rebooting", NULL, -ENOMEM);
         for (size_t i = 0; i < n_turns; i++)
                 turns[i] = (RebootTurn){ maintenance->chosen.items[i],
                                          maintenance_name(maintenance,

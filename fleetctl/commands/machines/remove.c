@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/maintenance/moves.h"
@@ -22,13 +23,7 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/units/wait.h"
 
-enum {
-        ID_BYTES = 32,
-        LIST_MAX_BYTES = 8192,
-        LEAVE_MS = 45000,
-        RESTART_MS = 60000,
-        TAKE_OUT_ATTEMPTS = 5
-};
+enum { ID_BYTES = 32, LEAVE_MS = 45000, RESTART_MS = 60000, TAKE_OUT_ATTEMPTS = 5 };
 
 /* One invocation. */
 typedef struct Remove {
@@ -56,37 +51,30 @@ static void remove_done(Remove *self) {
 
 /* ---- which machine */
 
-static int add_known(Remove *self, const char *id, const char *hostname) {
-        _cleanup_(machine_done) Machine machine = { .id = strdup(id) };
-        const int r = machine.id ? machine_record_facts(&(MachineRecord){ .hostname = hostname },
-                                                        &machine.facts)
-                                 : -ENOMEM;
+static void add_known(Remove *self, const char *id, const char *hostname) {
+        _cleanup_(machine_done) Machine machine = { .id = xstrdup(id) };
 
-        return r ?: machines_take(&self->maintenance.machines, &machine, 1);
+        must(machine_record_facts(&(MachineRecord){ .hostname = hostname }, &machine.facts));
+        machines_take(&self->maintenance.machines, &machine, 1);
 }
 
 /* An older fleetd has no such record. */
-static int add_store_members(Remove *self) {
+static void add_store_members(Remove *self) {
         _cleanup_(cluster_record_done) ClusterRecord cluster = { 0 };
-        int r = 0;
 
         (void)client_get_cluster(self->client, &cluster, &(Diag){ 0 });
-        for (size_t i = 0; r == 0 && i < cluster.n_members; i++)
-                r = add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
-        return r;
+        for (size_t i = 0; i < cluster.n_members; i++)
+                add_known(self, cluster.members[i].machine, cluster.members[i].hostname);
 }
 
 /* A machine that is gone may be known only by its key. */
-static int add_key_holders(Remove *self, bool are_revoked) {
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < self->keys.n_items; i++) {
+static void add_key_holders(Remove *self, bool are_revoked) {
+        for (size_t i = 0; i < self->keys.n_items; i++) {
                 const KeyRecord *key = &self->keys.items[i].key;
 
                 if (key->kind == HOLDER_MACHINE && key->name && (key->revoked_s > 0) == are_revoked)
-                        r = add_known(self, key->name, key->hostname);
+                        add_known(self, key->name, key->hostname);
         }
-        return r;
 }
 
 static int find_among_known(Remove *self, const char *word) {
@@ -102,8 +90,8 @@ static int find_among_known(Remove *self, const char *word) {
                                 word);
         if (r < 0 && r != -ENXIO)
                 return r;
-        self->id = r == 0 ? strdup(machine->id) : strndup(word, ID_BYTES);
-        return self->id ? 0 : -ENOMEM;
+        self->id = r == 0 ? xstrdup(machine->id) : xstrndup(word, ID_BYTES);
+        return 0;
 }
 
 /* Several may have one name. Members count first, then those that only have a key, as after a join that was
@@ -114,12 +102,18 @@ static int find(Remove *self, const char *word) {
                         ?: machines_add_missing(self->client, &maintenance->machines, &maintenance->diag)
                         ?: find_among_known(self, word);
 
-        if (r == -ENXIO)
-                r = add_store_members(self) ?: find_among_known(self, word);
-        if (r == -ENXIO)
-                r = add_key_holders(self, false) ?: find_among_known(self, word);
-        if (r == -ENXIO)
-                r = add_key_holders(self, true) ?: find_among_known(self, word);
+        if (r == -ENXIO) {
+                add_store_members(self);
+                r = find_among_known(self, word);
+        }
+        if (r == -ENXIO) {
+                add_key_holders(self, false);
+                r = find_among_known(self, word);
+        }
+        if (r == -ENXIO) {
+                add_key_holders(self, true);
+                r = find_among_known(self, word);
+        }
         if (r != 0)
                 return r;
 
@@ -131,8 +125,8 @@ static int find(Remove *self, const char *word) {
                 self->n_keys++;
                 self->n_valid_keys += key->revoked_s == 0;
         }
-        self->name = strdup(maintenance_name(maintenance, self->id).text);
-        return self->name ? 0 : -ENOMEM;
+        self->name = xstrdup(maintenance_name(maintenance, self->id).text);
+        return 0;
 }
 
 /* ---- whether it may go */
@@ -178,11 +172,11 @@ static int ask_another_machine(Remove *self) {
 }
 
 static int refuse_for_data(Remove *self) {
-        _cleanup_(buf_done) Buf names = buf_make(LIST_MAX_BYTES);
+        _cleanup_(buf_done) Buf names = xbuf_make();
         const Removal *removal = &self->removal;
 
         for (size_t i = 0; i < removal->data.n_items; i++)
-                (void)buf_printf(&names, "%s%s", i > 0 ? ", " : "", removal->data.items[i]);
+                xbuf_printf(&names, "%s%s", i > 0 ? ", " : "", removal->data.items[i]);
         return diag_set(&self->maintenance.diag, -EBUSY,
                         "it has the local data of %" PRIu64 " unit%s, which can run nowhere else: "
                         "%.300s. Move the data and the units, or destroy them; --force removes it "
@@ -380,12 +374,10 @@ static int await_units(Remove *self) {
         const WaitSpec spec = { .state = "launched",
                                 .done = "launched",
                                 .timeout_ms = self->maintenance.options->timeout_ms };
-        _cleanup_(freep) Unit *moving = calloc(self->units.n_units + 1, sizeof(Unit));
+        _cleanup_(freep) Unit *moving = xcalloc(self->units.n_units + 1, sizeof(Unit));
         size_t n = 0;
         int r;
 
-        if (!moving)
-                return -ENOMEM;
         for (size_t i = 0; i < self->units.n_units; i++) {
                 const Unit *unit = &self->units.units[i];
 

@@ -102,21 +102,6 @@ START_TEST(test_list) {
 }
 END_TEST
 
-static int run_parse(void *context) {
-        Endpoint endpoint = { 0 };
-        int r = endpoint_parse(context, &endpoint, NULL);
-
-        endpoint_done(&endpoint);
-        return r;
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_endpoint_survives_oom) {
-        ck_assert_uint_ge(fault_sweep(run_parse, (void *)"unix:///x"), 3);
-        ck_assert_uint_ge(fault_sweep(run_parse, (void *)"https://x"), 2);
-}
-END_TEST
-
 /* A tunnel leads to the endpoint's host and port, or to the port of its scheme. */
 START_TEST(test_target) {
         static const char *const cases[][2] = {
@@ -138,8 +123,7 @@ END_TEST
 
 int main(void) {
         const TTest *const tests[] = {
-                test_good,   test_bad, test_long_path, test_list, test_endpoint_survives_oom,
-                test_target,
+                test_good, test_bad, test_long_path, test_list, test_target,
         };
 
         return tests_run("endpoint", tests, ELEMENTSOF(tests));

@@ -168,33 +168,11 @@ START_TEST(test_what_is_a_pattern) {
 }
 END_TEST
 
-static int run_braces(void *context) {
-        _cleanup_(strlist_done) StrList words = { 0 };
-
-        return expand_braces(context, &words, NULL);
-}
-
-static int run_pattern(void *context) {
-        _cleanup_(unit_pattern_done) UnitPattern pattern = { 0 };
-
-        return unit_pattern_init(&pattern, context, NULL);
-}
-
-/* Without memory they fail and leak nothing. */
-START_TEST(test_expand_survives_oom) {
-        ck_assert_uint_ge(fault_sweep(run_braces, (char[]){ "{a,b}{1..2}" }), 5);
-        ck_assert_uint_ge(fault_sweep(run_pattern, (char[]){ "d/web@*" }), 3);
-}
-END_TEST
-
 int main(void) {
-        const TTest *const tests[] = { test_braces,
-                                       test_braces_are_limited,
-                                       test_limit_is_for_the_command,
-                                       test_long_words,
-                                       test_patterns,
-                                       test_what_is_a_pattern,
-                                       test_expand_survives_oom };
+        const TTest *const tests[] = {
+                test_braces,     test_braces_are_limited, test_limit_is_for_the_command,
+                test_long_words, test_patterns,           test_what_is_a_pattern
+        };
 
         return tests_run("expand", tests, ELEMENTSOF(tests));
 }

@@ -136,25 +136,8 @@ START_TEST(test_filter_machines) {
 }
 END_TEST
 
-static int run_units(void *context) {
-        const char *items[] = { "a{1,2}", "b*" };
-        const StrList words = words_of(items, ELEMENTSOF(items));
-        _cleanup_(filter_done) Filter filter = { 0 };
-
-        return filter_init_units(&filter, context, &words, NULL);
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_filter_survives_oom) {
-        Options options = { .state = "a,b", .dstate = "loaded", .machine = "0c,1d" };
-
-        ck_assert_uint_ge(fault_sweep(run_units, &options), 10);
-}
-END_TEST
-
 int main(void) {
-        const TTest *const tests[] = { test_units, test_without_state, test_filter_machines,
-                                       test_filter_survives_oom };
+        const TTest *const tests[] = { test_units, test_without_state, test_filter_machines };
 
         return tests_run("filter", tests, ELEMENTSOF(tests));
 }

@@ -258,26 +258,10 @@ START_TEST(test_global_values) {
 }
 END_TEST
 
-static int run_parse(void *context) {
-        static const char *const words[] = { "a", "--full", "b", "--fields=x", "c", NULL };
-        _cleanup_(strlist_done) StrList rest = { 0 };
-        Options options = { 0 };
-
-        (void)context;
-        return parse(words, &options, &rest, NULL);
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_flags_survives_oom) {
-        ck_assert_uint_ge(fault_sweep(run_parse, NULL), 3);
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = {
-                test_spellings_of_values, test_letters,           test_end_of_flags,
-                test_flags_messages,      test_flags_environment, test_seconds,
-                test_global_flags,        test_global_values,     test_flags_survives_oom,
+                test_spellings_of_values, test_letters, test_end_of_flags, test_flags_messages,
+                test_flags_environment,   test_seconds, test_global_flags, test_global_values,
         };
 
         return tests_run("flags", tests, ELEMENTSOF(tests));

@@ -387,40 +387,9 @@ START_TEST(test_too_deep) {
 }
 END_TEST
 
-static int run_read(void *context) {
-        Folder folder = { 0 };
-        StrList faults = { 0 };
-        int r = folder_read(context, &folder, &faults);
-
-        folder_done(&folder);
-        strlist_done(&faults);
-        return r == FOLDER_E_FAULTS ? 0 : r;
-}
-
-/* Without memory the reading fails, and leaks nothing; nothing is taken for a fault of the
- * folder. */
-START_TEST(test_folder_survives_oom) {
-        static const ScratchEntry entries[] = {
-                { "fleet.set", "shop" },
-                { "a@.service", SERVICE "[X-Fleet]\nInstances=2\n" },
-                { "a@3.service", "-> a@.service" },
-                { "a@1.service.d/a.conf", "[Unit]\nA=b\n" },
-                { "a@.timer", TIMER "[X-Fleet]\nInstances=4\n" },
-                { "b.service.d/a.conf", "[Unit]\nA=b\n" },
-                { "c.service", "x" },
-                { "c/c.service", "x" },
-                { NULL },
-        };
-
-        scratch_enter(entries);
-        ck_assert_uint_gt(fault_sweep(run_read, (void *)"."), 100);
-        scratch_leave();
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = { test_what_folders_mean, test_content, test_too_many_units,
-                                       test_too_deep, test_folder_survives_oom };
+                                       test_too_deep };
 
         return tests_run("folder", tests, ELEMENTSOF(tests));
 }

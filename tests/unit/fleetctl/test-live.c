@@ -110,7 +110,7 @@ START_TEST(test_news_and_verdicts_of_a_life) {
                 happen(&live, life[i].event);
                 ck_assert_pstr_eq(live.n_news > n_before ? live_news(&live, 0)->text : NULL,
                                   life[i].news);
-                ck_assert_int_eq(overview_make(&live, "", &overview), 0);
+                overview_make(&live, "", &overview);
                 ck_assert_pstr_eq(overview.units[0].verdict.word, life[i].word);
         }
 }
@@ -142,7 +142,7 @@ START_TEST(test_an_unhealthy_machine_raises_the_alarm) {
 
                 happen(&live, steps[i].event);
                 ck_assert_str_eq(live_news(&live, 0)->text, steps[i].news);
-                ck_assert_int_eq(overview_make(&live, "", &overview), 0);
+                overview_make(&live, "", &overview);
                 ck_assert_str_eq(overview.machines[0].verdict.word, steps[i].word);
                 ck_assert_str_eq(overview.alarm.message, steps[i].alarm);
         }

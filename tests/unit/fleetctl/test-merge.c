@@ -15,9 +15,9 @@ static void expect(MergeQueue queues[3], uint64_t now_us, const char *text) {
 START_TEST(test_a_line_waits_for_silent_machines_until_it_is_due) {
         MergeQueue queues[3] = { { .is_open = true }, { .is_open = true } };
 
-        ck_assert_int_eq(merge_queue_add(&queues[0], "later", 2, 100), 0);
+        merge_queue_add(&queues[0], "later", 2, 100);
         expect(queues, 50, NULL);
-        ck_assert_int_eq(merge_queue_add(&queues[1], "earlier", 1, 150), 0);
+        merge_queue_add(&queues[1], "earlier", 1, 150);
         expect(queues, 50, "earlier");
         expect(queues, 99, NULL);
         expect(queues, 100, "later");
@@ -28,8 +28,8 @@ END_TEST
 START_TEST(test_a_slow_clock_holds_no_line_back) {
         MergeQueue queues[3] = { [2].is_open = true };
 
-        ck_assert_int_eq(merge_queue_add(&queues[0], "due", 1000, 100), 0);
-        ck_assert_int_eq(merge_queue_add(&queues[1], "behind", 1, 199), 0);
+        merge_queue_add(&queues[0], "due", 1000, 100);
+        merge_queue_add(&queues[1], "behind", 1, 199);
         expect(queues, 100, "behind");
         expect(queues, 100, "due");
 }

@@ -294,40 +294,9 @@ START_TEST(test_options_are_checked) {
 }
 END_TEST
 
-/* Makes allocation number `n` fail. Returns whether there was one. */
-static bool plan_with_fault(const Case *c, size_t n) {
-        _cleanup_(plan_done) Plan plan = { 0 };
-        bool failed;
-        int r;
-
-        fault_arm(n);
-        r = plan_case(c, &plan, NULL);
-        failed = fault_disarm();
-
-        /* If comparing two contents fails, they count as different; nothing else is lost. */
-        ck_assert(r == 0 || (failed && r == -ENOMEM));
-        return failed;
-}
-
-/* Without memory it fails and leaks nothing, in every case. */
-START_TEST(test_plan_survives_oom) {
-        for (size_t i = 0; i < ELEMENTSOF(cases); i++) {
-                size_t n = 0;
-
-                if (cases[i].error)
-                        continue;
-                put_files(&cases[i]);
-                while (plan_with_fault(&cases[i], n))
-                        n++;
-                remove_files(&cases[i]);
-                ck_assert_uint_gt(n, 5);
-        }
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = { test_cases, test_two_rounds_of_requests,
-                                       test_options_are_checked, test_plan_survives_oom };
+                                       test_options_are_checked };
         char sub[sizeof(directory) + 4];
         int failed;
 

@@ -208,22 +208,20 @@ static void note(char text[TURN_MAX_BYTES], const char *mark, const char *name) 
 }
 
 /* Decides all that can be decided without waiting. */
-static int decide(Rollout *rollout, Requests *requests) {
+static void decide(Rollout *rollout, Requests *requests) {
         bool has_answered;
-        int r;
 
         do {
                 has_answered = false;
-                r = rollout_decide(rollout, requests);
+                rollout_decide(rollout, requests);
                 FOREACH_STEP (step, rollout) {
-                        if (r < 0 || step->question != QUESTION_FORMER)
+                        if (step->question != QUESTION_FORMER)
                                 continue;
-                        r = step_take_former(step, step->change->current->options,
-                                             step->change->desired);
+                        step_take_former(step, step->change->current->options,
+                                         step->change->desired);
                         has_answered = true;
                 }
-        } while (r == 0 && has_answered);
-        return r;
+        } while (has_answered);
 }
 
 /* The mark for what is requested of the step, or NULL if nothing is. */
@@ -261,12 +259,10 @@ static bool conclude(const Copies *copies, WaitEnd end) {
 }
 
 /* Takes one turn, in which the units fail that `script` says, and writes down what has happened. */
-static int take_turn(Rollout *rollout, const char *script, char ret_turn[TURN_MAX_BYTES]) {
+static void take_turn(Rollout *rollout, const char *script, char ret_turn[TURN_MAX_BYTES]) {
         _cleanup_(requests_done) Requests requests = { 0 };
-        int r = decide(rollout, &requests);
 
-        if (r < 0)
-                return r;
+        decide(rollout, &requests);
         FOREACH_STEP (step, rollout) {
                 const char *mark = find_mark(step, &requests), *name = step->change->name;
                 char failing[TURN_MAX_BYTES];
@@ -279,7 +275,6 @@ static int take_turn(Rollout *rollout, const char *script, char ret_turn[TURN_MA
                 if (mark || is_awaited)
                         note(ret_turn, "", fails && is_awaited ? failing : failing + 1);
         }
-        return 0;
 }
 
 static int play_story(const Story *story, const World *world, const char *set, Play *ret_play) {
@@ -295,7 +290,7 @@ static int play_story(const Story *story, const World *world, const char *set, P
         if (r == 0)
                 r = rollout_make(&ret_play->changes, &ret_play->policy, rollout);
         for (size_t i = 0; r == 0 && i < TURNS_MAX && !rollout_is_over(rollout); i++)
-                r = take_turn(rollout, story->turns[i], ret_play->turns[i]);
+                take_turn(rollout, story->turns[i], ret_play->turns[i]);
         for (size_t i = 0; i < rollout->n_steps; i++)
                 if (rollout->steps[i].state == STEP_LEFT)
                         note(ret_play->left, "", rollout->steps[i].change->name);
@@ -323,7 +318,7 @@ static void check_story(const Story *story) {
         ck_assert_msg(rollout_has_succeeded(&play.rollout, false) ==
                               (!has_failure && !story->left[0]),
                       "%s", story->claim);
-        ck_assert_int_eq(summary_of_steps(&play.rollout, false, &text), 0);
+        summary_of_steps(&play.rollout, false, &text);
         if (story->summary)
                 ck_assert_str_eq(text.data, story->summary);
 }
@@ -334,45 +329,25 @@ START_TEST(test_turns) {
 }
 END_TEST
 
-/* From comparing to the summary, all of it. */
-static int run_all(const Story *story, const World *world) {
-        _cleanup_(play_done) Play play = { 0 };
-        _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
-        int r = play_story(story, world, "x", &play);
-
-        if (r == 0)
-                r = show_changes(&play.changes, &(ShowOptions){ .folder = "x", .runs_jobs = true },
-                                 &text);
-        if (r == 0)
-                r = plan_json(&play.changes, true, &text);
-        return r < 0 ? r : summary_of_steps(&play.rollout, false, &text);
-}
-
-/* Each allocation fails once. That is an error, but for files that cannot be compared then and count
- * as different. Nothing leaks. */
-START_TEST(test_rollout_without_memory) {
+/* Whichever way a story ends, its plan and its summary can be printed. */
+START_TEST(test_stories_are_printed) {
         for (size_t i = 0; i < ELEMENTSOF(stories); i++) {
                 _cleanup_(world_done) World world = { 0 };
-                size_t n = 0, n_errors = 0;
-                bool has_failed;
+                _cleanup_(play_done) Play play = { 0 };
+                _cleanup_(buf_done) Buf text = buf_make(TEXT_MAX_BYTES);
 
                 world_make(&world, stories[i].wanted, stories[i].present);
-                do {
-                        int r;
-
-                        fault_arm(n++);
-                        r = run_all(&stories[i], &world);
-                        has_failed = fault_disarm();
-                        ck_assert(r == 0 || (r == -ENOMEM && has_failed));
-                        n_errors += r < 0;
-                } while (has_failed);
-                ck_assert_uint_gt(n_errors, n / 2);
+                ck_assert_int_eq(play_story(&stories[i], &world, "x", &play), 0);
+                show_changes(&play.changes, &(ShowOptions){ .folder = "x", .runs_jobs = true },
+                             &text);
+                ck_assert_int_eq(plan_json(&play.changes, true, &text), 0);
+                summary_of_steps(&play.rollout, false, &text);
         }
 }
 END_TEST
 
 int main(void) {
-        const TTest *const tests[] = { test_turns, test_rollout_without_memory };
+        const TTest *const tests[] = { test_turns, test_stories_are_printed };
 
         return tests_run("rollout", tests, ELEMENTSOF(tests));
 }

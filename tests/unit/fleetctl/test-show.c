@@ -51,7 +51,7 @@ static void check_text(Prune prune, ShowOptions options, const char *expected) {
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ .set = "infra", .prune = prune }),
                          0);
         options.n_strays = changes_count_strays(&world.changes, &world.cluster, options.set);
-        ck_assert_int_eq(show_changes(&world.changes, &options, &text), 0);
+        show_changes(&world.changes, &options, &text);
         ck_assert_str_eq(text.data, expected);
 }
 
@@ -89,8 +89,8 @@ START_TEST(test_changed_files_are_named) {
 
         ck_assert_int_eq(unit_file_parse(texts[0], strlen(texts[0]), &before, NULL), 0);
         ck_assert_int_eq(unit_file_parse(texts[1], strlen(texts[1]), &after, NULL), 0);
-        ck_assert_int_eq(difference_find(before, after, &difference), 0);
-        ck_assert_int_eq(difference_print_names(&difference, "", &text), 0);
+        difference_find(before, after, &difference);
+        difference_print_names(&difference, "", &text);
         ck_assert_str_eq(text.data, "[X-Fleet] File=a ...\n[X-Fleet] File=b/c ...\n");
         difference_done(&difference);
 }
@@ -130,7 +130,7 @@ START_TEST(test_terminal) {
 
         world_make(&world, new, old);
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
-        ck_assert_int_eq(show_changes(&world.changes, &(ShowOptions){ ".", NULL, true }, &text), 0);
+        show_changes(&world.changes, &(ShowOptions){ ".", NULL, true }, &text);
         ck_assert_str_eq(text.data,
                          "~ a.service  changed, restarted\n"
                          "      - [Service] ExecStart=/bin/app 1\n"
@@ -166,7 +166,7 @@ START_TEST(test_changed_image_says_what_to_do) {
         world_make(&world, (Wanted[]){ { "a.image", "[Image]\nImage=a:2" }, { 0 } },
                    (Present[]){ { "a.image", "[Image]\nImage=a:1" }, { 0 } });
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
-        ck_assert_int_eq(show_changes(&world.changes, &(ShowOptions){ "." }, &text), 0);
+        show_changes(&world.changes, &(ShowOptions){ "." }, &text);
         ck_assert_ptr_nonnull(strstr(text.data, "run fleetctl restart"));
 }
 END_TEST

@@ -264,31 +264,11 @@ START_TEST(test_config) {
 }
 END_TEST
 
-static int build(void *context) {
-        StrList argv = { 0 };
-        SshCall call = session();
-        int r;
-
-        (void)context;
-        call.via = &bastion;
-        call.control_path = "/m";
-        call.marker = "/x";
-        r = ssh_argv(&call, &argv);
-        strlist_done(&argv);
-        return r;
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_ssh_argv_survives_oom) {
-        ck_assert_uint_ge(fault_sweep(build, NULL), 20);
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = { test_host,    test_host_refused,
                                        test_quoting, test_quoting_by_shell,
                                        test_session, test_ssh_argv_tunnel,
-                                       test_config,  test_ssh_argv_survives_oom };
+                                       test_config };
 
         return tests_run("ssh-argv", tests, ELEMENTSOF(tests));
 }

@@ -5,23 +5,24 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
 /* A row is an array of three texts. */
-static int append_first(Buf *cell, const void *row, const void *context) {
+static void append_first(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_append_string(cell, ((const char *const *)row)[0]);
+        xbuf_append_string(cell, ((const char *const *)row)[0]);
 }
 
-static int append_second(Buf *cell, const void *row, const void *context) {
+static void append_second(Buf *cell, const void *row, const void *context) {
         (void)context;
-        return buf_append_string(cell, ((const char *const *)row)[1]);
+        xbuf_append_string(cell, ((const char *const *)row)[1]);
 }
 
-static int append_third(Buf *cell, const void *row, const void *context) {
+static void append_third(Buf *cell, const void *row, const void *context) {
         (void)row;
-        return buf_append_string(cell, context);
+        xbuf_append_string(cell, context);
 }
 
 static const Column columns[] = {
@@ -39,7 +40,7 @@ static char *render(const char *fields, const char *const (*rows)[2], size_t n_r
 
         ck_assert_int_eq(table_init(&table, columns, ELEMENTSOF(columns), fields, NULL), 0);
         for (size_t i = 0; i < n_rows; i++)
-                ck_assert_int_eq(table_add_row(&table, rows[i], "k=v"), 0);
+                table_add_row(&table, rows[i], "k=v");
 
         out = open_memstream(&text, &n_bytes);
         ck_assert_ptr_nonnull(out);
@@ -124,27 +125,10 @@ START_TEST(test_bad_fields) {
 }
 END_TEST
 
-static int run_fill(void *context) {
-        static const char *const row[] = { "a", "b" };
-        _cleanup_(table_done) Table table = { 0 };
-        int r = table_init(&table, columns, ELEMENTSOF(columns), "machine,ip", NULL);
-
-        (void)context;
-        for (int i = 0; r == 0 && i < 100; i++)
-                r = table_add_row(&table, row, "");
-        return r;
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_table_survives_oom) {
-        ck_assert_uint_ge(fault_sweep(run_fill, NULL), 200);
-}
-END_TEST
-
 int main(void) {
         const TTest *const tests[] = {
                 test_contract_example, test_width_at_the_stop, test_cell_texts,
-                test_empty_and_order,  test_bad_fields,        test_table_survives_oom,
+                test_empty_and_order,  test_bad_fields,
         };
 
         return tests_run("table", tests, ELEMENTSOF(tests));

@@ -12,11 +12,11 @@ START_TEST(test_text_cannot_steer_a_terminal) {
         static const char text[] = "\033[2J\xc2\x9b ä\xff\t\n\0\x7f\xe2\x80\xae<b>";
         _cleanup_(buf_done) Buf out = buf_make(1024);
 
-        ck_assert_int_eq(text_append(&out, text, sizeof(text) - 1, "\t"), 0);
+        text_append(&out, text, sizeof(text) - 1, "\t");
         ck_assert_str_eq(out.data, "\\x1b[2J\\xc2\\x9b ä\\xff\t\\x0a\\x00\\x7f\\xe2\\x80\\xae<b>");
 
         buf_clear(&out);
-        ck_assert_int_eq(text_append_flat(&out, text), 0);
+        text_append_flat(&out, text);
         ck_assert_str_eq(out.data, " [2J\\xc2\\x9b ä\\xff  ");
 }
 END_TEST
@@ -35,7 +35,7 @@ START_TEST(test_cells_have_their_width) {
                 _cleanup_(buf_done) Buf out = buf_make(1024);
 
                 ck_assert_ptr_nonnull(setlocale(LC_CTYPE, rows[i].locale));
-                ck_assert_int_eq(text_append_cell(&out, rows[i].text, 4), 0);
+                text_append_cell(&out, rows[i].text, 4);
                 ck_assert_str_eq(out.data, rows[i].cell);
         }
 }

@@ -11,7 +11,7 @@ static void happen(Picture *picture, const char *json) {
         _cleanup_(event_done) Event event = { 0 };
 
         ck_assert_int_eq(event_decode(json, strlen(json), &event, NULL), 0);
-        ck_assert_int_eq(picture_apply(picture, &event), 0);
+        picture_apply(picture, &event);
 }
 
 #define MACHINE(id, name) \
@@ -37,7 +37,7 @@ START_TEST(test_the_filter_narrows_the_query_if_it_names_units_or_machines) {
         for (size_t i = 0; i < ELEMENTSOF(rows); i++) {
                 _cleanup_(strlist_done) StrList units = { 0 }, machines = { 0 };
 
-                ck_assert_int_eq(timeline_narrow(&picture, rows[i].match, &units, &machines), 0);
+                timeline_narrow(&picture, rows[i].match, &units, &machines);
                 ck_assert_str_eq(units.n_items > 0 ? units.items[0] : "", rows[i].unit);
                 ck_assert_str_eq(machines.n_items > 0 ? machines.items[0] : "", rows[i].machine);
         }

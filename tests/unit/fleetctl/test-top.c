@@ -73,7 +73,7 @@ static const char *draw(void) {
         _cleanup_(strlist_done) StrList lines = { 0 };
         size_t n = 0;
 
-        ck_assert_int_eq(frame_draw(&live, &view, &lines), 0);
+        frame_draw(&live, &view, &lines);
         ck_assert_uint_eq(lines.n_items, view.n_lines);
         for (size_t i = 0; i < lines.n_items; i++) {
                 ck_assert_uint_le(strlen(lines.items[i]), view.n_columns);

@@ -41,24 +41,8 @@ START_TEST(test_template_path) {
 }
 END_TEST
 
-static int run_read(void *context) {
-        _cleanup_(strlist_done) StrList names = { 0 }, paths = { 0 };
-
-        return unit_args_read(context, &names, &paths, NULL);
-}
-
-/* Without memory it fails and leaks nothing. */
-START_TEST(test_unit_args_survives_oom) {
-        const char *words[] = { "a", "b", "a" };
-        StrList list = { (char **)words, ELEMENTSOF(words) };
-
-        ck_assert_uint_ge(fault_sweep(run_read, &list), 6);
-}
-END_TEST
-
 int main(void) {
-        const TTest *const tests[] = { test_names_and_paths, test_template_path,
-                                       test_unit_args_survives_oom };
+        const TTest *const tests[] = { test_names_and_paths, test_template_path };
 
         return tests_run("unit-args", tests, ELEMENTSOF(tests));
 }
