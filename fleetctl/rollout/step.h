@@ -143,11 +143,11 @@ struct Step {
         bool keeps_running; /* change_keeps_running(), if the policy allows */
         bool is_staged;     /* it is new, and only loaded until its turn comes */
         bool is_requested;  /* the cluster has been asked for its change, or for its loading */
+        bool is_accepted;   /* it has accepted one of its requests, even one for a predecessor */
         bool was_reverted;  /* a revert has been tried */
         bool is_overruled;  /* another command has changed its desired state */
-        bool is_announced;  /* for run.c: its start has been printed... */
-        bool is_accepted;   /* ...the cluster has accepted one of its requests... */
-        bool has_verdict;   /* ...and its result has been recorded */
+        bool is_announced;  /* its start has been printed */
+        bool has_verdict;   /* its result has been recorded in the cluster */
 };
 
 /* A unit waits until those of earlier ranks in its service have ended. */

@@ -28,13 +28,19 @@
 
 enum { WAIT_OVER = 1 }; /* positive result of a callback: stop waiting */
 
+/* What the latest outcome of a unit says. */
+typedef enum AwaitedState {
+        AWAITED_OPEN,
+        AWAITED_UNPLACED, /* no machine takes it */
+        AWAITED_BLOCKED,  /* it waits until somebody acts */
+        AWAITED_OVER,     /* the outcome is final */
+} AwaitedState;
+
 /* One unit to wait for. */
 typedef struct Awaited {
-        HashNode node;    /* in Wait.awaited */
-        WaitItem *item;   /* borrowed */
-        bool is_over;     /* its final outcome has arrived */
-        bool is_unplaced; /* its latest outcome is that no machine takes it... */
-        bool is_blocked;  /* ...or, if this is set too, that it waits until somebody acts */
+        HashNode node;  /* in Wait.awaited */
+        WaitItem *item; /* borrowed */
+        AwaitedState state;
 } Awaited;
 
 /* The state to wait for. */
@@ -74,7 +80,7 @@ typedef struct Wait {
         size_t n_done;
         uint64_t done_us;          /* when the first one finished */
         size_t n_failed;           /* of the finished units */
-        size_t n_unplaced;         /* of the open units */
+        size_t n_unplaced;         /* of the open units; blocked ones count, too */
         uint64_t only_unplaced_us; /* since when no machine takes any open unit; 0 = not so */
         bool is_cut_short;         /* by an outcome, or by the caller */
         Progress progress;
@@ -163,11 +169,18 @@ static void print_waiting(WaitItem *item, const WaitResult *result) {
 
 /* --- outcomes --- */
 
+static bool is_stuck(const Awaited *unit) {
+        return unit->state == AWAITED_UNPLACED || unit->state == AWAITED_BLOCKED;
+}
+
+static void set_state(Wait *wait, Awaited *unit, AwaitedState state) {
+        wait->n_unplaced -= is_stuck(unit);
+        unit->state = state;
+        wait->n_unplaced += is_stuck(unit);
+}
+
 static void settle(Wait *wait, Awaited *unit, WaitEnd end) {
-        if (unit->is_unplaced)
-                wait->n_unplaced--;
-        unit->is_unplaced = false;
-        unit->is_over = true;
+        set_state(wait, unit, AWAITED_OVER);
         unit->item->end = end;
         if (wait->n_done++ == 0)
                 wait->done_us = env_now_us(env_system());
@@ -236,10 +249,7 @@ static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
         }
 
         print_unplaced(unit->item, result);
-        if (!unit->is_unplaced)
-                wait->n_unplaced++;
-        unit->is_unplaced = true;
-        unit->is_blocked = false;
+        set_state(wait, unit, AWAITED_UNPLACED);
         if (unit->item->ends_unplaced)
                 settle(wait, unit, WAIT_END_UNPLACED);
 }
@@ -247,11 +257,7 @@ static void on_unplaced(Wait *wait, Awaited *unit, const WaitResult *result) {
 static void on_waiting(Wait *wait, Awaited *unit, const WaitResult *result) {
         print_waiting(unit->item, result);
         unit->item->has_waited |= is_waiting_for_others(result->why);
-        if (unit->is_unplaced)
-                wait->n_unplaced--;
-        unit->is_unplaced = unit->is_blocked = wait_for_is_blocked(result->why);
-        if (unit->is_unplaced)
-                wait->n_unplaced++;
+        set_state(wait, unit, wait_for_is_blocked(result->why) ? AWAITED_BLOCKED : AWAITED_OPEN);
 }
 
 /* A machine is named again if the reply broke off. */
@@ -277,7 +283,7 @@ static int wait_on_result(ClientWaiter *waiter, const WaitResult *result) {
         HashNode *node = hash_map_get(&wait->awaited, result->name);
         Awaited *unit = node ? container_of(node, Awaited, node) : NULL;
 
-        if (!unit || unit->is_over)
+        if (!unit || unit->state == AWAITED_OVER)
                 return 0;
 
         /* Outcomes that only later versions know are not final, so they are ignored. */
@@ -315,7 +321,7 @@ static int find_placed(Wait *wait, bool *ret_found) {
         int r;
 
         for (size_t i = 0; i < wait->n_units; i++)
-                if (wait->all[i].is_unplaced)
+                if (is_stuck(&wait->all[i]))
                         xstrlist_add(&names, wait->all[i].node.key);
         r = client_get_units(wait->client, &names, units, wait->diag);
 
@@ -326,11 +332,10 @@ static int find_placed(Wait *wait, bool *ret_found) {
 
                 /* The unit's outcome may have arrived during the request. A unit that is retained
                  * for a missing machine has a machine too, but also a reason. */
-                if (r == 0 && unit->is_unplaced &&
-                    (unit->is_blocked ? !is_still_blocked(wait, unit, &units[i])
-                                      : units[i].machine_id && !units[i].why)) {
-                        unit->is_unplaced = false;
-                        wait->n_unplaced--;
+                if (r == 0 && is_stuck(unit) &&
+                    (unit->state == AWAITED_BLOCKED ? !is_still_blocked(wait, unit, &units[i])
+                                                    : units[i].machine_id && !units[i].why)) {
+                        set_state(wait, unit, AWAITED_OPEN);
                         *ret_found = true;
                 }
                 unit_done(&units[i]);
@@ -449,9 +454,9 @@ int wait_for_items(Client *client, const WaitSpec *spec, WaitItem *const *items,
 
         /* Otherwise the wait has ended because no machine takes the units that are open. */
         for (size_t i = 0; r >= 0 && !wait.is_cut_short && i < n_items; i++)
-                if (!wait.all[i].is_over)
-                        items[i]->end = wait.all[i].is_blocked ? WAIT_END_WAITING
-                                                               : WAIT_END_UNPLACED;
+                if (wait.all[i].state != AWAITED_OVER)
+                        items[i]->end = wait.all[i].state == AWAITED_BLOCKED ? WAIT_END_WAITING
+                                                                             : WAIT_END_UNPLACED;
         return r < 0 ? r : 0;
 }
 

@@ -109,49 +109,51 @@ static bool is_wait(const char *reason) {
                           health_reason_is_differs(reason));
 }
 
-static Verdict judge_health(const UnitState *state, Expectation expectation) {
+static StateVerdict judge_health(const UnitState *state, Expectation expectation) {
         const StateRecord record = { .active = state->active,
                                      .sub = state->sub,
                                      .waits = is_wait(state->why) ? state->why : NULL,
                                      .why = is_wait(state->why) ? NULL : state->why,
                                      .fell = state->fell };
         const HealthVerdict health = health_judge(&record, expectation);
-        const char *up = streq_optional(state->sub, "running")     ? "running"
+        const StateKind up_kind = streq_optional(state->sub, "running") ? STATE_RUNNING
+                                                                        : STATE_OTHER;
+        const char *up = up_kind == STATE_RUNNING                  ? "running"
                          : streq_optional(state->sub, "listening") ? "listening"
                                                                    : state->active;
 
         switch (health.health) {
         case HEALTH_FAILED:
-                return (Verdict){ GROUP_FAILING, "failed", health.why };
+                return (StateVerdict){ STATE_ENDED, GROUP_FAILING, "failed", health.why };
         case HEALTH_RESTARTING:
-                return (Verdict){ GROUP_FAILING, "restarting", health.why };
+                return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "restarting", health.why };
         case HEALTH_WAITING:
-                return (Verdict){ GROUP_UNSETTLED, "waiting", health.why };
+                return (StateVerdict){ STATE_WAITING, GROUP_UNSETTLED, "waiting", health.why };
         case HEALTH_IDLE:
-                return (Verdict){ GROUP_INACTIVE, "stopped" };
+                return (StateVerdict){ STATE_STOPPED, GROUP_INACTIVE, "stopped" };
         case HEALTH_FINISHED:
-                return (Verdict){ GROUP_INACTIVE, "finished" };
+                return (StateVerdict){ STATE_OTHER, GROUP_INACTIVE, "finished" };
         case HEALTH_ENDED:
-                return (Verdict){ GROUP_UNSETTLED, "ended", health.why };
+                return (StateVerdict){ STATE_ENDED, GROUP_UNSETTLED, "ended", health.why };
         case HEALTH_RECOVERED:
-                return (Verdict){ GROUP_UNSETTLED, up, health.why };
+                return (StateVerdict){ up_kind, GROUP_UNSETTLED, up, health.why };
         case HEALTH_PROVISIONAL:
         case HEALTH_UP:
-                return (Verdict){ GROUP_ACTIVE, up };
+                return (StateVerdict){ up_kind, GROUP_ACTIVE, up };
         case HEALTH_STARTING:
         case HEALTH_STOPPING:
                 break;
         }
-        return (Verdict){ GROUP_UNSETTLED,
-                          state->active && *state->active ? state->active : "pending" };
+        return (StateVerdict){ STATE_OTHER, GROUP_UNSETTLED,
+                               state->active && *state->active ? state->active : "pending" };
 }
 
-Verdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation) {
-        Verdict verdict = judge_health(state, expectation);
+StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation) {
+        StateVerdict verdict = judge_health(state, expectation);
         char facts[UNIT_FACTS_TEXT_BYTES];
 
         if (state->is_differing && verdict.health != GROUP_FAILING)
-                return (Verdict){ GROUP_FAILING, "differs", health_why_differs };
+                return (StateVerdict){ STATE_OTHER, GROUP_FAILING, "differs", health_why_differs };
         if (verdict.health == GROUP_FAILING && !state->why &&
             *unit_facts_describe(&state->facts, facts))
                 verdict.why = lines_format(lines, "it %s", facts);
@@ -187,7 +189,7 @@ const UnitState *lines_add_worst(Lines *lines, const Page *states, Expectation e
         for (HealthGroup group = GROUP_FAILING; group < GROUP_ACTIVE; group++)
                 for (size_t i = 0; i < states->n_states; i++) {
                         const UnitState *state = &states->states[i];
-                        const Verdict verdict = lines_judge(lines, state, expectation);
+                        const StateVerdict verdict = lines_judge(lines, state, expectation);
 
                         if (verdict.health != group || !state->name || !state->machine_id ||
                             n_found++ >= WHY_ITEMS_MAX)

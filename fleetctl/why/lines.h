@@ -38,8 +38,26 @@ const char *lines_machine_and_id(Lines *lines, const char *id);
 /* The time of an event and what has happened. */
 const char *lines_event(Lines *lines, const Event *event);
 
+/* The verdicts that `why` tells apart. */
+typedef enum StateKind {
+        STATE_OTHER,
+        STATE_RUNNING,
+        STATE_WAITING,
+        STATE_STOPPED,
+        STATE_IDLE,  /* it is inactive until its timer, socket or path starts it */
+        STATE_ENDED, /* by itself, or with a failure */
+} StateKind;
+
+/* A Verdict with its kind, so that no decision depends on the word. */
+typedef struct StateVerdict {
+        StateKind kind;
+        HealthGroup health;
+        const char *word;
+        const char *why; /* or NULL */
+} StateVerdict;
+
 /* Judge a state. The reason is borrowed from it, or lasts until lines_end(). */
-Verdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation);
+StateVerdict lines_judge(Lines *lines, const UnitState *state, Expectation expectation);
 
 /* Count the states by their words: "17 running, 1 failed". */
 const char *lines_count(Lines *lines, const Page *states, Expectation expectation);

@@ -34,7 +34,7 @@ typedef struct Story {
         Expectation expectation;
         const char *machine;    /* the ID of its one machine, or NULL */
         const UnitState *state; /* there; of several, the worst or NULL */
-        Verdict verdict;        /* of STANDING_REPORTED */
+        StateVerdict verdict;   /* of STANDING_REPORTED */
         const Event *failure;   /* the last */
 } Story;
 
@@ -95,17 +95,19 @@ static bool is_held_by_service(const Story *story) {
 static void add_reported(Story *story) {
         const UnitState *state = story->state;
         Lines *lines = &story->lines;
-        Verdict *verdict = &story->verdict;
+        StateVerdict *verdict = &story->verdict;
 
         *verdict = lines_judge(lines, state, story->expectation);
-        if (verdict->health == GROUP_INACTIVE && story->evidence->activator)
+        if (verdict->health == GROUP_INACTIVE && story->evidence->activator) {
+                verdict->kind = STATE_IDLE;
                 verdict->word = "idle";
-        if (streq(verdict->word, "running") && is_held_by_service(story))
+        }
+        if (verdict->kind == STATE_RUNNING && is_held_by_service(story))
                 verdict->word = "active";
         lines_add(lines, NULL, "%s: %s on %s%s", story->name, verdict->word,
                   lines_machine(lines, story->machine),
                   lines_since(lines, (uint64_t)state->facts.since_s * 1000));
-        if (verdict->why && !streq(verdict->word, "waiting"))
+        if (verdict->why && verdict->kind != STATE_WAITING)
                 lines_add(lines, "Cause", "%s", verdict->why);
         if (state->is_stale)
                 lines_add(lines, "Cause",
@@ -193,12 +195,12 @@ static void add_waits(Story *story) {
         const char *why = story->standing == STANDING_REPORTED ? story->state->why : NULL;
         const char *activator = story->evidence->activator;
 
-        if (why && (streq(story->verdict.word, "waiting") || why != story->verdict.why) &&
+        if (why && (story->verdict.kind == STATE_WAITING || why != story->verdict.why) &&
             !story->state->is_differing)
                 lines_add(&story->lines, "Waits", "%s",
                           begins_with(why, "waits ") ? why + strlen("waits ") : why);
         else if (activator && story->standing == STANDING_REPORTED &&
-                 streq(story->verdict.word, "idle"))
+                 story->verdict.kind == STATE_IDLE)
                 lines_add(&story->lines, "Waits", "for %s to start it", activator);
 }
 
@@ -395,14 +397,15 @@ static void advise_waiting(Story *story) {
 static void advise_reported(Story *story) {
         const Evidence *evidence = story->evidence;
         const UnitState *other = state_on(&evidence->activated_states, story->machine);
-        const char *advice = advice_on(&story->state->facts), *word = story->verdict.word;
+        const char *advice = advice_on(&story->state->facts);
+        const StateKind kind = story->verdict.kind;
         Lines *lines = &story->lines;
 
         if (other && unit_result_is_failure(other->facts.result))
                 lines_add(lines, "Try", "fleetctl why %s", evidence->activated);
-        if (streq(word, "waiting"))
+        if (kind == STATE_WAITING)
                 advise_waiting(story);
-        else if (streq(word, "stopped"))
+        else if (kind == STATE_STOPPED)
                 lines_add(lines, "Try", "fleetctl start %s", story->name);
         else if (story->state->is_differing || story->state->is_stale)
                 lines_add(lines, "Try", "fleetctl doctor");
@@ -417,7 +420,7 @@ static void advise_reported(Story *story) {
                         lines_add(lines, "Try",
                                   "fleetctl rollback %s, if the last change is the cause",
                                   story->name);
-                if (streq(word, "failed") || streq(word, "ended"))
+                if (kind == STATE_ENDED)
                         lines_add(lines, "Try", "fleetctl restart %s", story->name);
         }
 }
