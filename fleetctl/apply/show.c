@@ -334,7 +334,7 @@ void show_changes(const Changes *changes, const ShowOptions *options, Buf *out) 
  *  "unit":{"desiredState":"launched","name":"web@1.service",..}} */
 
 /* Appends the lines that only the old or only the new content has, as a unit. */
-static int append_side(const Difference *difference, bool is_new, bool with_values, Buf *out) {
+static void append_side(const Difference *difference, bool is_new, bool with_values, Buf *out) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
 
         must(unit_file_new(&file));
@@ -345,24 +345,20 @@ static int append_side(const Difference *difference, bool is_new, bool with_valu
                         must(unit_file_add(file, option->section, option->name,
                                            with_values ? option->value : ""));
         }
-        return unit_encode(&(Unit){ .options = file }, out);
+        must(unit_encode(&(Unit){ .options = file }, out));
 }
 
-static int append_difference(const Change *change, bool with_values, Buf *out) {
+static void append_difference(const Change *change, bool with_values, Buf *out) {
         _cleanup_(difference_done) Difference difference = { 0 };
-        int r;
 
         if (change->kind != CHANGE_CONTENT || !change->current->options)
-                return 0;
+                return;
         difference_find(change->current->options, change->file, &difference);
         xbuf_append_string(out, "\"after\":");
-        r = append_side(&difference, true, with_values, out);
-        if (r == 0) {
-                xbuf_append_string(out, ",\"before\":");
-                r = append_side(&difference, false, with_values, out);
-        }
+        append_side(&difference, true, with_values, out);
+        xbuf_append_string(out, ",\"before\":");
+        append_side(&difference, false, with_values, out);
         xbuf_append_string(out, ",");
-        return r;
 }
 
 /* The new content of a timer's service is for its next run. */
@@ -374,7 +370,7 @@ static UnitChange effect_of(const Change *change) {
                        : change_cost(change);
 }
 
-static int append_change(const Change *change, bool with_values, Buf *out) {
+static void append_change(const Change *change, bool with_values, Buf *out) {
         static const char *const kinds[] = {
                 [CHANGE_SET] = "set",         [CHANGE_AWAIT] = "await",
                 [CHANGE_STATE] = "state",     [CHANGE_CONTENT] = "content",
@@ -393,35 +389,28 @@ static int append_change(const Change *change, bool with_values, Buf *out) {
                 .replaces = change->replaces,
                 .why = change->why_unplaced,
         };
-        int r;
 
         xbuf_append_string(out, "{");
-        r = append_difference(change, with_values, out);
-        if (r == 0) {
-                xbuf_printf(out, "\"change\":\"%s\",\"effect\":\"%s\",%s%s%s\"unit\":",
-                            kinds[change->kind], effects[effect_of(change)],
-                            change->runs && change->may_move ? "\"mayMove\":true," : "",
-                            effect_of(change) == UNIT_CHANGE_RELOAD_UNIT ? "\"reloadsUnit\":true,"
-                                                                         : "",
-                            change->predecessors.n_items > 0 ? "\"swap\":true," : "");
-                r = unit_encode(&unit, out);
-        }
+        append_difference(change, with_values, out);
+        xbuf_printf(out, "\"change\":\"%s\",\"effect\":\"%s\",%s%s%s\"unit\":", kinds[change->kind],
+                    effects[effect_of(change)],
+                    change->runs && change->may_move ? "\"mayMove\":true," : "",
+                    effect_of(change) == UNIT_CHANGE_RELOAD_UNIT ? "\"reloadsUnit\":true," : "",
+                    change->predecessors.n_items > 0 ? "\"swap\":true," : "");
+        must(unit_encode(&unit, out));
         xbuf_append_string(out, "}");
-        return r;
 }
 
-int plan_json(const Changes *changes, bool with_values, Buf *out) {
+void plan_json(const Changes *changes, bool with_values, Buf *out) {
         const char *separator = "";
-        int r = 0;
 
         xbuf_append_string(out, "[");
-        for (size_t i = 0; r == 0 && i < changes->n_items; i++) {
+        for (size_t i = 0; i < changes->n_items; i++) {
                 if (changes->items[i].kind == CHANGE_NONE)
                         continue;
                 xbuf_append_string(out, separator);
-                r = append_change(&changes->items[i], with_values, out);
+                append_change(&changes->items[i], with_values, out);
                 separator = ",";
         }
         xbuf_append_string(out, "]\n");
-        return r;
 }

@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/cli.h"
 #include "fleetctl/client/login.h"
+#include "fleetctl/print/table.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/env.h"
 
@@ -49,17 +50,6 @@ static void print_check(const DoctorOutcome *outcome, const CheckResult *check) 
                         print_finding(&outcome->findings[i]);
 }
 
-static int print_json(const DoctorOutcome *outcome) {
-        _cleanup_(buf_done) Buf out = xbuf_make();
-        int r = doctor_outcome_encode(outcome, &out);
-
-        if (r < 0)
-                return cli_fail_because("Error printing the findings", r, &(Diag){ 0 });
-        (void)fwrite(out.data, 1, out.n_bytes, stdout);
-        (void)putchar('\n');
-        return EXIT_OK;
-}
-
 static int print_all(const DoctorOutcome *outcome, bool is_json) {
         bool is_healthy = true;
 
@@ -68,7 +58,9 @@ static int print_all(const DoctorOutcome *outcome, bool is_json) {
                         print_check(outcome, &outcome->checks[i]);
                 is_healthy &= outcome->checks[i].n_problems == 0;
         }
-        return (is_json && print_json(outcome) != EXIT_OK) || !is_healthy ? EXIT_FAILED : EXIT_OK;
+        if (is_json)
+                json_print(&doctor_outcome_schema, outcome);
+        return is_healthy ? EXIT_OK : EXIT_FAILED;
 }
 
 /* Renewal begins after a third of the lifetime, and is overdue after two. It fails silently, and the

@@ -65,21 +65,19 @@ static void append_words(Buf *line, const Picture *picture, const Event *event) 
         text_append(line, raw.data, raw.n_bytes, "");
 }
 
-static int print_event(Printer *printer, const Picture *picture, const Event *event) {
+static void print_event(Printer *printer, const Picture *picture, const Event *event) {
         _cleanup_(buf_done) Buf line = xbuf_make();
-        int r = 0;
 
         if (printer->is_json)
-                r = event_encode(event, &line);
+                must(event_encode(event, &line));
         else
                 append_words(&line, picture, event);
-        if (r < 0 || line.n_bytes == 0)
-                return r;
+        if (line.n_bytes == 0)
+                return;
         if (printer->n_last > 0)
                 xstrlist_add(&printer->held, line.data);
         else
                 (void)puts(line.data);
-        return 0;
 }
 
 static void print_held(Printer *printer) {
@@ -119,14 +117,13 @@ static bool is_wanted(const Printer *printer, const Event *event) {
 
 static int on_event(Feed *feed, Event *event) {
         Printer *printer = container_of(feed, Printer, feed);
-        int r;
 
         if (feed->state != FEED_STARTING && printer->n_last > 0)
                 print_held(printer);
-        r = is_wanted(printer, event) ? print_event(printer, &printer->picture, event) : 0;
-        if (r < 0 || !feed->query.lists)
-                return r;
-        picture_apply(&printer->picture, event);
+        if (is_wanted(printer, event))
+                print_event(printer, &printer->picture, event);
+        if (feed->query.lists)
+                picture_apply(&printer->picture, event);
         return 0;
 }
 
@@ -276,7 +273,7 @@ static int read_history(Printer *printer, Client *client, const Page *known, His
                                       news_time(page->first_ms, when));
                 for (size_t i = 0; r == 0 && i < page->n_events; i++)
                         if (printer->is_json || !is_further_step(page->events, i))
-                                r = print_event(printer, NULL, &page->events[i]);
+                                print_event(printer, NULL, &page->events[i]);
                 if (r < 0 || printer->held.n_items >= printer->n_last ||
                     page->n_events < query.limit)
                         return r;

@@ -33,39 +33,29 @@ static const UnitVersion *version_of(const void *row) {
         return &self->versions->versions[self->number];
 }
 
-static void append_version(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%zu", ((const Row *)row)->number);
+static void append_version(Cell *cell, const void *row) {
+        cell_printf(cell, "%zu", ((const Row *)row)->number);
 }
 
-static void append_when(Buf *cell, const void *row, const void *context) {
-        char text[DATE_BYTES];
-
-        (void)context;
-        xbuf_append_string(cell, date_format_exact(version_of(row)->at_s, text));
+static void append_when(Cell *cell, const void *row) {
+        cell_append_time(cell, version_of(row)->at_s);
 }
 
-static void append_by(Buf *cell, const void *row, const void *context) {
-        const char *by = version_of(row)->by;
-
-        (void)context;
-        if (by)
-                xbuf_append_string(cell, by);
+static void append_by(Cell *cell, const void *row) {
+        cell_append(cell, version_of(row)->by);
 }
 
-static void append_hash(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%.*s", UNIT_HASH_SHORT, version_of(row)->hash);
+static void append_hash(Cell *cell, const void *row) {
+        cell_printf(cell, "%.*s", UNIT_HASH_SHORT, version_of(row)->hash);
 }
 
 /* The directives that differ from the version before, as many as fit. */
-static void append_changed(Buf *cell, const void *row, const void *context) {
+static void append_changed(Cell *cell, const void *row) {
         const Row *self = row;
         const UnitFile *file = version_of(row)->options, *before;
         _cleanup_(difference_done) Difference difference = { 0 };
         const UnitOption *last = NULL;
 
-        (void)context;
         if (self->number + 1 == self->versions->n_versions)
                 return;
         before = self->versions->versions[self->number + 1].options;
@@ -77,19 +67,18 @@ static void append_changed(Buf *cell, const void *row, const void *context) {
 
                 if (last && streq(last->name, option->name))
                         continue;
-                if (cell->n_bytes > CHANGES_MAX_BYTES) {
-                        xbuf_append_string(cell, ", ...");
+                if (cell->text.n_bytes > CHANGES_MAX_BYTES) {
+                        cell_append(cell, ", ...");
                         return;
                 }
-                xbuf_printf(cell, "%s%s", last ? ", " : "", option->name);
+                cell_printf(cell, "%s%s", last ? ", " : "", option->name);
                 last = option;
         }
 }
 
-static void append_result(Buf *cell, const void *row, const void *context) {
-        (void)context;
+static void append_result(Cell *cell, const void *row) {
         if (version_of(row)->has_failed)
-                xbuf_append_string(cell, "failed");
+                cell_append(cell, "failed");
 }
 
 static const Column columns[] = {
@@ -128,51 +117,29 @@ static int print_table(const UnitVersions *versions, Diag *diag) {
         return 0;
 }
 
-static int print_json(const Schema *schema, const void *value) {
-        _cleanup_(buf_done) Buf text = xbuf_make();
-        int r = schema_append(schema, value, &text);
-
-        if (r == 0)
-                (void)printf("%s\n", text.data);
-        return r;
-}
-
 static int show_unit(const Cli *cli, Diag *diag) {
         _cleanup_(unit_versions_done) UnitVersions versions = { 0 };
+        int r = versions_read(cli->client, cli->args.items[0], &versions, diag);
 
-        return versions_read(cli->client, cli->args.items[0], &versions, diag)
-                       ?: cli->options.is_json ? print_json(&unit_versions_schema, &versions)
-                                               : print_table(&versions, diag);
+        if (r == 0 && cli->options.is_json)
+                json_print(&unit_versions_schema, &versions);
+        return r < 0 || cli->options.is_json ? r : print_table(&versions, diag);
 }
 
 /* --- a set --- */
 
-static void append_release(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%" PRIu64, ((const Release *)row)->number);
+static void append_commit(Cell *cell, const void *row) {
+        must(release_append_commit(row, &cell->text));
 }
 
-static void append_begin(Buf *cell, const void *row, const void *context) {
-        char text[DATE_BYTES];
-
-        (void)context;
-        xbuf_append_string(cell, date_format_exact(((const Release *)row)->at_s, text));
-}
-
-static void append_commit(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        must(release_append_commit(row, cell));
-}
-
-static void append_outcome(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_append_string(cell, release_outcome_to_string(((const Release *)row)->outcome));
+static void append_outcome(Cell *cell, const void *row) {
+        cell_append(cell, release_outcome_to_string(((const Release *)row)->outcome));
 }
 
 static const Column release_columns[] = {
-        { "release", append_release },
-        { "when", append_begin },
-        { "by", .offset = offsetof(Release, by) },
+        { "release", COLUMN_NUMBER(Release, number) },
+        { "when", COLUMN_TIME(Release, at_s) },
+        { "by", COLUMN_TEXT(Release, by) },
         { "commit", append_commit },
         { "outcome", append_outcome },
 };
@@ -189,8 +156,10 @@ static int show_set(const Cli *cli, Diag *diag) {
                                 "once all machines have fleet %s; 'fleetctl list-services' shows "
                                 "the sets",
                                 set, feature_release(FEATURE_RELEASES));
+        if (r == 0 && cli->options.is_json)
+                json_print(&releases_record_schema, &record);
         if (r < 0 || cli->options.is_json)
-                return r ?: print_json(&releases_record_schema, &record);
+                return r;
         r = table_init(&table, release_columns, ELEMENTSOF(release_columns),
                        "release,when,by,commit,outcome", diag);
         if (r < 0)

@@ -29,13 +29,11 @@ static const Flag rows[] = {
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
-static int print_json(const Cli *cli, const Intent *intent) {
+static void print_json(const Cli *cli, const Intent *intent) {
         _cleanup_(buf_done) Buf text = xbuf_make();
-        int r = plan_json(&intent->changes, cli->options.show_values, &text);
 
-        if (r == 0)
-                (void)fwrite(text.data, 1, text.n_bytes, stdout);
-        return r;
+        plan_json(&intent->changes, cli->options.show_values, &text);
+        (void)fwrite(text.data, 1, text.n_bytes, stdout);
 }
 
 static int run(Cli *cli) {
@@ -48,10 +46,10 @@ static int run(Cli *cli) {
                 return EXIT_FAILED;
 
         if (cli->options.is_json)
-                r = print_json(cli, &intent);
+                print_json(cli, &intent);
         else
                 intent_print(cli, &intent);
-        if (r == 0 && cli->options.out)
+        if (cli->options.out)
                 r = plan_file_write(&intent, cli->options.out, &diag);
         if (r < 0)
                 return cli_fail_because("Error planning", r, &diag);

@@ -136,34 +136,25 @@ static int run_set(Cli *cli, const char *name) {
 
 /* --- list --- */
 
-static void append_version(Buf *cell, const void *row, const void *context) {
+static void append_version(Cell *cell, const void *row) {
         const SecretEntry *entry = row;
 
-        (void)context;
         if (entry->current.version > 0)
-                xbuf_printf(cell, "%" PRIu64, entry->current.version);
+                cell_printf(cell, "%" PRIu64, entry->current.version);
 }
 
-static void append_when(Buf *cell, const void *row, const void *context) {
-        char text[DATE_BYTES];
-
-        (void)context;
-        xbuf_append_string(cell, date_format_exact(((const SecretEntry *)row)->at_s, text));
-}
-
-static void append_units(Buf *cell, const void *row, const void *context) {
+static void append_units(Cell *cell, const void *row) {
         const StrList *units = &((const SecretEntry *)row)->units;
 
-        (void)context;
         for (size_t i = 0; i < units->n_items; i++)
-                xbuf_printf(cell, "%s%s", i > 0 ? "," : "", units->items[i]);
+                cell_printf(cell, "%s%s", i > 0 ? "," : "", units->items[i]);
 }
 
 static const Column columns[] = {
-        { "name", .offset = offsetof(SecretEntry, name) },
+        { "name", COLUMN_TEXT(SecretEntry, name) },
         { "version", append_version },
-        { "when", append_when },
-        { "by", .offset = offsetof(SecretEntry, by) },
+        { "when", COLUMN_TIME(SecretEntry, at_s) },
+        { "by", COLUMN_TEXT(SecretEntry, by) },
         { "units", append_units },
 };
 
@@ -194,15 +185,12 @@ static int read_list(Client *client, SecretList *list, StrList *ret_behind, Diag
 }
 
 static int print_list(const Cli *cli, const SecretList *list, Diag *diag) {
-        _cleanup_(buf_done) Buf text = xbuf_make();
         _cleanup_(table_done) Table table = { 0 };
         int r;
 
         if (cli->options.is_json) {
-                r = secret_list_encode(list, &text);
-                if (r == 0)
-                        (void)puts(text.data);
-                return r;
+                json_print(&secret_list_schema, list);
+                return 0;
         }
         r = table_init(&table, columns, ELEMENTSOF(columns), "name,version,when,by,units", diag);
         for (size_t i = 0; r == 0 && i < list->n_items; i++)

@@ -52,59 +52,46 @@ static bool is_of(const Status *status, const UnitState *state, const Unit *unit
                machines_include(&status->machines, state->machine_id);
 }
 
-static int append_states(Status *status, const Unit *unit, Buf *out) {
+static void append_states(Status *status, const Unit *unit, Buf *out) {
         bool is_active = false;
         size_t n = 0;
-        int r = 0;
 
-        for (size_t i = 0; r == 0 && i < status->states.n_states; i++) {
+        for (size_t i = 0; i < status->states.n_states; i++) {
                 const UnitState *state = &status->states.states[i];
 
                 if (!is_of(status, state, unit))
                         continue;
                 is_active |= active_state_is_up(state->active);
                 xbuf_append_string(out, n++ > 0 ? "," : "");
-                r = unit_state_encode(state, out);
+                must(unit_state_encode(state, out));
         }
         if (!is_active && status->code == EXIT_OK)
                 status->code = EXIT_NOT_ACTIVE;
-        return r;
 }
 
-static int append_unit(Status *status, Unit *unit, Buf *out) {
-        int r;
-
+static void append_unit(Status *status, Unit *unit, Buf *out) {
         unit->options = unit_file_free(unit->options);
         xbuf_append_string(out, "{\"states\":[");
-        r = append_states(status, unit, out);
-        if (r == 0) {
-                xbuf_append_string(out, "],\"unit\":");
-                r = unit_encode(unit, out);
-        }
-        if (r < 0)
-                return r;
+        append_states(status, unit, out);
+        xbuf_append_string(out, "],\"unit\":");
+        must(unit_encode(unit, out));
         xbuf_append_string(out, "}");
-        return 0;
 }
 
-static int append_all(Status *status, Buf *out) {
+static void append_all(Status *status, Buf *out) {
         size_t n = 0;
-        int r = 0;
 
         xbuf_append_string(out, "[");
-        for (size_t i = 0; r == 0 && i < status->resolved.names.n_items; i++) {
+        for (size_t i = 0; i < status->resolved.names.n_items; i++) {
                 if (!status->resolved.units[i].name) {
                         status->code = remote_fail_unknown(status->cli,
                                                            status->resolved.names.items[i]);
                         continue;
                 }
                 xbuf_append_string(out, n++ > 0 ? "," : "");
-                r = append_unit(status, &status->resolved.units[i], out);
+                append_unit(status, &status->resolved.units[i], out);
         }
-        if (r < 0)
-                return r;
         xbuf_append_string(out, "]\n");
-        return 0;
 }
 
 /* Print a JSON array with an object for each unit that the command's arguments mean: the API's
@@ -120,10 +107,9 @@ static int status_print_json(Cli *cli) {
                 return EXIT_FAILED;
 
         r = status_read(&status, cli->client, &diag);
-        if (r == 0)
-                r = append_all(&status, &out);
         if (r < 0)
                 return cli_fail_because("Error retrieving units", r, &diag);
+        append_all(&status, &out);
 
         for (size_t i = 0; i < status.resolved.unmatched.n_items; i++)
                 status.code = cli_fail("No unit matches %s", status.resolved.unmatched.items[i]);

@@ -12,14 +12,48 @@
 #include <assert.h>
 #include <ctype.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "fleetctl/alloc/alloc.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "lib/base/collections/array.h"
 #include "lib/base/macro.h"
 
 enum { TAB_WIDTH = 8 };
+
+void cell_append(Cell *cell, const char *text) {
+        xbuf_append_string(&cell->text, text ?: "");
+}
+
+void cell_printf(Cell *cell, const char *format, ...) {
+        _cleanup_(freep) char *text = NULL;
+        va_list args;
+
+        va_start(args, format);
+        text = xvformat(format, args);
+        va_end(args);
+        cell_append(cell, text);
+}
+
+void cell_append_time(Cell *cell, uint64_t at_s) {
+        char text[DATE_BYTES];
+
+        cell_append(cell, date_format_exact(at_s, text));
+}
+
+void cell_of_text(Cell *cell, const void *value) {
+        cell_append(cell, *(const char *const *)value);
+}
+
+void cell_of_number(Cell *cell, const void *value) {
+        cell_printf(cell, "%" PRIu64, *(const uint64_t *)value);
+}
+
+void cell_of_time(Cell *cell, const void *value) {
+        cell_append_time(cell, *(const uint64_t *)value);
+}
 
 void table_done(Table *table) {
         for (size_t i = 0; i < table->n_cells; i++)
@@ -68,6 +102,7 @@ int table_init(Table *table, const Column *all, size_t n_all, const char *fields
                 if (!column)
                         return fail_unknown(all, n_all, field, diag);
                 table->columns[table->n_columns++] = column;
+                table->needs |= column->needs;
                 if (field[n] == '\0')
                         return 0;
                 field += n + 1;
@@ -88,21 +123,20 @@ static bool is_printable_ascii(const char *text) {
 }
 
 static char *make_cell(const Column *column, const void *row, const void *context) {
-        _cleanup_(buf_done) Buf cell = xbuf_make();
         _cleanup_(buf_done) Buf safe = xbuf_make();
+        Cell cell = { xbuf_make(), context };
+        char *text;
 
-        if (column->append)
-                column->append(&cell, row, context);
-        else
-                xbuf_append_string(&cell, *(const char *const *)((const char *)row + column->offset)
-                                                  ?: "");
-        if (cell.n_bytes == 0)
-                xbuf_append_string(&cell, "-");
-        if (!is_printable_ascii(cell.data))
-                text_append_flat(&safe, cell.data);
+        column->append(&cell, (const char *)row + column->offset);
+        if (cell.text.n_bytes == 0)
+                cell_append(&cell, "-");
+        if (!is_printable_ascii(cell.text.data))
+                text_append_flat(&safe, cell.text.data);
 
         /* A buffer is several times as large as most cells. */
-        return xstrdup(safe.data ? safe.data : cell.data);
+        text = xstrdup(safe.data ?: cell.text.data);
+        buf_done(&cell.text);
+        return text;
 }
 
 void table_add_row(Table *table, const void *row, const void *context) {
@@ -170,4 +204,30 @@ void table_print(const Table *table, bool with_header, FILE *out) {
                 else
                         (void)fputc('\n', out);
         }
+}
+
+void json_print(const Schema *schema, const void *value) {
+        _cleanup_(buf_done) Buf json = xbuf_make();
+
+        must(schema_append(schema, value, &json));
+        (void)puts(json.data);
+}
+
+void table_print_rows(Table *table, const Options *options, TableRows rows) {
+        _cleanup_(buf_done) Buf json = xbuf_make();
+
+        for (size_t i = 0; i < rows.n_items; i++) {
+                const void *row = (const char *)rows.items + i * rows.item_bytes;
+
+                if (options->is_json) {
+                        xbuf_append_string(&json, i > 0 ? "," : "");
+                        must(schema_append(rows.schema, row, &json));
+                } else {
+                        table_add_row(table, row, options);
+                }
+        }
+        if (options->is_json)
+                (void)printf("[%s]\n", json.data ?: "");
+        else
+                table_print(table, !options->no_legend, stdout);
 }

@@ -7,17 +7,44 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "fleetctl/options/options.h"
 #include "lib/base/buf.h"
 #include "lib/base/collections/strlist.h"
 #include "lib/base/diag.h"
+#include "lib/model/json/schema.h"
+
+/* A cell that is being written. If it stays empty, it shows "-". */
+typedef struct Cell {
+        Buf text;
+        const void *context; /* as given to table_add_row() */
+} Cell;
 
 /* A column that a table can have. */
 typedef struct Column {
         const char *name; /* as in --fields; in capitals in the header */
-        /* Appends the text of one cell; an empty cell shows "-".  */
-        void (*append)(Buf *cell, const void *row, const void *context);
-        size_t offset; /* without append(): of a string in the row, which may be NULL */
+        void (*append)(Cell *cell, const void *value); /* writes a cell; `value` is in the row... */
+        size_t offset;  /* ...at this offset, so that without one it is the row */
+        unsigned needs; /* flags of the table's owner, for what it has to read for this column */
 } Column;
+
+/* Append text or NULL; formatted text; or seconds since the epoch (0 = none) as local time. */
+void cell_append(Cell *cell, const char *text);
+void cell_printf(Cell *cell, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void cell_append_time(Cell *cell, uint64_t at_s);
+
+/* In a Column: `append` gets this member of the row, which must have this type. */
+/* clang-format off */
+#define COLUMN_OF(append, type, Row, member) \
+        append, _Generic(((Row *)NULL)->member, type: offsetof(Row, member))
+/* clang-format on */
+
+/* In a Column: show a member as a string, a number or a time. The functions are for these macros. */
+#define COLUMN_TEXT(Row, member)   COLUMN_OF(cell_of_text, const char *, Row, member)
+#define COLUMN_NUMBER(Row, member) COLUMN_OF(cell_of_number, uint64_t, Row, member)
+#define COLUMN_TIME(Row, member)   COLUMN_OF(cell_of_time, uint64_t, Row, member)
+void cell_of_text(Cell *cell, const void *value);
+void cell_of_number(Cell *cell, const void *value);
+void cell_of_time(Cell *cell, const void *value);
 
 /* A table being filled. Created by table_init(). */
 typedef struct Table {
@@ -25,11 +52,11 @@ typedef struct Table {
         size_t n_columns;
         char **cells; /* owned, row by row */
         size_t n_cells;
+        unsigned needs; /* those of all selected columns */
 } Table;
 
-/* Select the columns of `all` that the comma-separated `fields` name. Returns 0, or
- * -EINVAL with the message of fleet 1.0 for an empty or unknown field. The caller calls
- * table_done(). */
+/* Select the columns of `all` that the comma-separated `fields` name. Returns 0, or -EINVAL with the
+ * message of fleet 1.0 for an empty or unknown field. The caller calls table_done(). */
 int table_init(Table *table, const Column *all, size_t n_all, const char *fields, Diag *diag);
 
 /* Free everything and zero the table. */
@@ -38,9 +65,22 @@ void table_done(Table *table);
 /* Is this column selected? */
 bool table_has_column(const Table *table, const char *name);
 
-/* Append a row. `row` and `context` are passed to each column's append(). */
+/* Append a row. Each column's append() finds `context` in its cell. */
 void table_add_row(Table *table, const void *row, const void *context);
 
 /* Print the table. Cells are padded with tabs to the next multiple of 8 columns, except the last in
  * each row. */
 void table_print(const Table *table, bool with_header, FILE *out);
+
+/* Print a value that the API has sent as a line of JSON. */
+void json_print(const Schema *schema, const void *value);
+
+/* A borrowed array of values that the API has sent. */
+typedef struct TableRows {
+        const Schema *schema;
+        const void *items;
+        size_t n_items, item_bytes;
+} TableRows;
+
+/* Print them as --output says: as a JSON array, or in the table, with `options` as the context. */
+void table_print_rows(Table *table, const Options *options, TableRows rows);

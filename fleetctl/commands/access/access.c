@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/maintenance/maintenance.h"
 
 int access_check_name(const char *name, Diag *diag) {
@@ -28,25 +27,4 @@ int access_fail(const char *context, int error, const Diag *diag) {
         text_print_line(stderr, "%s: %s", context,
                         *diag->message ? diag->message : strerror(-error));
         return EXIT_FAILED;
-}
-
-int access_print_rows(const Options *options, Table *table, const Schema *schema, Rows rows) {
-        _cleanup_(buf_done) Buf json = xbuf_make();
-        int r = 0;
-
-        for (size_t i = 0; r == 0 && i < rows.n_items; i++) {
-                const void *row = (const char *)rows.items + i * rows.item_bytes;
-
-                if (options->is_json) {
-                        xbuf_append_string(&json, i > 0 ? "," : "");
-                        r = schema_append(schema, row, &json);
-                } else {
-                        table_add_row(table, row, options);
-                }
-        }
-        if (r == 0 && options->is_json)
-                (void)printf("[%s]\n", json.data ?: "");
-        else if (r == 0)
-                table_print(table, !options->no_legend, stdout);
-        return r;
 }

@@ -13,12 +13,3 @@ int access_parse_role(const char *word, Role *ret_role, Diag *diag);
 
 /* As cli_fail_because(), for a message that may quote the server: control characters are escaped. */
 int access_fail(const char *context, int error, const Diag *diag);
-
-/* A borrowed array. */
-typedef struct Rows {
-        const void *items;
-        size_t n_items, item_bytes;
-} Rows;
-
-/* Print the rows as --output says. The columns get `options` as their context. Returns 0 or -ENOMEM. */
-int access_print_rows(const Options *options, Table *table, const Schema *schema, Rows rows);

@@ -15,11 +15,9 @@ typedef struct Row {
 } Row;
 
 static const Column columns[] = {
-        { "cluster", .offset = offsetof(Row, name) },
-        { "default", .offset = offsetof(Row, is_default) },
-        { "endpoint", .offset = offsetof(Row, endpoint) },
-        { "expires", .offset = offsetof(Row, expires) },
-        { "user", .offset = offsetof(Row, user) },
+        { "cluster", COLUMN_TEXT(Row, name) },      { "default", COLUMN_TEXT(Row, is_default) },
+        { "endpoint", COLUMN_TEXT(Row, endpoint) }, { "expires", COLUMN_TEXT(Row, expires) },
+        { "user", COLUMN_TEXT(Row, user) },
 };
 
 static void add_row(Table *table, const char *name, const char *chosen) {

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/access/access.h"
 #include "fleetctl/maintenance/maintenance.h"
@@ -22,7 +21,6 @@ enum {
 /* whoami */
 
 static int run_whoami(Cli *cli) {
-        _cleanup_(buf_done) Buf json = buf_make(FILE_MAX_BYTES);
         _cleanup_(whoami_done) Whoami who = { 0 };
         char date[DATE_BYTES];
         Diag diag = { 0 };
@@ -31,12 +29,10 @@ static int run_whoami(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = client_whoami(cli->client, &who, &diag);
-        if (r == 0)
-                r = whoami_encode(&who, &json);
         if (r < 0)
                 return access_fail("Cannot ask who you are", r, &diag);
         if (cli->options.is_json) {
-                (void)puts(json.data);
+                json_print(&whoami_schema, &who);
                 return EXIT_OK;
         }
 
@@ -68,36 +64,34 @@ const Command cmd_whoami = {
 
 /* list-users */
 
-static void append_key(Buf *cell, const void *row, const void *context) {
-        xbuf_printf(cell, "%.*s", ((const Options *)context)->full ? FINGERPRINT_BYTES : KEY_SHORT,
+static void append_key(Cell *cell, const void *row) {
+        cell_printf(cell, "%.*s",
+                    ((const Options *)cell->context)->full ? FINGERPRINT_BYTES : KEY_SHORT,
                     ((const KeyEntry *)row)->fingerprint);
 }
 
-static void append_role(Buf *cell, const void *row, const void *context) {
+static void append_role(Cell *cell, const void *row) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
 
-        (void)context;
         if (key->revoked_s == 0)
-                xbuf_append_string(cell, role_to_string(key->role));
+                cell_append(cell, role_to_string(key->role));
 }
 
-static void append_state(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_append_string(cell, ((const KeyEntry *)row)->key.revoked_s > 0 ? "revoked" : "valid");
+static void append_state(Cell *cell, const void *row) {
+        cell_append(cell, ((const KeyEntry *)row)->key.revoked_s > 0 ? "revoked" : "valid");
 }
 
-static void append_since(Buf *cell, const void *row, const void *context) {
+static void append_since(Cell *cell, const void *row) {
         const KeyRecord *key = &((const KeyEntry *)row)->key;
         char date[DATE_BYTES];
 
-        (void)context;
-        xbuf_append_string(cell, date_format(key->revoked_s ?: key->issued_s, date));
+        cell_append(cell, date_format(key->revoked_s ?: key->issued_s, date));
 }
 
 static const Column columns[] = {
-        { "by", .offset = offsetof(KeyEntry, key.by) },
+        { "by", COLUMN_TEXT(KeyEntry, key.by) },
         { "key", append_key },
-        { "name", .offset = offsetof(KeyEntry, key.name) },
+        { "name", COLUMN_TEXT(KeyEntry, key.name) },
         { "role", append_role },
         { "since", append_since },
         { "state", append_state },
@@ -128,10 +122,11 @@ static int run_list(Cli *cli) {
                 qsort(keys.items, keys.n_items, sizeof(KeyEntry), compare_keys);
         while (n < keys.n_items && keys.items[n].key.kind != HOLDER_MACHINE)
                 n++;
-        if (r == 0)
-                r = access_print_rows(&cli->options, &table, &key_entry_schema,
-                                      (Rows){ keys.items, n, sizeof(KeyEntry) });
-        return r < 0 ? access_fail("Cannot list the users", r, &diag) : EXIT_OK;
+        if (r < 0)
+                return access_fail("Cannot list the users", r, &diag);
+        table_print_rows(&table, &cli->options,
+                         (TableRows){ &key_entry_schema, keys.items, n, sizeof(KeyEntry) });
+        return EXIT_OK;
 }
 
 static const Flag list_rows[] = {

@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/commands/access/access.h"
 #include "fleetctl/print/date.h"
@@ -154,43 +153,39 @@ const Command cmd_create_token = {
 
 /* list-tokens */
 
-static void append_kind(Buf *cell, const void *row, const void *context) {
+static void append_kind(Cell *cell, const void *row) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
-        (void)context;
-        xbuf_append_string(cell, token->kind == HOLDER_PERSON ? "invitation"
-                                 : token->is_for_store        ? "store"
-                                                              : "join");
+        cell_append(cell, token->kind == HOLDER_PERSON ? "invitation"
+                          : token->is_for_store        ? "store"
+                                                       : "join");
 }
 
-static void append_role(Buf *cell, const void *row, const void *context) {
+static void append_role(Cell *cell, const void *row) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
-        (void)context;
         if (token->role != ROLE_NONE)
-                xbuf_append_string(cell, role_to_string(token->role));
+                cell_append(cell, role_to_string(token->role));
 }
 
-static void append_state(Buf *cell, const void *row, const void *context) {
+static void append_state(Cell *cell, const void *row) {
         const TokenRecord *token = &((const TokenEntry *)row)->token;
 
-        (void)context;
-        xbuf_append_string(cell, token->used_by ? "used" : token->is_revoked ? "revoked" : "valid");
+        cell_append(cell, token->used_by ? "used" : token->is_revoked ? "revoked" : "valid");
 }
 
-static void append_expires(Buf *cell, const void *row, const void *context) {
+static void append_expires(Cell *cell, const void *row) {
         char date[DATE_BYTES];
 
-        (void)context;
-        xbuf_append_string(cell, date_format(((const TokenEntry *)row)->token.expires_s, date));
+        cell_append(cell, date_format(((const TokenEntry *)row)->token.expires_s, date));
 }
 
 static const Column columns[] = {
-        { "by", .offset = offsetof(TokenEntry, token.by) },
+        { "by", COLUMN_TEXT(TokenEntry, token.by) },
         { "expires", append_expires },
-        { "id", .offset = offsetof(TokenEntry, id) },
+        { "id", COLUMN_TEXT(TokenEntry, id) },
         { "kind", append_kind },
-        { "name", .offset = offsetof(TokenEntry, token.name) },
+        { "name", COLUMN_TEXT(TokenEntry, token.name) },
         { "role", append_role },
         { "state", append_state },
 };
@@ -206,10 +201,12 @@ static int run_list(Cli *cli) {
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         r = client_list_tokens(cli->client, &tokens, &diag);
-        if (r == 0)
-                r = access_print_rows(&cli->options, &table, &token_entry_schema,
-                                      (Rows){ tokens.items, tokens.n_items, sizeof(TokenEntry) });
-        return r < 0 ? access_fail("Cannot list the tokens", r, &diag) : EXIT_OK;
+        if (r < 0)
+                return access_fail("Cannot list the tokens", r, &diag);
+        table_print_rows(&table, &cli->options,
+                         (TableRows){ &token_entry_schema, tokens.items, tokens.n_items,
+                                      sizeof(TokenEntry) });
+        return EXIT_OK;
 }
 
 static const Flag list_rows[] = {

@@ -12,36 +12,34 @@
 #include "lib/unit/options/endpoint.h"
 #include "lib/unit/unit-name.h"
 
-static void append_name(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
+static void append_name(Cell *cell, const void *row) {
+        cell_printf(cell, "%s." ENDPOINT_DOMAIN, ((const EndpointEntry *)row)->name);
 }
 
-static void append_machine(Buf *cell, const void *row, const void *context) {
-        label_append_id(cell, ((const EndpointEntry *)row)->machine_id,
-                        ((const Options *)context)->full);
+static void append_machine(Cell *cell, const void *row) {
+        label_append_id(&cell->text, ((const EndpointEntry *)row)->machine_id,
+                        ((const Options *)cell->context)->full);
 }
 
 /* As in Port=. */
-static void append_ports(Buf *cell, const void *row, const void *context) {
+static void append_ports(Cell *cell, const void *row) {
         const EndpointRecord *record = &((const EndpointEntry *)row)->record;
 
-        (void)context;
         for (size_t i = 0; i < record->n_ports; i++) {
                 const PortRecord *port = &record->ports[i];
 
-                xbuf_printf(cell, "%s%s%s%u%s", i > 0 ? "," : "", port->name ?: "",
+                cell_printf(cell, "%s%s%s%u%s", i > 0 ? "," : "", port->name ?: "",
                             port->name ? ":" : "", port->number, port->is_udp ? "/udp" : "");
         }
 }
 
 static const Column columns[] = {
-        { "address", .offset = offsetof(EndpointEntry, record.address) },
-        { "hostname", .offset = offsetof(EndpointEntry, record.hostname) },
+        { "address", COLUMN_TEXT(EndpointEntry, record.address) },
+        { "hostname", COLUMN_TEXT(EndpointEntry, record.hostname) },
         { "machine", append_machine },
         { "name", append_name },
         { "ports", append_ports },
-        { "unit", .offset = offsetof(EndpointEntry, unit) },
+        { "unit", COLUMN_TEXT(EndpointEntry, unit) },
 };
 
 static bool matches(const UnitPattern *pattern, const EndpointEntry *entry) {
@@ -68,21 +66,18 @@ static int compare_entries(const void *a, const void *b) {
                                           ?: strcmp(x->machine_id, y->machine_id);
 }
 
-static int print(const Cli *cli, const Filter *filter, const EndpointList *list, Table *table) {
+static void print(const Cli *cli, const Filter *filter, const EndpointList *list, Table *table) {
         _cleanup_(buf_done) Buf text = xbuf_make();
-        int r;
 
         if (cli->options.is_json) {
-                r = endpoint_list_encode_array(list, keeps, filter, &text);
-                if (r == 0)
-                        (void)puts(text.data);
-                return r;
+                must(endpoint_list_encode_array(list, keeps, filter, &text));
+                (void)puts(text.data);
+                return;
         }
         for (size_t i = 0; i < list->n_items; i++)
                 if (keeps(&list->items[i], filter))
                         table_add_row(table, &list->items[i], &cli->options);
         table_print(table, !cli->options.no_legend, stdout);
-        return 0;
 }
 
 static int run(Cli *cli) {
@@ -97,7 +92,7 @@ static int run(Cli *cli) {
                 return cli_fail_usage(cli, r, &diag);
         r = table_init(&table, columns, ELEMENTSOF(columns), cli->options.fields, &diag);
         if (r < 0)
-                return cli_fail("%s", diag.message[0] ? diag.message : strerror(-r));
+                return cli_fail("%s", diag.message);
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
 
@@ -109,7 +104,7 @@ static int run(Cli *cli) {
         if (r == 0 && list.n_items > 0)
                 qsort(list.items, list.n_items, sizeof(*list.items), compare_entries);
         if (r == 0)
-                r = print(cli, &filter, &list, &table);
+                print(cli, &filter, &list, &table);
         return r < 0 ? cli_fail_because("Cannot list the endpoints", r, &diag) : EXIT_OK;
 }
 

@@ -14,30 +14,29 @@
 #include "fleetctl/print/text.h"
 
 /* "missing since 2026-02-03 04:05:06", in local time. */
-static void append_since(Buf *cell, uint64_t seconds) {
+static void append_since(Buf *out, uint64_t seconds) {
         char text[DATE_BYTES];
 
         if (!*date_format_exact(seconds, text))
-                xbuf_append_string(cell, "missing");
+                xbuf_append_string(out, "missing");
         else
-                xbuf_printf(cell, "missing since %s", text);
+                xbuf_printf(out, "missing since %s", text);
 }
 
-static void append_hostname(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        listing_append_text(cell, machine_hostname(row));
+static void append_hostname(Cell *cell, const void *row) {
+        cell_append(cell, machine_hostname(row));
 }
 
 /* How many units the machine reports. */
-static void append_units(Buf *cell, const void *row, const void *context) {
-        const Page *page = ((const ListContext *)context)->states;
+static void append_units(Cell *cell, const void *row) {
+        const Page *page = ((const ListContext *)cell->context)->states;
         const UnitState key = { .machine_id = ((const Machine *)row)->id }, *first = NULL, *last;
 
         if (page->n_states > 0)
                 first = bsearch(&key, page->states, page->n_states, sizeof(key),
                                 sort_states_by_machine);
         if (!first) {
-                xbuf_append_string(cell, "0");
+                cell_append(cell, "0");
                 return;
         }
 
@@ -46,76 +45,66 @@ static void append_units(Buf *cell, const void *row, const void *context) {
                 first--;
         while (last < page->states + page->n_states && sort_states_by_machine(last, &key) == 0)
                 last++;
-        xbuf_printf(cell, "%td", last - first);
+        cell_printf(cell, "%td", last - first);
 }
 
-static void append_machine(Buf *cell, const void *row, const void *context) {
+static void append_machine(Cell *cell, const void *row) {
         const Machine *machine = row;
-        const ListContext *list = context;
+        const ListContext *list = cell->context;
 
         if (machine->id)
-                label_append_id(cell, machine->id, list->full);
+                label_append_id(&cell->text, machine->id, list->full);
 }
 
 /* Metadata is already sorted by key. */
-static void append_pairs(Buf *cell, const Metadata *metadata) {
+static void append_pairs(Cell *cell, const void *value) {
+        const Metadata *metadata = value;
+
         for (size_t i = 0; i < metadata->n_entries; i++)
-                xbuf_printf(cell, "%s%s=%s", i > 0 ? "," : "", metadata->entries[i].key,
+                cell_printf(cell, "%s%s=%s", i > 0 ? "," : "", metadata->entries[i].key,
                             metadata->entries[i].value);
 }
 
-static void append_facts(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        append_pairs(cell, &((const Machine *)row)->facts);
-}
-
-static void append_memory(Buf *cell, const void *row, const void *context) {
+static void append_memory(Cell *cell, const void *row) {
         const Machine *machine = row;
         const char *mib = metadata_get(&machine->metadata, "memory");
 
-        (void)context;
         if (!mib)
                 mib = metadata_get(&machine->facts, "memory");
         if (mib)
-                xbuf_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M");
-}
-
-static void append_metadata(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        append_pairs(cell, &((const Machine *)row)->metadata);
+                cell_printf(cell, "%s%s", mib, mib[strspn(mib, "0123456789")] ? "" : "M");
 }
 
 /* Since when the machine is missing, or the first of "leaving", "drained" and "unhealthy" that
  * applies. */
-static void append_state(Buf *cell, const void *row, const void *context) {
+static void append_state(Cell *cell, const void *row) {
         const Machine *machine = row;
 
-        (void)context;
         if (machine->missing_since_s > 0)
-                append_since(cell, machine->missing_since_s);
+                append_since(&cell->text, machine->missing_since_s);
         else if (machine->is_leaving)
-                listing_append_text(cell, "leaving");
+                cell_append(cell, "leaving");
         else if (machine->is_drained)
-                listing_append_text(cell, "drained");
+                cell_append(cell, "drained");
         else
-                listing_append_text(cell, machine->unhealthy ? "unhealthy" : NULL);
+                cell_append(cell, machine->unhealthy ? "unhealthy" : NULL);
 }
 
 /* The machine's part in a replicated store. */
-static void append_store(Buf *cell, const void *row, const void *context) {
-        const QuorumMember *member = quorum_find(((const ListContext *)context)->quorum,
+static void append_store(Cell *cell, const void *row) {
+        const QuorumMember *member = quorum_find(((const ListContext *)cell->context)->quorum,
                                                  ((const Machine *)row)->id ?: "");
 
         if (!member)
                 return;
         if (member->health == QUORUM_DOWN)
-                xbuf_append_string(cell, "down");
+                cell_append(cell, "down");
         else if (member->is_learner)
-                xbuf_append_string(cell, "learner");
+                cell_append(cell, "learner");
         else if (member->health == QUORUM_BEHIND)
-                xbuf_append_string(cell, "behind");
+                cell_append(cell, "behind");
         else
-                xbuf_append_string(cell, member->is_leader ? "leader" : "follower");
+                cell_append(cell, member->is_leader ? "leader" : "follower");
 }
 
 static const char *reason(const void *row, const char **ret_name) {
@@ -126,19 +115,19 @@ static const char *reason(const void *row, const char **ret_name) {
 }
 
 static const Column columns[] = {
-        { "api", .offset = offsetof(Machine, api) },
-        { "facts", append_facts },
-        { "hostname", append_hostname },
-        { "ip", .offset = offsetof(Machine, primary_ip) },
+        { "api", COLUMN_TEXT(Machine, api), NEEDS_MACHINE_FACTS },
+        { "facts", COLUMN_OF(append_pairs, Metadata, Machine, facts), NEEDS_MACHINE_FACTS },
+        { "hostname", append_hostname, .needs = NEEDS_MACHINE_FACTS },
+        { "ip", COLUMN_TEXT(Machine, primary_ip) },
         { "machine", append_machine },
-        { "memory", append_memory },
-        { "metadata", append_metadata },
-        { "reserved", listing_append_reserved },
+        { "memory", append_memory, .needs = NEEDS_MACHINE_FACTS },
+        { "metadata", COLUMN_OF(append_pairs, Metadata, Machine, metadata) },
+        { "reserved", listing_append_reserved, .needs = NEEDS_USAGES },
         { "state", append_state },
-        { "store", append_store },
-        { "units", append_units },
-        { "used", listing_append_used },
-        { "version", .offset = offsetof(Machine, version) },
+        { "store", append_store, .needs = NEEDS_QUORUM },
+        { "units", append_units, .needs = NEEDS_STATES },
+        { "used", listing_append_used, .needs = NEEDS_USAGES },
+        { "version", COLUMN_TEXT(Machine, version), NEEDS_MACHINE_FACTS },
 };
 
 /* Users and old scripts take every machine in the table to be present, so missing ones are reported
@@ -234,7 +223,6 @@ static int run(Cli *cli) {
                 .n_columns = ELEMENTSOF(columns),
                 .init_filter = filter_init_machines,
                 .complete = machines_add_missing,
-                .states_column = "units",
                 .reason = reason,
                 .remark = remark,
                 .report_error = report_error,

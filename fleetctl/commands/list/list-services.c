@@ -5,56 +5,40 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/sets.h"
 #include "fleetctl/commands/list/listing.h"
 #include "lib/base/collections/foreach.h"
 
-static void append_wanted(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->n_wanted);
-}
-
-static void append_running(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_running);
-}
-
-static void append_healthy(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_printf(cell, "%" PRIu64, ((const ServiceEntry *)row)->count.n_healthy);
-}
-
 /* "732c82e", or with their copies: "732c82e(2),ed34813(1)". */
-static void append_versions(Buf *cell, const void *row, const void *context) {
+static void append_versions(Cell *cell, const void *row) {
         const ServiceEntry *entry = row;
-        const int n_digits = ((const Options *)context)->full ? UNIT_HASH_BYTES : UNIT_HASH_SHORT;
+        const int n_digits = ((const Options *)cell->context)->full ? UNIT_HASH_BYTES
+                                                                    : UNIT_HASH_SHORT;
 
         for (size_t i = 0; i < entry->n_versions; i++) {
-                xbuf_printf(cell, "%s%.*s", i > 0 ? "," : "", n_digits, entry->versions[i].hash);
+                cell_printf(cell, "%s%.*s", i > 0 ? "," : "", n_digits, entry->versions[i].hash);
                 if (entry->n_versions > 1)
-                        xbuf_printf(cell, "(%" PRIu64 ")", entry->versions[i].n_copies);
+                        cell_printf(cell, "(%" PRIu64 ")", entry->versions[i].n_copies);
         }
 }
 
-static void append_update(Buf *cell, const void *row, const void *context) {
+static void append_update(Cell *cell, const void *row) {
         const ServiceEntry *entry = row;
 
-        (void)context;
         if (entry->update && entry->release > 0)
-                xbuf_printf(cell, "%s (release %" PRIu64 ")", entry->update, entry->release);
+                cell_printf(cell, "%s (release %" PRIu64 ")", entry->update, entry->release);
         else
-                listing_append_text(cell, entry->update);
+                cell_append(cell, entry->update);
 }
 
 static const Column columns[] = {
-        { "healthy", append_healthy },
-        { "running", append_running },
-        { "service", .offset = offsetof(ServiceEntry, name) },
-        { "set", .offset = offsetof(ServiceEntry, set) },
+        { "healthy", COLUMN_NUMBER(ServiceEntry, count.n_healthy) },
+        { "running", COLUMN_NUMBER(ServiceEntry, count.n_running) },
+        { "service", COLUMN_TEXT(ServiceEntry, name) },
+        { "set", COLUMN_TEXT(ServiceEntry, set) },
         { "update", append_update },
         { "version", append_versions },
-        { "wanted", append_wanted },
+        { "wanted", COLUMN_NUMBER(ServiceEntry, n_wanted) },
 };
 
 /* "web" means web@.service and web.container, too; an instance means its service. */
@@ -83,19 +67,6 @@ static void select_rows(ServiceList *list, const Filter *filter, const char *set
         list->n_items = n;
 }
 
-static int print(const Options *options, const ServiceList *list, Table *table) {
-        _cleanup_(buf_done) Buf text = xbuf_make();
-        int r = options->is_json ? service_list_encode_array(list, &text) : 0;
-
-        for (size_t i = 0; r == 0 && !options->is_json && i < list->n_items; i++)
-                table_add_row(table, &list->items[i], options);
-        if (r == 0 && options->is_json)
-                (void)puts(text.data);
-        else if (r == 0)
-                table_print(table, !options->no_legend, stdout);
-        return r;
-}
-
 static int run(Cli *cli) {
         _cleanup_(service_list_done) ServiceList list = { 0 };
         _cleanup_(filter_done) Filter filter = { 0 };
@@ -111,9 +82,13 @@ static int run(Cli *cli) {
                 return EXIT_FAILED;
 
         r = client_services(cli->client, &list, &diag);
+        if (r < 0)
+                return cli_fail_because("Cannot list the services", r, &diag);
         select_rows(&list, &filter, cli->options.set);
-        r = r ?: print(&cli->options, &list, &table);
-        return r < 0 ? cli_fail_because("Cannot list the services", r, &diag) : EXIT_OK;
+        table_print_rows(&table, &cli->options,
+                         (TableRows){ &service_entry_schema, list.items, list.n_items,
+                                      sizeof(ServiceEntry) });
+        return EXIT_OK;
 }
 
 static const Flag rows[] = {

@@ -16,53 +16,42 @@ static bool is_running(const UnitState *timer) {
                !(timer->facts.result == UNIT_RESULT_SUCCESS && timer->why);
 }
 
-static void append_duration(Buf *cell, const void *row, const void *context) {
+static void append_duration(Cell *cell, const void *row) {
         const UnitState *timer = row;
         char text[SPAN_TEXT_BYTES];
 
-        (void)context;
         if (!is_running(timer) && timer->facts.run_ms != 0)
-                xbuf_append_string(cell, span_format(timer->facts.run_ms, text));
+                cell_append(cell, span_format(timer->facts.run_ms, text));
 }
 
-static void append_hostname(Buf *cell, const void *row, const void *context) {
-        listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
+static void append_last(Cell *cell, const void *row) {
+        cell_append_time(cell, ((const UnitState *)row)->facts.last_run_s);
 }
 
-static void append_last(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        listing_append_time(cell, ((const UnitState *)row)->facts.last_run_s);
+static void append_next(Cell *cell, const void *row) {
+        cell_append_time(cell, ((const UnitState *)row)->facts.next_run_s);
 }
 
-static void append_machine(Buf *cell, const void *row, const void *context) {
-        listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
-}
-
-static void append_next(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        listing_append_time(cell, ((const UnitState *)row)->facts.next_run_s);
-}
-
-static void append_result(Buf *cell, const void *row, const void *context) {
+static void append_result(Cell *cell, const void *row) {
         if (is_running(row))
-                xbuf_append_string(cell, "running");
+                cell_append(cell, "running");
         else
-                listing_append_result(cell, row, context);
+                listing_append_result(cell, row);
 }
 
 static const Column columns[] = {
-        { "active", .offset = offsetof(UnitState, active) },
+        { "active", COLUMN_TEXT(UnitState, active) },
         { "duration", append_duration },
-        { "ended", listing_append_ended },
-        { "exit", listing_append_exit },
-        { "hostname", append_hostname },
+        { "ended", listing_append_ended, .needs = NEEDS_FACTS },
+        { "exit", listing_append_exit, .needs = NEEDS_FACTS },
+        { "hostname", listing_append_hostname, .needs = NEEDS_MACHINES | NEEDS_MACHINE_FACTS },
         { "last", append_last },
-        { "machine", append_machine },
+        { "machine", listing_append_place, .needs = NEEDS_MACHINES },
         { "next", append_next },
-        { "result", append_result },
-        { "sub", .offset = offsetof(UnitState, sub) },
-        { "unit", .offset = offsetof(UnitState, name) },
-        { "why", .offset = offsetof(UnitState, why) },
+        { "result", append_result, .needs = NEEDS_FACTS },
+        { "sub", COLUMN_TEXT(UnitState, sub) },
+        { "unit", COLUMN_TEXT(UnitState, name) },
+        { "why", COLUMN_TEXT(UnitState, why) },
 };
 
 /* --- joining timers and services --- */
@@ -183,7 +172,6 @@ static int run(Cli *cli) {
                 .kind = LIST_STATES,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
-                .machine_columns = { "hostname", "machine" },
                 .init_filter = init_filter,
                 .join = join_services,
                 .reason = reason,

@@ -11,86 +11,72 @@
 #include "fleetctl/units/found.h"
 #include "lib/model/job-state.h"
 
-static int compare_unit(const void *name, const void *state) {
-        return strcmp(name, ((const UnitState *)state)->name);
-}
-
 /* The unit's active state; for a global unit, every distinct state that its machines report. */
-static void append_active(Buf *cell, const void *row, const void *context) {
-        const Page *page = ((const ListContext *)context)->states;
-        const char *name = ((const Unit *)row)->name;
-        const UnitState *end = page->states + page->n_states;
-        const UnitState *state = page->n_states == 0 ? NULL
-                                                     : bsearch(name, page->states, page->n_states,
-                                                               sizeof(*state), compare_unit);
-        StrList words = { 0 };
+static void append_active(Cell *cell, const void *row) {
+        const Page *page = ((const ListContext *)cell->context)->states;
+        size_t n_states;
+        const UnitState *states = states_of_unit(page, ((const Unit *)row)->name, &n_states);
+        _cleanup_(strlist_done) StrList words = { 0 };
 
-        while (state && state > page->states && streq(state[-1].name, name))
-                state--;
-        for (; state && state < end && streq(state->name, name); state++) {
-                if (!state->active || strlist_has(&words, state->active))
-                        continue;
-                xstrlist_add(&words, state->active);
-                xbuf_printf(cell, "%s%s", words.n_items > 1 ? "," : "", state->active);
-        }
-        strlist_done(&words);
+        for (size_t i = 0; i < n_states; i++)
+                if (states[i].active)
+                        xstrlist_add_once(&words, states[i].active);
+        for (size_t i = 0; i < words.n_items; i++)
+                cell_printf(cell, "%s%s", i > 0 ? "," : "", words.items[i]);
 }
 
-static void append_desc(Buf *cell, const void *row, const void *context) {
+static void append_desc(Cell *cell, const void *row) {
         const Unit *unit = row;
 
-        (void)context;
         if (unit->options)
-                listing_append_text(cell, unit_file_get(unit->options, "Unit", "Description"));
+                cell_append(cell, unit_file_get(unit->options, "Unit", "Description"));
 }
 
-static void append_global(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_append_string(cell, found_is_global(row) ? "true" : "false");
+static void append_global(Cell *cell, const void *row) {
+        cell_append(cell, found_is_global(row) ? "true" : "false");
 }
 
-static void append_hash(Buf *cell, const void *row, const void *context) {
+static void append_hash(Cell *cell, const void *row) {
         const Unit *unit = row;
         char hash[UNIT_HASH_BYTES];
 
         if (!unit->options)
                 return;
         must(unit_file_hash(unit->options, hash));
-        listing_append_hash(cell, hash, context);
+        listing_append_hash(cell, hash);
 }
 
-static void append_state(Buf *cell, const void *row, const void *context) {
-        (void)context;
+static void append_state(Cell *cell, const void *row) {
         if (!found_is_global(row))
-                listing_append_text(cell, ((const Unit *)row)->current_state);
+                cell_append(cell, ((const Unit *)row)->current_state);
 }
 
-static void append_target(Buf *cell, const void *row, const void *context) {
+static void append_target(Cell *cell, const void *row) {
         if (found_is_global(row))
-                xbuf_append_string(cell, "global");
+                cell_append(cell, "global");
         else
-                listing_append_machine(cell, ((const Unit *)row)->machine_id, context);
+                listing_append_machine(cell, ((const Unit *)row)->machine_id);
 }
 
 static const Column columns[] = {
-        { "active", append_active },
+        { "active", append_active, .needs = NEEDS_STATES },
         { "desc", append_desc },
-        { "dstate", .offset = offsetof(Unit, desired_state) },
-        { "ended", listing_append_ended },
-        { "exit", listing_append_exit },
+        { "dstate", COLUMN_TEXT(Unit, desired_state) },
+        { "ended", listing_append_ended, .needs = NEEDS_FACTS },
+        { "exit", listing_append_exit, .needs = NEEDS_FACTS },
         { "global", append_global },
         { "hash", append_hash },
-        { "reserved", listing_append_reserved },
-        { "restarts", listing_append_restarts },
-        { "result", listing_append_result },
-        { "set", .offset = offsetof(Unit, set) },
-        { "since", listing_append_since },
+        { "reserved", listing_append_reserved, .needs = NEEDS_USAGES },
+        { "restarts", listing_append_restarts, .needs = NEEDS_FACTS },
+        { "result", listing_append_result, .needs = NEEDS_FACTS },
+        { "set", COLUMN_TEXT(Unit, set), NEEDS_SETS },
+        { "since", listing_append_since, .needs = NEEDS_FACTS },
         { "state", append_state },
-        { "target", append_target },
-        { "tmachine", append_target },
-        { "unit", .offset = offsetof(Unit, name) },
-        { "used", listing_append_used },
-        { "why", .offset = offsetof(Unit, why) },
+        { "target", append_target, .needs = NEEDS_MACHINES },
+        { "tmachine", append_target, .needs = NEEDS_MACHINES },
+        { "unit", COLUMN_TEXT(Unit, name) },
+        { "used", listing_append_used, .needs = NEEDS_USAGES },
+        { "why", COLUMN_TEXT(Unit, why) },
 };
 
 /* A substring search is enough: no other field's name contains "tmachine". */
@@ -164,8 +150,6 @@ static int run(Cli *cli) {
                 .kind = LIST_UNITS,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
-                .machine_columns = { "target", "tmachine" },
-                .states_column = "active",
                 .init_filter = init_filter,
                 .explain = explain_globals,
                 .reason = reason,

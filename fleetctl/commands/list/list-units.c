@@ -6,34 +6,26 @@
 #include "fleetctl/client/client.h"
 #include "fleetctl/commands/list/listing.h"
 
-static void append_hash(Buf *cell, const void *row, const void *context) {
-        listing_append_hash(cell, ((const UnitState *)row)->hash, context);
-}
-
-static void append_hostname(Buf *cell, const void *row, const void *context) {
-        listing_append_hostname(cell, ((const UnitState *)row)->machine_id, context);
-}
-
-static void append_machine(Buf *cell, const void *row, const void *context) {
-        listing_append_machine(cell, ((const UnitState *)row)->machine_id, context);
+static void append_hash(Cell *cell, const void *row) {
+        listing_append_hash(cell, ((const UnitState *)row)->hash);
 }
 
 static const Column columns[] = {
-        { "active", .offset = offsetof(UnitState, active) },
-        { "ended", listing_append_ended },
-        { "exit", listing_append_exit },
+        { "active", COLUMN_TEXT(UnitState, active) },
+        { "ended", listing_append_ended, .needs = NEEDS_FACTS },
+        { "exit", listing_append_exit, .needs = NEEDS_FACTS },
         { "hash", append_hash },
-        { "hostname", append_hostname },
-        { "load", .offset = offsetof(UnitState, load) },
-        { "machine", append_machine },
-        { "reserved", listing_append_reserved },
-        { "restarts", listing_append_restarts },
-        { "result", listing_append_result },
-        { "since", listing_append_since },
-        { "sub", .offset = offsetof(UnitState, sub) },
-        { "unit", .offset = offsetof(UnitState, name) },
-        { "used", listing_append_used },
-        { "why", .offset = offsetof(UnitState, why) },
+        { "hostname", listing_append_hostname, .needs = NEEDS_MACHINES | NEEDS_MACHINE_FACTS },
+        { "load", COLUMN_TEXT(UnitState, load) },
+        { "machine", listing_append_place, .needs = NEEDS_MACHINES },
+        { "reserved", listing_append_reserved, .needs = NEEDS_USAGES },
+        { "restarts", listing_append_restarts, .needs = NEEDS_FACTS },
+        { "result", listing_append_result, .needs = NEEDS_FACTS },
+        { "since", listing_append_since, .needs = NEEDS_FACTS },
+        { "sub", COLUMN_TEXT(UnitState, sub) },
+        { "unit", COLUMN_TEXT(UnitState, name) },
+        { "used", listing_append_used, .needs = NEEDS_USAGES },
+        { "why", COLUMN_TEXT(UnitState, why) },
 };
 
 static const char *reason(const void *row, const char **ret_name) {
@@ -54,7 +46,6 @@ static int run(Cli *cli) {
                 .kind = LIST_STATES,
                 .columns = columns,
                 .n_columns = ELEMENTSOF(columns),
-                .machine_columns = { "hostname", "machine" },
                 .init_filter = filter_init_units,
                 .reason = reason,
                 .report_error = report_error,

@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 
-#include "fleetctl/print/date.h"
 #include "fleetctl/rollout/snapshot.h"
 
 /* A unit that has just moved may still have a state on its former machine. */
@@ -44,53 +43,36 @@ static UnitFacts facts_of(const void *row, const ListContext *context) {
         return facts;
 }
 
-void listing_append_time(Buf *cell, uint32_t at_s) {
-        char text[DATE_BYTES];
-
-        xbuf_append_string(cell, date_format_exact(at_s, text));
+void listing_append_ended(Cell *cell, const void *row) {
+        cell_append_time(cell, facts_of(row, cell->context).ended_s);
 }
 
-void listing_append_ended(Buf *cell, const void *row, const void *context) {
-        listing_append_time(cell, facts_of(row, context).ended_s);
+void listing_append_since(Cell *cell, const void *row) {
+        cell_append_time(cell, facts_of(row, cell->context).since_s);
 }
 
-void listing_append_since(Buf *cell, const void *row, const void *context) {
-        listing_append_time(cell, facts_of(row, context).since_s);
+void listing_append_result(Cell *cell, const void *row) {
+        cell_append(cell, unit_result_to_string(facts_of(row, cell->context).result));
 }
 
-void listing_append_result(Buf *cell, const void *row, const void *context) {
-        xbuf_append_string(cell, unit_result_to_string(facts_of(row, context).result));
-}
-
-void listing_append_exit(Buf *cell, const void *row, const void *context) {
-        const UnitFacts facts = facts_of(row, context);
+void listing_append_exit(Cell *cell, const void *row) {
+        const UnitFacts facts = facts_of(row, cell->context);
         const char *name = facts.signal <= UINT8_MAX ? sigabbrev_np((int)facts.signal) : NULL;
 
-        if (facts.signal > 0) {
-                if (name)
-                        xbuf_printf(cell, "SIG%s", name);
-                else
-                        xbuf_printf(cell, "SIG%" PRIu32, facts.signal);
-        } else if (facts.exit_status > 0 || facts.result == UNIT_RESULT_SUCCESS) {
-                xbuf_printf(cell, "%" PRIu32, facts.exit_status);
-        }
+        if (facts.signal > 0 && name)
+                cell_printf(cell, "SIG%s", name);
+        else if (facts.signal > 0)
+                cell_printf(cell, "SIG%" PRIu32, facts.signal);
+        else if (facts.exit_status > 0 || facts.result == UNIT_RESULT_SUCCESS)
+                cell_printf(cell, "%" PRIu32, facts.exit_status);
 }
 
 /* A state without a time is from a daemon that does not count. */
-void listing_append_restarts(Buf *cell, const void *row, const void *context) {
-        const UnitFacts facts = facts_of(row, context);
+void listing_append_restarts(Cell *cell, const void *row) {
+        const UnitFacts facts = facts_of(row, cell->context);
 
         if (facts.since_s > 0 || facts.n_restarts > 0)
-                xbuf_printf(cell, "%" PRIu32, facts.n_restarts);
-}
-
-bool listing_shows_facts(const Table *table) {
-        static const char *const names[] = { "ended", "exit", "restarts", "result", "since" };
-
-        for (size_t i = 0; i < ELEMENTSOF(names); i++)
-                if (table_has_column(table, names[i]))
-                        return true;
-        return false;
+                cell_printf(cell, "%" PRIu32, facts.n_restarts);
 }
 
 static void add_reason(const char **why, const char *fell) {
@@ -130,33 +112,23 @@ void listing_explain_failures(Page *page, const Page *states) {
                 explain_unit(&page->units[i], states);
 }
 
-static int encode_unit(const Unit *unit, const Page *page, Buf *out) {
+static void encode_unit(const Unit *unit, const Page *page, Buf *out) {
         _cleanup_(buf_done) Buf object = xbuf_make();
         Page own = { 0 };
-        int r = unit_encode(unit, &object);
 
+        must(unit_encode(unit, &object));
         own.states = (UnitState *)states_of_unit(page, unit->name, &own.n_states);
-        if (r == 0) {
-                xbuf_append_string(out, "{\"states\":");
-                r = page_encode_array(&own, out);
-        }
+        xbuf_append_string(out, "{\"states\":");
+        must(page_encode_array(&own, out));
         /* It has at least a name. */
-        if (r < 0)
-                return r;
         xbuf_printf(out, ",%s", object.data + 1);
-        return 0;
 }
 
-int listing_encode_with_states(const Page *page, const Page *states, Buf *out) {
-        int r = 0;
-
+void listing_encode_with_states(const Page *page, const Page *states, Buf *out) {
         xbuf_append_string(out, "[");
-        for (size_t i = 0; r == 0 && i < page->n_units; i++) {
+        for (size_t i = 0; i < page->n_units; i++) {
                 xbuf_append_string(out, i > 0 ? "," : "");
-                r = encode_unit(&page->units[i], states, out);
+                encode_unit(&page->units[i], states, out);
         }
-        if (r < 0)
-                return r;
         xbuf_append_string(out, "]");
-        return 0;
 }

@@ -33,28 +33,33 @@ static const Machine *find_machine(const Page *machines, const char *machine_id)
         return bsearch(&key, machines->machines, machines->n_machines, sizeof(key), sort_machines);
 }
 
-void listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context) {
+void listing_append_machine(Cell *cell, const char *machine_id) {
+        const ListContext *context = cell->context;
         const Machine *machine = find_machine(context->machines, machine_id);
 
         if (machine_id)
-                label_append(cell, machine_id, machine ? machine->primary_ip : NULL, context->full);
+                label_append(&cell->text, machine_id, machine ? machine->primary_ip : NULL,
+                             context->full);
 }
 
-void listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context) {
-        const Machine *machine = find_machine(context->machines, machine_id);
-
-        listing_append_text(cell, machine ? machine_hostname(machine) : NULL);
+void listing_append_place(Cell *cell, const void *row) {
+        listing_append_machine(cell, ((const UnitState *)row)->machine_id);
 }
 
-void listing_append_hash(Buf *cell, const char *hash, const ListContext *context) {
+void listing_append_hostname(Cell *cell, const void *row) {
+        const ListContext *context = cell->context;
+        const Machine *machine = find_machine(context->machines,
+                                              ((const UnitState *)row)->machine_id);
+
+        cell_append(cell, machine ? machine_hostname(machine) : NULL);
+}
+
+void listing_append_hash(Cell *cell, const char *hash) {
+        const ListContext *context = cell->context;
+
         if (hash)
-                xbuf_printf(cell, "%.*s", context->full ? UNIT_HASH_BYTES - 1 : UNIT_HASH_SHORT,
+                cell_printf(cell, "%.*s", context->full ? UNIT_HASH_BYTES - 1 : UNIT_HASH_SHORT,
                             hash);
-}
-
-void listing_append_text(Buf *cell, const char *text) {
-        if (text)
-                xbuf_append_string(cell, text);
 }
 
 static Usages usages_of(const void *row, const ListContext *context) {
@@ -68,36 +73,28 @@ static Usages usages_of(const void *row, const ListContext *context) {
 }
 
 /* Always in MiB, so that columns can be compared and sorted. */
-void listing_append_reserved(Buf *cell, const void *row, const void *context) {
-        const Usages usages = usages_of(row, context);
+void listing_append_reserved(Cell *cell, const void *row) {
+        const Usages usages = usages_of(row, cell->context);
         uint64_t mib = 0;
 
         for (size_t i = 0; i < usages.n_items; i++)
                 mib += usages.items[i].reserved_mib;
         if (usages.n_items > 0)
-                xbuf_printf(cell, "%" PRIu64 "M", mib);
+                cell_printf(cell, "%" PRIu64 "M", mib);
 }
 
-void listing_append_used(Buf *cell, const void *row, const void *context) {
-        const Usages usages = usages_of(row, context);
+void listing_append_used(Cell *cell, const void *row) {
+        const Usages usages = usages_of(row, cell->context);
         uint64_t mib = 0;
 
         for (size_t i = 0; i < usages.n_items; i++)
                 mib += usages.items[i].used_mib;
         if (mib > 0)
-                xbuf_printf(cell, "%" PRIu64 "M", mib);
+                cell_printf(cell, "%" PRIu64 "M", mib);
 }
 
 int listing_report_units_error(int error, const Diag *diag) {
         return cli_fail_because("Error retrieving list of units from repository", error, diag);
-}
-
-static bool needs_machines(const Listing *listing, const Table *table) {
-        for (size_t i = 0; i < ELEMENTSOF(listing->machine_columns); i++)
-                if (listing->machine_columns[i] &&
-                    table_has_column(table, listing->machine_columns[i]))
-                        return true;
-        return false;
 }
 
 /* The rows of one kind in a page. */
@@ -166,12 +163,10 @@ static ListScope run_scope(const ListRun *run) {
 static ListKind kind_to_fetch(const ListRun *run, const Table *table) {
         ListKind kind = run->listing->kind;
 
-        if (kind == LIST_UNITS && (run->cli->options.is_json || table_has_column(table, "set")))
+        if (kind == LIST_UNITS && (run->cli->options.is_json || (table->needs & NEEDS_SETS)))
                 return LIST_UNITS_AND_SETS;
         if (kind == LIST_MACHINES &&
-            (run->filter.metadata.n_entries > 0 || table_has_column(table, "facts") ||
-             table_has_column(table, "api") || table_has_column(table, "hostname") ||
-             table_has_column(table, "memory") || table_has_column(table, "version")))
+            (run->filter.metadata.n_entries > 0 || (table->needs & NEEDS_MACHINE_FACTS)))
                 return LIST_MACHINES_AND_FACTS;
         return kind;
 }
@@ -202,14 +197,14 @@ static int print_json(const ListRun *run, Diag *diag) {
         r = fetch(run, &page, diag);
         if (r == 0 && has_states)
                 r = client_list(run->cli->client, LIST_STATES, run_scope(run), &states, diag);
-        if (r == 0)
-                r = has_states ? listing_encode_with_states(&page, &states, &text)
-                               : page_encode_array(&page, &text);
         if (r < 0)
                 return r;
 
-        (void)fwrite(text.data, 1, text.n_bytes, stdout);
-        (void)putchar('\n');
+        if (has_states)
+                listing_encode_with_states(&page, &states, &text);
+        else
+                must(page_encode_array(&page, &text));
+        (void)puts(text.data);
         return 0;
 }
 
@@ -266,16 +261,15 @@ static int fetch_machines(const ListRun *run, ListKind kind, const Page *page, P
 /* Reads what the columns show besides the rows. */
 static int fetch_context(const ListRun *run, const Table *table, const Page *page, Page *machines,
                          Page *states, Diag *diag) {
-        const char *states_column = run->listing->states_column;
         int r = 0;
 
-        if (needs_machines(run->listing, table))
+        if (table->needs & NEEDS_MACHINES)
                 r = fetch_machines(run,
-                                   table_has_column(table, "hostname") ? LIST_MACHINES_AND_FACTS
-                                                                       : LIST_MACHINES,
+                                   table->needs & NEEDS_MACHINE_FACTS ? LIST_MACHINES_AND_FACTS
+                                                                      : LIST_MACHINES,
                                    page, machines, diag);
-        if (r == 0 && ((states_column && table_has_column(table, states_column)) ||
-                       (run->listing->kind == LIST_UNITS && run->has_facts)))
+        if (r == 0 &&
+            ((table->needs & NEEDS_STATES) || (run->listing->kind == LIST_UNITS && run->has_facts)))
                 r = client_list(run->cli->client, LIST_STATES, run_scope(run), states, diag);
         if (run->listing->kind == LIST_MACHINES && states->n_states > 0)
                 qsort(states->states, states->n_states, sizeof(UnitState), sort_states_by_machine);
@@ -301,14 +295,13 @@ static int print_table(const ListRun *run, Table *table, Diag *diag) {
                 r = fetch_context(run, table, &page, &machines, &states, diag);
         if (r == 0 && run->has_reasons)
                 listing_explain_failures(&page, &states);
-        if (r == 0 && (table_has_column(table, "reserved") || table_has_column(table, "used")))
+        if (r == 0 && (table->needs & NEEDS_USAGES))
                 r = client_memory(run->cli->client, &usages, diag);
-        if (r == 0 && table_has_column(table, "store"))
+        if (r == 0 && (table->needs & NEEDS_QUORUM))
                 r = operations_get_members(&(OperationsClient){ run->cli->client }, &quorum, diag);
-        if (r == 0)
-                fill(&context, run, &page, table);
         if (r < 0)
                 return r;
+        fill(&context, run, &page, table);
 
         if (table->n_cells == 0 && run->listing->kind != LIST_MACHINES &&
             run->cli->args.n_items == 1)
@@ -336,14 +329,14 @@ int listing_run(Cli *cli, const Listing *listing) {
 
         r = table_init(&table, listing->columns, listing->n_columns, cli->options.fields, &diag);
         if (r < 0)
-                return cli_fail("%s", diag.message[0] ? diag.message : strerror(-r));
+                return cli_fail("%s", diag.message);
 
         if (cli_connect(cli) < 0)
                 return EXIT_FAILED;
         run.is_complete = cli->options.is_json || table_has_column(&table, "state");
         run.has_reasons = cli->options.is_json || table_has_column(&table, "why") ||
                           (!cli->options.no_legend && isatty(STDOUT_FILENO));
-        run.has_facts = listing->join || listing_shows_facts(&table);
+        run.has_facts = listing->join || (table.needs & NEEDS_FACTS);
         if (run.has_facts)
                 client_want_facts(cli->client);
         run.fetched = kind_to_fetch(&run, &table);

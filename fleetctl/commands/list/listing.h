@@ -22,7 +22,18 @@
 #define LISTING_MACHINE_FLAG \
         MACHINE_FLAG("LIST", "Only units on these machines: host names, addresses or IDs")
 
-/* What a column needs besides the row. */
+/* Column.needs: what has to be read for a column. */
+enum {
+        NEEDS_MACHINES = 1 << 0,      /* the machines that the rows name */
+        NEEDS_MACHINE_FACTS = 1 << 1, /* machines with their facts */
+        NEEDS_STATES = 1 << 2,
+        NEEDS_FACTS = 1 << 3, /* of states */
+        NEEDS_SETS = 1 << 4,
+        NEEDS_USAGES = 1 << 5,
+        NEEDS_QUORUM = 1 << 6,
+};
+
+/* The context of a cell. */
 typedef struct ListContext {
         const Page *machines; /* sorted by ID; empty if no column needs addresses */
         const Page *states;   /* sorted like the rows; empty if no column needs them */
@@ -37,9 +48,6 @@ typedef struct Listing {
         ListKind kind; /* LIST_UNITS, LIST_STATES or LIST_MACHINES */
         const Column *columns;
         size_t n_columns;
-        const char *machine_columns
-                [2]; /* columns that show machines' addresses or names; NULL = unused */
-        const char *states_column; /* column that shows units' states; may be NULL */
         int (*init_filter)(Filter *filter, const Options *options, const StrList *words,
                            Diag *diag); /* of fleetctl/units/filter.h */
         /* Add rows that the server's list lacks. Called only where the user can tell them apart: in
@@ -64,20 +72,18 @@ int listing_run(Cli *cli, const Listing *listing);
 
 /* Append a machine's label, with its address if known (section 2.4 of tests/compatibility.md). NULL
  * appends nothing. */
-void listing_append_machine(Buf *cell, const char *machine_id, const ListContext *context);
+void listing_append_machine(Cell *cell, const char *machine_id);
 
-/* The same for its host name. */
-void listing_append_hostname(Buf *cell, const char *machine_id, const ListContext *context);
+/* The columns "machine" and "hostname" of a list of states. */
+void listing_append_place(Cell *cell, const void *row);
+void listing_append_hostname(Cell *cell, const void *row);
 
 /* Append a hash, shortened unless --full is given. NULL appends nothing. */
-void listing_append_hash(Buf *cell, const char *hash, const ListContext *context);
+void listing_append_hash(Cell *cell, const char *hash);
 
 /* The columns "reserved" and "used" of any list. Empty if the row's machine has not answered. */
-void listing_append_reserved(Buf *cell, const void *row, const void *context);
-void listing_append_used(Buf *cell, const void *row, const void *context);
-
-/* Append text. NULL appends nothing. */
-void listing_append_text(Buf *cell, const char *text);
+void listing_append_reserved(Cell *cell, const void *row);
+void listing_append_used(Cell *cell, const void *row);
 
 /* Report "Error retrieving list of units from repository: ...". Returns the exit code. */
 int listing_report_units_error(int error, const Diag *diag);
@@ -87,21 +93,15 @@ int listing_report_units_error(int error, const Diag *diag);
  * of its restarts. */
 
 /* Column.append() of the columns with these names. */
-void listing_append_ended(Buf *cell, const void *row, const void *context);
-void listing_append_exit(Buf *cell, const void *row, const void *context);
-void listing_append_restarts(Buf *cell, const void *row, const void *context);
-void listing_append_result(Buf *cell, const void *row, const void *context);
-void listing_append_since(Buf *cell, const void *row, const void *context);
-
-/* Is one of them selected? */
-bool listing_shows_facts(const Table *table);
-
-/* Append seconds since the epoch as local time; 0 appends nothing. */
-void listing_append_time(Buf *cell, uint32_t at_s);
+void listing_append_ended(Cell *cell, const void *row);
+void listing_append_exit(Cell *cell, const void *row);
+void listing_append_restarts(Cell *cell, const void *row);
+void listing_append_result(Cell *cell, const void *row);
+void listing_append_since(Cell *cell, const void *row);
 
 /* Add to the `why` of each row how the unit has stopped unexpectedly. A list of units takes that from
  * `states`, which is sorted. */
 void listing_explain_failures(Page *page, const Page *states);
 
-/* Append a list of units as a JSON array, each with its `states`. Returns like an encoder. */
-int listing_encode_with_states(const Page *page, const Page *states, Buf *out);
+/* Append a list of units as a JSON array, each with its `states`. */
+void listing_encode_with_states(const Page *page, const Page *states, Buf *out);

@@ -340,7 +340,7 @@ START_TEST(test_stories_are_printed) {
                 ck_assert_int_eq(play_story(&stories[i], &world, "x", &play), 0);
                 show_changes(&play.changes, &(ShowOptions){ .folder = "x", .runs_jobs = true },
                              &text);
-                ck_assert_int_eq(plan_json(&play.changes, true, &text), 0);
+                plan_json(&play.changes, true, &text);
                 summary_of_steps(&play.rollout, false, &text);
         }
 }

@@ -146,7 +146,7 @@ START_TEST(test_plan_as_json) {
 
         world_make(&world, new, old);
         ck_assert_int_eq(world_compare(&world, &(ChangesOptions){ 0 }), 0);
-        ck_assert_int_eq(plan_json(&world.changes, false, &text), 0);
+        plan_json(&world.changes, false, &text);
         ck_assert_str_eq(
                 text.data,
                 "[{\"after\":{\"options\":[{\"name\":\"ExecStart\",\"section\":\"Service\"}]},"

@@ -5,30 +5,19 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "fleetctl/alloc/alloc.h"
 #include "lib/base/macro.h"
 #include "tests/unit/fault.h"
 
-/* A row is an array of three texts. */
-static void append_first(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_append_string(cell, ((const char *const *)row)[0]);
-}
-
-static void append_second(Buf *cell, const void *row, const void *context) {
-        (void)context;
-        xbuf_append_string(cell, ((const char *const *)row)[1]);
-}
-
-static void append_third(Buf *cell, const void *row, const void *context) {
+/* A row is an array of two texts. */
+static void append_context(Cell *cell, const void *row) {
         (void)row;
-        xbuf_append_string(cell, context);
+        cell_append(cell, cell->context);
 }
 
 static const Column columns[] = {
-        { "machine", append_first },
-        { "ip", append_second },
-        { "metadata", append_third },
+        { "machine", cell_of_text },
+        { "ip", cell_of_text, sizeof(const char *) },
+        { "metadata", append_context },
 };
 
 static char *render(const char *fields, const char *const (*rows)[2], size_t n_rows,
