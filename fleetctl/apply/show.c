@@ -12,7 +12,6 @@
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/rollout/names.h"
-#include "lib/base/collections/array.h"
 #include "lib/model/entity/service.h"
 #include "lib/model/job-state.h"
 #include "lib/unit/quadlet.h"
@@ -65,11 +64,6 @@ static bool is_alike(const Row *row, const Change *change, const char *family,
                 other->desired == change->desired);
 }
 
-static void row_add_name(Row *row, const char *name) {
-        must(ARRAY_RESERVE(row->names, row->n_names + 1));
-        row->names[row->n_names++] = name;
-}
-
 /* Finds the row of this change among those of its family, which are the last ones. */
 static Row *rows_find(const Rows *rows, const Change *change, const char *family,
                       const Difference *difference) {
@@ -99,9 +93,8 @@ static void rows_add(Rows *rows, const Change *change) {
                 difference = (Difference){ 0 };
         }
         /* The copies of a global unit have one name. */
-        if (row->n_names > 0 && streq(row->names[row->n_names - 1], change->name))
-                return;
-        row_add_name(row, change->name);
+        if (row->n_names == 0 || !streq(row->names[row->n_names - 1], change->name))
+                *XARRAY_APPEND(row->names, row->n_names) = change->name;
 }
 
 static void rows_make(const Changes *changes, Rows *ret_rows) {

@@ -178,12 +178,8 @@ static int read_drop_in(const char *path, const char *owner, DropIns *ret_drop_i
 
         /* The owner is a unit, or only a type. */
         r = read_file(path, quadlet_kind(owner) ?: quadlet_kind_of_suffix(owner), &file, &diag);
-        if (r == SOURCE_E_NO_FILE) {
-                faults_add(ret_faults, path, "it leads to no file");
-                return 0;
-        }
-        if (r < 0) {
-                faults_add(ret_faults, path, "%s", diag.message);
+        if (r != 0) {
+                faults_add(ret_faults, path, "%s", r < 0 ? diag.message : "it leads to no file");
                 return 0;
         }
 

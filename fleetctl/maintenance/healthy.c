@@ -113,20 +113,14 @@ static bool runs_on(const UnitState *state, const char *machine) {
 
 /* `unit` is NULL if it was destroyed. */
 static void add_remnant(Remnants *remnants, const UnitState *state, const Unit *unit) {
-        if (streq(state->active, "deactivating") && !state->is_stale) {
+        if (streq(state->active, "deactivating") && !state->is_stale)
                 xstrlist_add(&remnants->stopping, state->name);
-                return;
-        }
-        if (!unit || streq_optional(unit->desired_state, "inactive")) {
+        else if (!unit || streq_optional(unit->desired_state, "inactive"))
                 xstrlist_add(&remnants->unwanted, state->name);
-                return;
-        }
-        if (unit->machine_id && !streq(unit->machine_id, state->machine_id)) {
+        else if (unit->machine_id && !streq(unit->machine_id, state->machine_id))
                 xstrlist_add(&remnants->surplus, state->name);
-                return;
-        }
         /* A global unit names no machine, but has no current state either. */
-        if (!unit->machine_id && unit->current_state)
+        else if (!unit->machine_id && unit->current_state)
                 xstrlist_add(&remnants->unwanted, state->name);
 }
 

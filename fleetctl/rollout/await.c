@@ -56,7 +56,7 @@ static uint64_t left_ms(const Step *step, const Copy *copy, uint64_t at_us) {
 /* The instances of a template tend to fail alike, so one stands for all. */
 static void note_failure(Run *run, const char *unit, const char *machine_id) {
         for (size_t i = 0; i < run->n_failures; i++)
-                if (strncmp(run->failures[i].unit ?: "", unit, strcspn(unit, "@") + 1) == 0)
+                if (strncmp(run->failures[i].unit, unit, strcspn(unit, "@") + 1) == 0)
                         return;
         if (machine_id && run->n_failures < RUN_FAILURES_MAX)
                 run->failures[run->n_failures++] = (Failure){ xstrdup(unit), xstrdup(machine_id) };

@@ -558,14 +558,12 @@ static void advance_new(Step *step, const RolloutPolicy *policy, Requests *reque
         if (!step->change->current->former ||
             (is_other && step->change->workload == WORKLOAD_JOB)) {
                 begin(step, policy, requests);
-                return;
-        }
-        if (is_other) {
+        } else if (is_other) {
                 take_back_turn(step, policy, requests);
-                return;
+        } else {
+                resume(step, policy);
+                restart_failed(step, policy, requests);
         }
-        resume(step, policy);
-        restart_failed(step, policy, requests);
 }
 
 /* Takes one decision. */
@@ -573,42 +571,26 @@ static void advance(Step *step, const RolloutPolicy *policy, CopiesOutcome outco
                     Requests *requests) {
         const Global *global = &step->global;
 
-        if (global->phase == GLOBAL_GIVING_BACK) {
+        if (global->phase == GLOBAL_GIVING_BACK)
                 advance_giving_back(step, policy, requests);
-                return;
-        }
-        if (global_is_making_way(step)) {
+        else if (global_is_making_way(step))
                 make_way(step, policy, outcome == COPIES_FAILED, requests);
-                return;
-        }
-        if (outcome == COPIES_FAILED || step->copies.n_items == 0) {
+        else if (outcome == COPIES_FAILED || step->copies.n_items == 0)
                 fail(step, policy, requests);
-                return;
-        }
-
-        switch (global->phase) {
-        case GLOBAL_NEW:
+        else if (global->phase == GLOBAL_NEW)
                 advance_new(step, policy, requests);
-                return;
-        case GLOBAL_TAKING_BACK:
+        else if (global->phase == GLOBAL_TAKING_BACK)
                 advance_taking_back(step, policy, requests);
-                return;
-        case GLOBAL_BEGUN:
+        else if (global->phase == GLOBAL_BEGUN)
                 take_turn(step, policy, 0, requests);
-                return;
-        case GLOBAL_ADVANCING:
-        case GLOBAL_ENDING:
-                if (global->n_reached < count_wanted(step, policy))
-                        take_turn(step, policy, global->n_reached, requests);
-                else
-                        end(step, policy, requests);
-                return;
-        default:
+        else if (global->phase != GLOBAL_ADVANCING && global->phase != GLOBAL_ENDING)
                 step->state = is_revert(step)                             ? STEP_REVERTED
                               : copies_find(&step->copies, STAGE_EXCUSED) ? STEP_EXCUSED
                                                                           : STEP_DONE;
-                return;
-        }
+        else if (global->n_reached < count_wanted(step, policy))
+                take_turn(step, policy, global->n_reached, requests);
+        else
+                end(step, policy, requests);
 }
 
 void global_advance(Step *step, const RolloutPolicy *policy, Requests *requests) {

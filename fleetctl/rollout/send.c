@@ -175,11 +175,10 @@ int run_send(Run *run, const Requests *requests, size_t *ret_n_sent, Diag *diag)
 
 /* --- verdicts --- */
 
-/* `error` is the result of collecting them. The rollout continues without the verdicts. */
-static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts,
-                         int error) {
+/* The rollout continues without the verdicts. */
+static void put_verdicts(const Run *run, const StrList *names, const VersionVerdict *verdicts) {
         Diag diag = { 0 };
-        int r = error < 0 ? error : client_put_verdicts(run->cli->client, names, verdicts, &diag);
+        int r = client_put_verdicts(run->cli->client, names, verdicts, &diag);
 
         if (r < 0)
                 (void)cli_fail_because("Cannot record in the history how the update has ended", r,
@@ -197,7 +196,6 @@ void run_mark_bad_versions(Run *run) {
         _cleanup_(freep)
                 VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = 0;
 
         FOREACH_STEP (step, &run->rollout) {
                 if (step->change->is_marked || !(change_leaves_bad_version(step->change) ||
@@ -207,14 +205,13 @@ void run_mark_bad_versions(Run *run) {
                 verdicts[names.n_items].has_failed = true;
                 xstrlist_add(&names, step->change->name);
         }
-        put_verdicts(run, &names, verdicts, r);
+        put_verdicts(run, &names, verdicts);
 }
 
 void run_send_verdicts(Run *run, bool is_final) {
         _cleanup_(freep)
                 VersionVerdict *verdicts = xcalloc(run->rollout.n_steps + 1, sizeof(*verdicts));
         _cleanup_(strlist_done) StrList names = { 0 };
-        int r = 0;
 
         FOREACH_STEP (step, &run->rollout) {
                 const StepVerdict verdict = rollout_verdict(&run->rollout, step, is_final);
@@ -229,5 +226,5 @@ void run_send_verdicts(Run *run, bool is_final) {
                 verdicts[names.n_items].has_failed = verdict == VERDICT_FAILED;
                 xstrlist_add(&names, step->change->name);
         }
-        put_verdicts(run, &names, verdicts, r);
+        put_verdicts(run, &names, verdicts);
 }

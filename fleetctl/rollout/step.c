@@ -11,7 +11,6 @@
 #include "fleetctl/rollout/copies.h"
 #include "fleetctl/rollout/global.h"
 #include "fleetctl/units/found.h"
-#include "lib/base/collections/array.h"
 #include "lib/unit/unit-name.h"
 
 void step_done(Step *step) {
@@ -23,8 +22,7 @@ void step_done(Step *step) {
 }
 
 void requests_add(Requests *requests, Step *step, RequestKind kind, const Unit *unit) {
-        must(ARRAY_RESERVE(requests->items, requests->n_items + 1));
-        requests->items[requests->n_items++] = (Request){ *unit, step, kind };
+        *XARRAY_APPEND(requests->items, requests->n_items) = (Request){ *unit, step, kind };
 }
 
 /* --- what a step is --- */

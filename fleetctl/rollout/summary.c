@@ -124,46 +124,29 @@ static void describe(const Step *step, const RolloutPolicy *policy, bool is_one,
         const Change *change = step->change;
         const char *is = is_one ? "is" : "are", *has = is_one ? "has" : "have";
 
-        if (step->state == STEP_LEFT || step->state == STEP_WAITING) {
+        if (step->state == STEP_LEFT || step->state == STEP_WAITING)
                 describe_left(step, policy, is_one ? "was" : "were", out);
-                return;
-        }
-        if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING) {
+        else if (step->state == STEP_INTERRUPTED && step->failure == WAIT_END_WAITING)
                 xbuf_printf(out, "%s still waiting (WaitFor=), and will then start version %.*s",
                             is, UNIT_HASH_SHORT, change->becomes);
-                return;
-        }
-        if (step->global.phase != GLOBAL_NONE) {
+        else if (step->global.phase != GLOBAL_NONE)
                 describe_global(step, out);
-                return;
-        }
-
-        switch (step->state) {
-        case STEP_REVERTED:
+        else if (step->state == STEP_REVERTED)
                 describe_reverted(step, is_one, out);
-                return;
-        case STEP_DONE:
+        else if (step->state == STEP_DONE)
                 xbuf_printf(out, "still %s the new version %.*s", has, UNIT_HASH_SHORT,
                             change->becomes);
-                return;
-        case STEP_DEFERRED:
-        case STEP_EXCUSED:
+        else if (step->state == STEP_DEFERRED || step->state == STEP_EXCUSED)
                 xbuf_printf(out, "%s version %.*s, but no machine", has, UNIT_HASH_SHORT,
                             change->becomes);
-                return;
-        case STEP_FAILED:
-                if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)
-                        xbuf_printf(out, "%s not finished in time, and may still run", has);
-                else
-                        xbuf_printf(out,
-                                    "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
-                                    change->workload == WORKLOAD_JOB ? has : is,
-                                    change->workload == WORKLOAD_JOB ? "succeeded" : "up");
-                return;
-        default:
+        else if (step->state != STEP_FAILED)
                 xbuf_printf(out, "%s still on %s way", is, is_one ? "its" : "their");
-                return;
-        }
+        else if (change->workload == WORKLOAD_JOB && step->failure == WAIT_END_TIMEOUT)
+                xbuf_printf(out, "%s not finished in time, and may still run", has);
+        else
+                xbuf_printf(out, "%s not %s; 'fleetctl status' and 'fleetctl journal' show why",
+                            change->workload == WORKLOAD_JOB ? has : is,
+                            change->workload == WORKLOAD_JOB ? "succeeded" : "up");
 }
 
 /* Is there an earlier step whose line names this one, too? */

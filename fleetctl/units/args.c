@@ -25,16 +25,10 @@ char *unit_args_path(const char *word, const char *name) {
         return xformat("%.*s%s", n_directory, word, name);
 }
 
-static void add_path(const char *word, const char *name, StrList *paths) {
-        _cleanup_(freep) char *path = unit_args_path(word, name);
-
-        xstrlist_add(paths, path);
-}
-
 static void add_word(const char *word, HashMap *seen, HashNode *node, StrList *names,
                      StrList *paths) {
         bool is_pattern = unit_pattern_is_one(word);
-        _cleanup_(freep) char *name = NULL;
+        _cleanup_(freep) char *name = NULL, *path = NULL;
 
         if (!is_pattern)
                 must(unit_name_mangle(word, &name));
@@ -45,16 +39,13 @@ static void add_word(const char *word, HashMap *seen, HashNode *node, StrList *n
         must(hash_map_put(seen, node, names->items[names->n_items - 1]));
         if (!paths)
                 return;
-        if (!is_pattern)
-                add_path(word, name, paths);
-        else
-                xstrlist_add(paths, word);
+        path = is_pattern ? xstrdup(word) : unit_args_path(word, name);
+        xstrlist_add(paths, path);
 }
 
 static void add_words(const StrList *words, StrList *names, StrList *paths) {
         _cleanup_(hash_map_done) HashMap seen = { 0 };
-        _cleanup_(freep)
-                HashNode *nodes = xcalloc(words->n_items ? words->n_items : 1, sizeof(*nodes));
+        _cleanup_(freep) HashNode *nodes = xcalloc(words->n_items, sizeof(*nodes));
 
         for (size_t i = 0; i < words->n_items; i++)
                 add_word(words->items[i], &seen, &nodes[i], names, paths);
