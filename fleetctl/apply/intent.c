@@ -249,6 +249,14 @@ int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent) {
         return r == 0 && is_saved ? plan_file_check(ret_intent) : r;
 }
 
+int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag) {
+        _cleanup_(strlist_done) StrList faults = { 0 };
+        int r = changes_find(&intent->folder, &intent->cluster, &options, &intent->changes,
+                             &faults);
+
+        return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
+}
+
 void intent_print(const Cli *cli, const Intent *intent) {
         _cleanup_(buf_done) Buf text = xbuf_make();
         /* A saved plan lacks the units that it leaves alone. */

@@ -48,6 +48,10 @@ void intent_done(Intent *intent);
  * calls intent_done(), even after an error. */
 int intent_read(Cli *cli, bool may_be_saved, Intent *ret_intent);
 
+/* Compare a folder that a command has made up, and sorted, with the cluster. Returns 0, or a negative
+ * errno; -EINVAL has the first fault as its message. */
+int intent_find_changes(Intent *intent, ChangesOptions options, Diag *diag);
+
 /* Print the changes as text. */
 void intent_print(const Cli *cli, const Intent *intent);
 

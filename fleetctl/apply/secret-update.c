@@ -102,7 +102,6 @@ static bool leave_settled(Changes *changes) {
 }
 
 static int find_changes(Client *client, Target target, Intent *intent, Diag *diag) {
-        _cleanup_(strlist_done) StrList faults = { 0 };
         int r = snapshot_read(client, NULL, &intent->cluster, diag);
 
         for (size_t i = 0; r == 0 && i < intent->cluster.units.n_units; i++)
@@ -110,9 +109,7 @@ static int find_changes(Client *client, Target target, Intent *intent, Diag *dia
         if (r < 0)
                 return r;
         folder_sort(&intent->folder);
-        r = changes_find(&intent->folder, &intent->cluster,
-                         &(ChangesOptions){ .leaves_jobs = true }, &intent->changes, &faults);
-        return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
+        return intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
 }
 
 /* Otherwise rollback would return to the failed value in the units that had worked with it. */

@@ -15,10 +15,10 @@
 #include "fleetctl/live/feed.h"
 #include "fleetctl/live/news.h"
 #include "fleetctl/options/flags.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/units/filter.h"
 #include "fleetctl/units/service-name.h"
-#include "lib/base/env.h"
 
 enum {
         LOOK_BACK_EVENTS = 100,
@@ -89,10 +89,6 @@ static void print_held(Printer *printer) {
         (void)fflush(stdout);
 }
 
-static uint64_t now_ms(void) {
-        return env_wall_us(env_system()) / US_PER_MS;
-}
-
 static const char *hostname_of(const Picture *picture, const char *machine) {
         const Event *known = machine ? picture_find(picture, PICTURE_MACHINES, NULL, machine)
                                      : NULL;
@@ -144,7 +140,7 @@ static int on_tick(Feed *feed) {
 }
 
 static int read_time(const char *flag, const char *text, uint64_t *ret_ms, Diag *diag) {
-        if (!text || time_parse(text, now_ms(), ret_ms) == 0)
+        if (!text || time_parse(text, date_now_ms(), ret_ms) == 0)
                 return 0;
         return diag_set(diag, -EINVAL,
                         "invalid value \"%.100s\" for flag --%s: expected a time such as -2h, "
@@ -161,7 +157,7 @@ static int read_times(HistoryQuery *query, const Options *options, Diag *diag) {
         /* Lines show whole seconds, so the last one counts as a whole. */
         if (options->until && query->until_ms % 1000 == 0)
                 query->until_ms += 999;
-        if (query->since_ms <= (options->until ? query->until_ms : now_ms()))
+        if (query->since_ms <= (options->until ? query->until_ms : date_now_ms()))
                 return 0;
         return diag_set(diag, -EINVAL,
                         "--since is %s, which is %s. A time alone means today; last night is "

@@ -82,16 +82,11 @@ static int pin_secrets(const Cli *cli, Intent *intent, Diag *diag) {
 }
 
 static int find_changes(const Cli *cli, Intent *intent, Diag *diag) {
-        _cleanup_(strlist_done) StrList faults = { 0 };
         int r;
 
         folder_sort(&intent->folder);
         r = pin_secrets(cli, intent, diag)
-                    ?: changes_find(&intent->folder, &intent->cluster,
-                                    &(ChangesOptions){ .leaves_jobs = true }, &intent->changes,
-                                    &faults);
-        if (r == CHANGES_E_FAULTS)
-                return diag_set(diag, -EINVAL, "%s", faults.items[0]);
+                    ?: intent_find_changes(intent, (ChangesOptions){ .leaves_jobs = true }, diag);
         if (r != 0)
                 return r;
         if (changes_are_none(&intent->changes))

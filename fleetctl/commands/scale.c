@@ -133,7 +133,6 @@ static int read_cluster(Client *client, Scale *scale, Diag *diag) {
 }
 
 static int find_changes(Client *client, Scale *scale, Diag *diag) {
-        _cleanup_(strlist_done) StrList faults = { 0 };
         Intent *intent = &scale->intent;
         int r = read_cluster(client, scale, diag);
 
@@ -144,11 +143,10 @@ static int find_changes(Client *client, Scale *scale, Diag *diag) {
 
         folder_sort(&intent->folder);
         load_activated(intent);
-        r = changes_find(
-                &intent->folder, &intent->cluster,
-                &(ChangesOptions){ .gone = &intent->gone, .has_gates = true, .starts_ended = true },
-                &intent->changes, &faults);
-        return r == CHANGES_E_FAULTS ? diag_set(diag, -EINVAL, "%s", faults.items[0]) : r;
+        return intent_find_changes(
+                intent,
+                (ChangesOptions){ .gone = &intent->gone, .has_gates = true, .starts_ended = true },
+                diag);
 }
 
 /* An update changes only the instances that it has found. */

@@ -9,7 +9,7 @@
 #include <errno.h>
 
 #include "fleetctl/client/deadline.h"
-#include "lib/base/env.h"
+#include "fleetctl/print/date.h"
 #include "lib/base/text.h"
 
 enum {
@@ -92,7 +92,7 @@ static int on_event(ClientListener *listener, Event *event) {
                 feed->on_gap(feed);
         feed->has_gap = false;
         if (feed->state == FEED_CURRENT || event->kind == EVENT_PRESENT)
-                feed->heard_ms = env_wall_us(env_system()) / US_PER_MS;
+                feed->heard_ms = date_now_ms();
 
         if (event->kind == EVENT_PRESENT || event->kind == EVENT_MARK)
                 return feed_take_mark(feed, event);

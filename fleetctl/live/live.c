@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#include "fleetctl/print/date.h"
 #include "lib/base/env.h"
 
 enum {
@@ -52,12 +53,8 @@ void live_done(Live *live) {
         live->n_changes++;
 }
 
-static uint64_t wall_ms(void) {
-        return env_wall_us(env_system()) / US_PER_MS;
-}
-
 void live_look(Live *live, uint64_t span_ms) {
-        live->meter.wanted_until_ms = wall_ms() + span_ms;
+        live->meter.wanted_until_ms = date_now_ms() + span_ms;
 }
 
 bool live_is_stale(const Live *live) {
@@ -89,11 +86,11 @@ static int live_measure(Live *live, Client *client) {
         r = client_measure(client, on_measuring, &measuring, &usages, &diag);
         live->is_measuring = false;
         if (r == 0)
-                meter_take(&live->meter, &usages, wall_ms());
+                meter_take(&live->meter, &usages, date_now_ms());
         else if (!*diag.message)
                 (void)diag_set(&diag, r, "%s", strerror(-r));
         live->meter.trouble = r == 0 ? (Diag){ 0 } : diag;
-        live->meter.tried_ms = wall_ms();
+        live->meter.tried_ms = date_now_ms();
         live->n_changes++;
         return measuring.result;
 }
@@ -101,7 +98,7 @@ static int live_measure(Live *live, Client *client) {
 /* The wall clock also counts the time for which a laptop was asleep. */
 int live_tick(Live *live, Client *client) {
         const HashMap *parts = live->picture.parts;
-        const uint64_t now_ms = wall_ms();
+        const uint64_t now_ms = date_now_ms();
         const uint64_t interval_ms = meter_interval_ms(parts[PICTURE_MACHINES].n_nodes,
                                                        parts[PICTURE_STATES].n_nodes);
         const bool is_silent = live->feed.state == FEED_CURRENT &&

@@ -40,3 +40,7 @@ const char *date_format_near(uint64_t at_s, char text[static DATE_BYTES]) {
                 }
         return date_format(at_s, text);
 }
+
+uint64_t date_now_ms(void) {
+        return env_wall_us(env_system()) / US_PER_MS;
+}

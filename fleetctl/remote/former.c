@@ -7,8 +7,8 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/machines.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/remote/fan.h"
-#include "lib/base/env.h"
 #include "lib/model/stays.h"
 
 enum { NAMES_CHECKED_MAX = 16 };
@@ -102,7 +102,7 @@ static int close_if_left(const Search *search, const char *machine, Stay *stay) 
         if (r < 0 || (unit.name && !unit.current_state) || streq_optional(unit.machine_id, machine))
                 return r == -ENODATA ? 0 : r;
         stay->is_open = false;
-        stay->to_ms = env_wall_us(env_system()) / US_PER_MS + STAY_MARGIN_MS;
+        stay->to_ms = date_now_ms() + STAY_MARGIN_MS;
         return 0;
 }
 

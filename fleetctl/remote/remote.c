@@ -9,6 +9,7 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/machines.h"
 #include "fleetctl/options/flags.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/entry-format.h"
@@ -17,7 +18,6 @@
 #include "fleetctl/units/args.h"
 #include "fleetctl/units/found.h"
 #include "fleetctl/units/service-name.h"
-#include "lib/base/env.h"
 #include "lib/base/macro.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -192,8 +192,7 @@ static int read_formers(Cli *cli, Places *places, Diag *diag) {
                 must(unit_name_mangle(names.items[i], &service));
                 xstrlist_add_once(&names, service);
         }
-        if (r == 0 && since &&
-            time_parse(since, env_wall_us(env_system()) / US_PER_MS, &since_ms) < 0)
+        if (r == 0 && since && time_parse(since, date_now_ms(), &since_ms) < 0)
                 return diag_set(diag, -EINVAL, "--since=%s is not a time such as -10m or 12:30",
                                 since);
         return r < 0 ? r

@@ -11,6 +11,7 @@
 #include "fleetctl/client/deadline.h"
 #include "fleetctl/client/history.h"
 #include "fleetctl/client/http/post.h"
+#include "fleetctl/print/date.h"
 #include "lib/base/env.h"
 #include "lib/http/server.h"
 #include "lib/model/json/out.h"
@@ -31,10 +32,6 @@ typedef struct Trace {
         Span root;
         bool is_revert; /* the spans that are being written */
 } Trace;
-
-static uint64_t now_ms(void) {
-        return env_wall_us(env_system()) / US_PER_MS;
-}
 
 static void make_id(char *id, size_t n_digits) {
         env_random_bytes(env_system(), id, n_digits);
@@ -344,8 +341,8 @@ TraceStart trace_begin(const Cli *cli) {
                 r = diag_set(&diag, -EOPNOTSUPP, "%s", page.warning);
         if (r < 0)
                 (void)cli_fail_because("Warning: there will be no trace", r, &diag);
-        return (TraceStart){ r < 0 ? 0 : now_ms(), page.n_events > 0 ? page.events[0].at_ms : 0,
-                             page.revision };
+        return (TraceStart){ r < 0 ? 0 : date_now_ms(),
+                             page.n_events > 0 ? page.events[0].at_ms : 0, page.revision };
 }
 
 void trace_export(const Cli *cli, const TraceStart *start, const Rollout *rollout,
@@ -360,7 +357,7 @@ void trace_export(const Cli *cli, const TraceStart *start, const Rollout *rollou
         if (start->at_ms == 0)
                 return;
         (void)snprintf(name, sizeof(name), "fleetctl %s", cli->command->name);
-        trace.root = (Span){ name, trace.parent, start->at_ms, now_ms(),
+        trace.root = (Span){ name, trace.parent, start->at_ms, date_now_ms(),
                              has_failed ? "the rollout has failed" : NULL };
         make_ids(&trace);
         (void)fflush(stdout);

@@ -8,10 +8,10 @@
 #include "fleetctl/alloc/alloc.h"
 #include "fleetctl/client/access.h"
 #include "fleetctl/client/operations.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/text.h"
 #include "fleetctl/remote/tail.h"
 #include "fleetctl/why/why.h"
-#include "lib/base/env.h"
 
 enum {
         JOURNAL_LINES = 200,
@@ -50,7 +50,7 @@ static void add_heading(StrList *page, const char *what, const char *subject, co
         Diag heading = { 0 };
 
         (void)diag_set(&heading, 0, "%s %s%s%s, as of %s", what, subject, machine ? " on " : "",
-                       machine ?: "", news_time(env_wall_us(env_system()) / US_PER_MS, when));
+                       machine ?: "", news_time(date_now_ms(), when));
         add_line(page, heading.message);
 }
 

@@ -13,10 +13,10 @@
 #include "fleetctl/client/operations.h"
 #include "fleetctl/client/selection.h"
 #include "fleetctl/client/sets.h"
+#include "fleetctl/print/date.h"
 #include "fleetctl/print/label.h"
 #include "fleetctl/why/evidence.h"
 #include "lib/base/collections/array.h"
-#include "lib/base/env.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/quadlet.h"
 #include "lib/unit/unit-name.h"
@@ -186,8 +186,7 @@ static int read_machines(Client *client, Evidence *evidence, Diag *diag) {
 
 int why_unit(Cli *cli, const char *name, const char *machine, Why *ret_why, Diag *diag) {
         _cleanup_(evidence_done)
-                Evidence evidence = { .now_ms = env_wall_us(env_system()) / US_PER_MS,
-                                      .name = xstrdup(name) };
+                Evidence evidence = { .now_ms = date_now_ms(), .name = xstrdup(name) };
         Client *client = cli->client;
         int r = unit_name_check(name, diag);
 
@@ -284,8 +283,7 @@ static int read_machine(Client *client, Evidence *evidence, Diag *diag) {
 }
 
 int why_machine(Cli *cli, const char *word, Why *ret_why, Diag *diag) {
-        _cleanup_(evidence_done)
-                Evidence evidence = { .now_ms = env_wall_us(env_system()) / US_PER_MS };
+        _cleanup_(evidence_done) Evidence evidence = { .now_ms = date_now_ms() };
         int r = find_listed(cli->client, word, &evidence, diag);
 
         if (r == 0 && !evidence.name)
