@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/base/retry.h"
 #include "lib/model/entity/entity.h"
 #include "machine/config.h"
 #include "programs/admin/backup/copies.h"
@@ -253,6 +254,19 @@ int command_backups(int argc, char **argv, Diag *diag) {
 
 /* ---- by hand */
 
+enum { STORE_WAIT_S = 20, STORE_POLL_MS = 250 };
+
+/* The store is away for a moment when a member restarts, as after a removal. A backup that is written
+ * already is only announced. */
+static int make_with_retries(Run *run, Diag *diag) {
+        const Retry retry = retry_for(STORE_WAIT_S * (uint64_t)US_PER_S, STORE_POLL_MS);
+        int r;
+
+        while ((r = make(run, diag)) == -EAGAIN && retry_pause(&retry))
+                run->is_forced = run->head.at_s == 0;
+        return r;
+}
+
 static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
         _cleanup_(strlist_done) StrList notices = { 0 };
         _cleanup_(config_done) Config config = { 0 };
@@ -267,7 +281,7 @@ static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
         if (authority_is_here())
                 r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, certificate, NULL, diag);
         run->n_kept = config.backup_generations;
-        return r ?: make(run, diag);
+        return r ?: make_with_retries(run, diag);
 }
 
 int command_backup(int argc, char **argv, Diag *diag) {
