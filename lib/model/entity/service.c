@@ -46,13 +46,3 @@ static const Field list_fields[] = {
 };
 const Schema service_list_schema = { SCHEMA(ServiceList, list_fields),
                                      LINKS({ "services", .element = &service_entry_schema }) };
-
-int service_list_encode_array(const ServiceList *list, Buf *out) {
-        JsonOut json = json_out_begin(out);
-
-        json_out_open(&json, '[');
-        for (size_t i = 0; i < list->n_items; i++)
-                schema_write(&service_entry_schema, &list->items[i], &json);
-        json_out_close(&json, ']');
-        return json_out_end(&json);
-}

@@ -51,6 +51,3 @@ typedef struct ServiceList {
         size_t n_items;
 } ServiceList;
 DECLARE_ENTITY(ServiceList, service_list)
-
-/* Append the entries as one array. Returns like an encoder. */
-int service_list_encode_array(const ServiceList *list, Buf *out);
