@@ -49,10 +49,10 @@ static bool follows(const Unit *unit, const Folder *contents, const StrList *sca
 static void print_names(const StrList *names, const char *text) {
         _cleanup_(buf_done) Buf line = xbuf_make();
 
-        if (names->n_items > 0)
-                names_print((const char **)names->items, names->n_items, &line);
-        if (names->n_items > 0)
-                (void)printf("%s %s\n", text, line.data);
+        if (names->n_items == 0)
+                return;
+        names_print((const char **)names->items, names->n_items, &line);
+        (void)printf("%s %s\n", text, line.data);
 }
 
 static void want_contents(const Folder *contents, const StrList *scaled, const char *set,
@@ -91,10 +91,11 @@ static int want_release(Client *client, const char *set, const Release *release,
         int r;
 
         (void)snprintf(what, sizeof(what), "release %" PRIu64 " of %s", release->number, set);
-        r = contents_read(client, set, release->number, &contents, diag)
-                       ?: scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag)
-                       ?: contents_find_scaled(client, set, &intent->cluster, &scaled, diag)
-                       ;
+        r = contents_read(client, set, release->number, &contents, diag);
+        if (r == 0)
+                r = scope_read(client, &contents, &intent->gone, set, &intent->cluster, diag);
+        if (r == 0)
+                r = contents_find_scaled(client, set, &intent->cluster, &scaled, diag);
         if (r != 0)
                 return r;
         print_destination(what, release);
@@ -168,15 +169,13 @@ static void want_siblings(Intent *intent) {
 }
 
 static int want_formers(Client *client, const SetRecord *record, Intent *intent, Diag *diag) {
-        int r;
+        int r = snapshot_read(client, NULL, &intent->cluster, diag);
 
-        r = snapshot_read(client, NULL, &intent->cluster, diag);
-        if (r == 0) {
+        if (r == 0)
                 r = set_log_formers(client, record, &intent->cluster, &intent->folder, diag);
-                if (r == 0)
-                        print_destination("before the last apply",
-                                          &(Release){ .at_s = record->at_s, .by = record->by });
-        }
+        if (r == 0)
+                print_destination("before the last apply",
+                                  &(Release){ .at_s = record->at_s, .by = record->by });
         if (r < 0)
                 return r;
         print_untouched(record, &intent->cluster);
