@@ -76,9 +76,10 @@ class OpenApi(JoinedTest):
         self.ask("PUT", f"/files/{FILE_HASH}", FILE)
         self.ask("PUT", "/versions/web.service", {"hash": FILE_HASH, "failed": True})
         self.ask("PUT", "/sets/site", {"changed": [{"former": FILE_HASH, "unit": "web.service"}], "created": ["bad.service"]})
+        self.ask("PUT", "/releases/site", {"serial": 1, "to": 1, "outcome": "complete", "releases": [{"number": 1, "outcome": "complete"}]})
         for target in ("units?sets=true&generations=true", "units/bad.service", "state", "state?order=machine&terse=true&current=true", "state/bad.service",
                        "versions/web.service", "sets/site", f"files/{FILE_HASH}", "endpoints?format=prometheus", "events?back=1000&list=true",
-                       "history", "selection?unitPrefix=web.&set=site&globals=true",
+                       "history", "releases/site", "services", "selection?unitPrefix=web.&set=site&globals=true",
                        "journal?units=web.service&lines=3", "status?units=web.service", "local/units", "local/memory", "memory", "doctor", "backup"):
             self.ask("GET", "/" + target)
         self.ask("GET", "/units/none.service", status=404)
