@@ -2,7 +2,10 @@
 
 /* The agent: After= a unit of this machine whose start fleet has yet to send, because it pulls an image, or
  * waits for a lock, another machine or WaitFor=. systemd orders only the starts that it knows of, so the
- * later one is deferred until the earlier one is under way, or its request has ended. */
+ * later one is deferred until the earlier one is under way, or its request has ended.
+ *
+ * After= is no requirement, so the wait must not cause an outage. It has a time limit, and a unit that is
+ * updated, reverted or restarted does not wait at all: its process has been stopped by then. */
 
 #include <stdio.h>
 
@@ -10,20 +13,25 @@
 #include "agent/moves/wait.h"
 #include "lib/unit/needs.h"
 
-/* A unit whose start is deferred. */
+enum { AFTER_MAX_US = 120 * US_PER_S }; /* as for WaitFor= after a boot */
+
+/* A request that waits, has waited, or must not wait. */
 typedef struct After {
-        ListNode node; /* in waiting_of() */
+        ListNode node; /* in waiting_of(), while `earlier` is set */
         AgentUnit *unit;
-        const AgentUnit *earlier; /* NULL once that no longer holds it up */
+        const AgentUnit *earlier; /* what holds it up, or NULL */
+        LoopTimer limit;          /* set as long as it may wait */
         char text[AGENT_WAIT_TEXT_BYTES];
 } After;
 
 DEFINE_AGENT_STATE(waiting_of, List, after_feature)
 DEFINE_UNIT_OBJECT(after, After, after_feature)
 
+/* Without the store, only the units of the schedule on disk will start. */
 static bool is_yet_to_start(const AgentUnit *unit) {
         return agent_unit_is_to_run(unit) && unit->done_generation != unit->assignment.generation &&
-               agent_progress(agent_unit_active(unit)) == 0;
+               agent_progress(agent_unit_active(unit)) == 0 &&
+               (!unit->agent->recall || unit->origin == AGENT_ORIGIN_DISK);
 }
 
 /* A cycle is left to systemd. */
@@ -51,41 +59,69 @@ static const AgentUnit *find_earlier(const AgentUnit *unit) {
         return NULL;
 }
 
+static void end_wait(After *after) {
+        if (!TAKE(after->earlier))
+                return;
+        list_remove(&after->node);
+        agent_mark_state(after->unit);
+}
+
+static void release(After *after) {
+        end_wait(after);
+        agent_mark_work(after->unit);
+}
+
+static void on_limit(LoopTimer *timer) {
+        release(container_of(timer, After, limit));
+}
+
+static After *after_new(AgentUnit *unit) {
+        After *after = *after_slot(unit) = malloc(sizeof(*after));
+
+        if (after)
+                *after = (After){ .unit = unit, .limit.fn = on_limit };
+        return after;
+}
+
 static void after_clear(AgentUnit *unit) {
+        if (!after_of(unit))
+                return;
         list_remove(&after_of(unit)->node);
+        timer_clear(&after_of(unit)->limit);
         free(TAKE(*after_slot(unit)));
 }
 
 static void after_planned(AgentUnit *unit, AgentStep step) {
         (void)step;
-        if (!after_of(unit))
-                return;
-        after_clear(unit);
-        agent_mark_state(unit);
+        if (after_of(unit))
+                end_wait(after_of(unit));
 }
 
 /* Without memory, the unit starts. */
 static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
-        const AgentUnit *earlier = step == AGENT_STEP_START ? find_earlier(unit) : NULL;
-        After *after = earlier ? malloc(sizeof(*after)) : NULL;
+        After *after = after_of(unit);
+        const AgentUnit *earlier;
 
-        if (!after)
+        if (step != AGENT_STEP_START || (after && !timer_is_set(&after->limit)))
                 return step;
-        *after = (After){ .unit = unit, .earlier = earlier };
+        earlier = find_earlier(unit);
+        if (earlier && !after && (after = after_new(unit)))
+                timer_set_in(unit->agent->loop, &after->limit, AFTER_MAX_US);
+        if (!earlier || !after)
+                return step;
+
+        after->earlier = earlier;
         (void)snprintf(after->text, sizeof(after->text), "waits for %s, which starts before it",
                        earlier->name);
         list_append(waiting_of(unit->agent), &after->node);
-        *after_slot(unit) = after;
         agent_mark_state(unit);
         return AGENT_STEP_DEFER;
 }
 
 static void release_later(const AgentUnit *unit) {
-        FOREACH_IN_LIST (After, after, waiting_of(unit->agent), node)
-                if (after->earlier == unit) {
-                        after->earlier = NULL;
-                        agent_mark_work(after->unit);
-                }
+        FOREACH_IN_LIST_SAFE (After, after, waiting_of(unit->agent), node)
+                if (after->earlier == unit)
+                        release(after);
 }
 
 static void after_on_change(AgentUnit *unit) {
@@ -94,7 +130,11 @@ static void after_on_change(AgentUnit *unit) {
 }
 
 static void after_on_assignment(AgentUnit *unit, const ScheduleRecord *former) {
-        (void)former;
+        if (!agent_unit_is_to_run(unit))
+                after_clear(unit);
+        else if (!after_of(unit) && former->desired == JOB_STATE_LAUNCHED &&
+                 former->generation != unit->assignment.generation)
+                (void)after_new(unit);
         after_on_change(unit);
 }
 
@@ -103,20 +143,19 @@ static void after_on_host_unit(AgentUnit *unit, const HostUnit *host_unit) {
         after_on_change(unit);
 }
 
-/* Also for what no other hook reports, such as a machine that begins to leave. */
-static bool after_update(AgentUnit *unit) {
+static void after_request_done(AgentUnit *unit) {
+        if (unit->done_generation == unit->assignment.generation)
+                after_clear(unit);
         after_on_change(unit);
-        return true;
 }
 
 static void after_report(const AgentUnit *unit, StateRecord *state) {
-        if (after_of(unit) && !state->waits)
+        if (after_of(unit) && after_of(unit)->earlier && !state->waits)
                 state->waits = after_of(unit)->text;
 }
 
 static void after_free(AgentUnit *unit) {
-        if (after_of(unit))
-                after_clear(unit);
+        after_clear(unit);
         release_later(unit);
 }
 
@@ -125,10 +164,10 @@ const AgentFeature after_feature = {
         .agent_bytes = sizeof(List),
         .on_assignment = after_on_assignment,
         .on_host_unit = after_on_host_unit,
-        .update = after_update,
         .planned = after_planned,
         .filter = after_filter,
-        .request_done = after_on_change,
+        .request_done = after_request_done,
         .report = after_report,
+        .close = after_clear,
         .free = after_free,
 };

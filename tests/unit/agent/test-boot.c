@@ -84,6 +84,19 @@ START_TEST(test_wait_for_another_machine_ends_without_the_store) {
 }
 END_TEST
 
+START_TEST(test_after_does_not_wait_for_a_job_without_the_store) {
+        Sim sim;
+
+        set_up_with_disk(&sim);
+        set_row(&sim, "job.service", "[Service]\nType=oneshot\n", JOB_STATE_LAUNCHED, 1);
+        set_row(&sim, "web.service", "[Unit]\nAfter=job.service\n", JOB_STATE_LAUNCHED, 1);
+        rig_run_ms(&sim.rig, WRITE_MS);
+        boot_alone(&sim);
+        ck_assert(is_active(&sim, "web.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 START_TEST(test_a_unit_stays_on_disk_until_it_is_handed_over) {
         Sim sim;
 
@@ -164,6 +177,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_requests_made_meanwhile_follow_a_boot_without_the_store,
                 test_wait_for_another_machine_ends_without_the_store,
+                test_after_does_not_wait_for_a_job_without_the_store,
                 test_a_unit_stays_on_disk_until_it_is_handed_over,
                 test_a_shutdown_keeps_what_the_leader_has_not_moved,
                 test_a_removed_machine_starts_nothing_from_its_disk,

@@ -70,6 +70,26 @@ START_TEST(test_after_a_unit_that_is_yet_to_start) {
 }
 END_TEST
 
+START_TEST(test_after_causes_no_outage) {
+        char text[] = "[Unit]\nAfter=app.service\n[Service]\nUser=u1\n";
+        Sim sim;
+
+        set_up(&sim);
+        set_moving_row(&sim);
+        set_row(&sim, "b.service", text, JOB_STATE_LAUNCHED, 1);
+        rig_run_ms(&sim.rig, 115000);
+        ck_assert(!is_active(&sim, "b.service"));
+        rig_run_ms(&sim.rig, 10000);
+        ck_assert(is_active(&sim, "b.service") && !is_active(&sim, "app.service"));
+
+        *strchr(text, '1') = '2';
+        set_row(&sim, "b.service", text, JOB_STATE_LAUNCHED, 2);
+        ck_assert_uint_eq(n_starts(&sim, "b.service"), 2);
+        ck_assert(is_active(&sim, "b.service") && !is_active(&sim, "app.service"));
+        sim_done(&sim);
+}
+END_TEST
+
 /* A user may change his mind while it waits. */
 START_TEST(test_not_wanted_any_more) {
         Sim sim;
@@ -293,6 +313,7 @@ int main(void) {
         const TTest *const tests[] = {
                 test_waits_for_a_move,
                 test_after_a_unit_that_is_yet_to_start,
+                test_after_causes_no_outage,
                 test_not_wanted_any_more,
                 test_two_need_each_other,
                 test_comes_too_late,
