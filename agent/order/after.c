@@ -4,16 +4,16 @@
  * waits for a lock, another machine or WaitFor=. systemd orders only the starts that it knows of, so the
  * later one is deferred until the earlier one is under way, or its request has ended.
  *
- * After= is no requirement, so the wait must not cause an outage. It has a time limit, and a unit that is
- * updated, reverted or restarted does not wait at all: its process has been stopped by then. */
+ * After= is no requirement, so the wait must not cause an outage. It has the time limit of WaitFor=. A
+ * unit that is updated, reverted or restarted does not wait at all: its process has been stopped by
+ * then. */
 
 #include <stdio.h>
 
 #include "agent/feature-table.h"
 #include "agent/moves/wait.h"
+#include "lib/model/readiness.h"
 #include "lib/unit/needs.h"
-
-enum { AFTER_MAX_US = 120 * US_PER_S }; /* as for WaitFor= after a boot */
 
 /* A request that waits, has waited, or must not wait. */
 typedef struct After {
@@ -106,7 +106,8 @@ static AgentStep after_filter(AgentUnit *unit, AgentStep step) {
                 return step;
         earlier = find_earlier(unit);
         if (earlier && !after && (after = after_new(unit)))
-                timer_set_in(unit->agent->loop, &after->limit, AFTER_MAX_US);
+                timer_set_in(unit->agent->loop, &after->limit,
+                             WAIT_FOR_LIMIT_S * (uint64_t)US_PER_S);
         if (!earlier || !after)
                 return step;
 
