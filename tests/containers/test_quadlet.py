@@ -124,7 +124,7 @@ class QuadletLife(QuadletTest):
         self.assertEqual(host.fleetctl("list-machines", "--fields=facts").ok().count("podman=5."), 1)
         self.assert_fails(self.cluster.start({"web.container": container(self.good, "[X-Fleet]", f"MachineID={bare.id}")}), "has no podman")
         self.assertFalse((bare.root / "run/fleet/quadlet").exists())
-        self.assertEqual(bare.exec("pgrep", "--parent", str(bare.daemon_pid())).out, "")
+        wait_for(lambda: not bare.exec("pgrep", "--parent", bare.daemon_pid()).out)  # a periodic job may be running
 
     def test_the_hinted_files_work_for_the_containers_user_on_a_noexec_run(self):
         host, script = self.machines[0], "#!/bin/sh\necho ran\n"

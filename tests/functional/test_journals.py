@@ -13,7 +13,7 @@ TALKER_LINES = ["RuntimeDirectory=%p-%i", "ExecStartPre=/usr/bin/mkfifo /run/%p-
 
 
 def readers(machine):
-    return machine.exec("pgrep", "--parent", machine.daemon_pid()).out.split()
+    return machine.exec("pgrep", "--parent", machine.daemon_pid(), "-x", "journalctl").out.split()
 
 
 class Journals(LockedTest):
