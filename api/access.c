@@ -40,9 +40,9 @@ static int parse_name(char **text, char **ret_name, Diag *diag) {
         if (is_quoted && !skip(text, "\""))
                 return diag_set(diag, -EINVAL, "the quote is not closed");
         if (end == name || (**text && !skip(text, " ") && !skip(text, "\t")))
-                return diag_set(diag, -EINVAL,
-                                "write one name, without patterns; one with blanks or signs goes "
-                                "in double quotes");
+                return diag_set(
+                        diag, -EINVAL,
+                        "write one name, without patterns; one with blanks or signs goes in double quotes");
         *end = '\0';
         *ret_name = name;
         return 0;
@@ -85,9 +85,9 @@ static int parse_rule(char *line, unsigned number, void *userdata, Diag *diag) {
         else if (skip(&line, "user:"))
                 rule.kind = HTTP_PEER_USER;
         else if (!skip(&line, "anonymous") || strcspn(line, blanks) > 0)
-                return diag_set(diag, -EINVAL,
-                                "a line begins with cert:NAME, cert:@ORGANISATION, user:NAME, "
-                                "user:@GROUP or anonymous");
+                return diag_set(
+                        diag, -EINVAL,
+                        "a line begins with cert:NAME, cert:@ORGANISATION, user:NAME, user:@GROUP or anonymous");
 
         if (rule.kind != HTTP_PEER_ANONYMOUS) {
                 rule.is_group = skip(&line, "@");

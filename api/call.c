@@ -85,9 +85,9 @@ void api_reply_failure(Api *api, HttpExchange *exchange, int status) {
                 api_reply_unavailable(api, exchange);
                 return;
         case REGISTRY_E_COMPACTED:
-                reply_message(api, exchange, 410,
-                              "the list changed too long ago to continue it: begin again without "
-                              "nextPageToken");
+                reply_message(
+                        api, exchange, 410,
+                        "the list changed too long ago to continue it: begin again without nextPageToken");
                 return;
         case REGISTRY_E_CONFLICT:
                 reply_message(api, exchange, 503,
@@ -104,8 +104,7 @@ void api_reply_failure(Api *api, HttpExchange *exchange, int status) {
                         api, exchange, 500,
                         store_space(registry_store(api->registry)).is_full
                                 ? "the store refuses the request: it is full; see: fleetctl doctor"
-                                : "the store refuses the request: it denies access, or finds it "
-                                  "invalid");
+                                : "the store refuses the request: it denies access, or finds it invalid");
                 return;
         default:
                 reply_message(api, exchange, 500, registry_outcome_to_string(status));

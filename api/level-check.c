@@ -50,13 +50,12 @@ static void refuse(ApiCall *call) {
         if (check->n_older > check->n_named)
                 (void)snprintf(more, sizeof(more), " and %zu more",
                                check->n_older - check->n_named);
-        api_call_error(call, 409,
-                       "%s%sfleetd on machine%s %s%s %s the cluster, and is too old for %s: "
-                       "it needs fleet %s",
-                       need->subject ?: "", need->subject ? ": " : "",
-                       check->n_older > 1 ? "s" : "", check->names, more,
-                       need->scope == LEVEL_OF_LEADER ? "leads" : "is in",
-                       feature_name(need->feature), feature_release(need->feature));
+        api_call_error(
+                call, 409,
+                "%s%sfleetd on machine%s %s%s %s the cluster, and is too old for %s: it needs fleet %s",
+                need->subject ?: "", need->subject ? ": " : "", check->n_older > 1 ? "s" : "",
+                check->names, more, need->scope == LEVEL_OF_LEADER ? "leads" : "is in",
+                feature_name(need->feature), feature_release(need->feature));
 }
 
 static void on_machines(ApiCall *call, const RegistryPage *page) {

@@ -25,10 +25,11 @@ static int append_requests(Buf *out, const Api *api) {
                 [API_CLASS_SECRETS] = "secrets",     [API_CLASS_SETS] = "sets",
                 [API_CLASS_ENDPOINTS] = "endpoints", [API_CLASS_ACCESS] = "access",
         };
-        MetricsSample sample = { .family = "fleet_http_requests_total",
-                                 .kind = "counter",
-                                 .help = "Requests answered, by the class of the status and by "
-                                         "what was asked for." };
+        MetricsSample sample = {
+                .family = "fleet_http_requests_total",
+                .kind = "counter",
+                .help = "Requests answered, by the class of the status and by what was asked for."
+        };
         int r = 0;
 
         for (size_t class = 0; class < _API_CLASS_MAX; class ++)

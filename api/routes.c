@@ -292,9 +292,9 @@ static int query_check(const char *query, Diag *diag) {
                                              "terse" };
 
         if (!http_query_is_valid(query))
-                return diag_set(diag, -EINVAL,
-                                "malformed query: %% must be followed by two hexadecimal digits, "
-                                "other than 00");
+                return diag_set(
+                        diag, -EINVAL,
+                        "malformed query: %% must be followed by two hexadecimal digits, other than 00");
         for (size_t i = 0; i < ELEMENTSOF(booleans); i++)
                 if (http_query_has(query, booleans[i], 0, NULL) &&
                     !http_query_has(query, booleans[i], 0, "true") &&

@@ -166,9 +166,9 @@ static void engine_repair_later(Engine *engine) {
         if (!engine_is_leading(engine) || timer_is_set(&engine->repair))
                 return;
 
-        log_line(LOG_NOTICE,
-                 "Somebody other than the leader changed assignments or placements: reading "
-                 "everything again to repair them");
+        log_line(
+                LOG_NOTICE,
+                "Somebody other than the leader changed assignments or placements: reading everything again to repair them");
         timer_set_in(engine->loop, &engine->repair, ENGINE_REPAIR_US);
 }
 

@@ -83,10 +83,10 @@ static int take_default_fields(Cli *cli, Diag *diag) {
 
         for (size_t i = 0; i < names->n_items; i++)
                 if (!has_fields(command_find(names->items[i])))
-                        return diag_set(diag, -EINVAL,
-                                        "fleetctl.conf: %.64s.fields: there is no such command "
-                                        "with --fields",
-                                        names->items[i]);
+                        return diag_set(
+                                diag, -EINVAL,
+                                "fleetctl.conf: %.64s.fields: there is no such command with --fields",
+                                names->items[i]);
         cli->options.fields = settings_fields(&cli->settings, cli->command->name)
                                       ?: cli->options.fields;
         return 0;

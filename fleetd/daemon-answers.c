@@ -39,10 +39,10 @@ static void on_copy(AgentCopyEvent event, const char *saved, void *userdata) {
         daemon->answers = answers_free(daemon->answers);
         r = saved_unpack(daemon->runtime->names_directory, saved);
         if (r < 0)
-                log_line(LOG_WARNING,
-                         "Cannot write the last answers for DNS to %s: %s. Some names do not "
-                         "resolve until the store is back",
-                         daemon->runtime->names_directory, strerror(-r));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot write the last answers for DNS to %s: %s. Some names do not resolve until the store is back",
+                        daemon->runtime->names_directory, strerror(-r));
         else
                 log_line(LOG_NOTICE, "Using the last answers for %d name%s under " ENDPOINT_DOMAIN,
                          r, r == 1 ? "" : "s");
@@ -74,7 +74,8 @@ void daemon_on_resolver(void *userdata) {
                 answers_resume(daemon->answers);
         else if (!daemon->is_closing && !daemon->config->systemd_user &&
                  answers_are_needed(&options) && answers_new(&daemon->answers, &options) < 0)
-                log_line(LOG_ERR, "Out of memory: names under fleet.internal do not resolve here. "
-                                  "Run 'systemctl restart fleet'");
+                log_line(
+                        LOG_ERR,
+                        "Out of memory: names under fleet.internal do not resolve here. Run 'systemctl restart fleet'");
         daemon_update_answers(daemon);
 }

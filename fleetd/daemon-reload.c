@@ -63,8 +63,9 @@ static void log_reload(const StrList *notices, const StrList *changed, const Str
                 log_line(LOG_NOTICE, "The configuration was read again; in force from now on: %s",
                          join_names(changed, names, sizeof(names)));
         else
-                log_line(LOG_NOTICE, "The configuration was read again; nothing has changed that "
-                                     "can change while fleet runs");
+                log_line(
+                        LOG_NOTICE,
+                        "The configuration was read again; nothing has changed that can change while fleet runs");
         if (to_restart->n_items > 0)
                 log_line(LOG_WARNING,
                          "Not in force before fleet is restarted, which touches no unit: %s",

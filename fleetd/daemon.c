@@ -229,8 +229,9 @@ static int make_http(Daemon *daemon) {
         r = listen_inherited(daemon->http, daemon->runtime->socket_path);
         daemon_renew_access(daemon);
         if (r == 0 && !daemon->https)
-                log_line(LOG_NOTICE, "No socket was passed, so there is no API here; systemctl "
-                                     "start fleet.socket passes one");
+                log_line(
+                        LOG_NOTICE,
+                        "No socket was passed, so there is no API here; systemctl start fleet.socket passes one");
         return r < 0 ? r : 0;
 }
 

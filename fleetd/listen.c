@@ -39,11 +39,10 @@ int listen_inherited(HttpServer *server, const char *link) {
                 int r;
 
                 if (sd_is_socket(fd, AF_UNSPEC, SOCK_STREAM, true) <= 0) {
-                        log_line(LOG_WARNING,
-                                 "Descriptor %d that was passed is not a listening stream socket; "
-                                 "it "
-                                 "is not used",
-                                 fd);
+                        log_line(
+                                LOG_WARNING,
+                                "Descriptor %d that was passed is not a listening stream socket; it is not used",
+                                fd);
                         (void)close(fd);
                         continue;
                 }

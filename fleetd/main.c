@@ -52,10 +52,10 @@ static void print_usage(FILE *file, const char *program) {
 
 static void print_help(const char *program) {
         print_usage(stdout, program);
-        (void)fputs("\nKeys of the configuration; what they mean is in fleet.conf(5) and in what "
-                    "--print-config prints.\n"
-                    "FLEET_ and a key in capitals is the environment variable that overrides it.\n",
-                    stdout);
+        (void)fputs(
+                "\nKeys of the configuration; what they mean is in fleet.conf(5) and in what --print-config prints.\n"
+                "FLEET_ and a key in capitals is the environment variable that overrides it.\n",
+                stdout);
         config_print_help(stdout);
 }
 

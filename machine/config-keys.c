@@ -15,10 +15,8 @@ const ConfigKey config_keys[] = {
           .kind = KIND_INT,
           .needs_restart = true,
           .initial = "auto",
-          .help = "Where the records of the cluster are: builtin, in a file on this machine, which "
-                  "is a\n"
-                  "cluster of its own; or etcd. With auto it is etcd if etcd_servers is set or if "
-                  "etcd\n"
+          .help = "Where the records of the cluster are: builtin, in a file on this machine, which is a\n"
+                  "cluster of its own; or etcd. With auto it is etcd if etcd_servers is set or if etcd\n"
                   "answers on this machine when fleet is first started there, else builtin; that\n"
                   "choice is remembered." },
         { .name = "store_listen",
@@ -67,8 +65,7 @@ const ConfigKey config_keys[] = {
           .kind = KIND_LIST,
           .initial = "",
           .help = "URLs of etcd's members, http://HOST:PORT or https://HOST:PORT, separated by\n"
-                  "commas. Every machine of a cluster names the same etcd. Empty: ports 2379 and "
-                  "4001 of\n"
+                  "commas. Every machine of a cluster names the same etcd. Empty: ports 2379 and 4001 of\n"
                   "this machine, if etcd is used at all." },
         { .name = "etcd_username",
           .parse = config_value_string,
@@ -84,10 +81,8 @@ const ConfigKey config_keys[] = {
           .parse = config_value_optional_path,
           .offset = offsetof(Config, etcd_cafile),
           .initial = "",
-          .help = "PEM file of the certificate authorities that are trusted for etcd, with "
-                  "https://.\n"
-                  "Empty: those that the system trusts. etcd's certificate is always verified, "
-                  "and\n"
+          .help = "PEM file of the certificate authorities that are trusted for etcd, with https://.\n"
+                  "Empty: those that the system trusts. etcd's certificate is always verified, and\n"
                   "has to name the host or address of the URL." },
         { .name = "etcd_certfile",
           .parse = config_value_optional_path,
@@ -183,8 +178,7 @@ const ConfigKey config_keys[] = {
           .offset = offsetof(Config, backup_generations),
           .kind = KIND_UINT16,
           .initial = "5",
-          .help = "How many daily backups are kept in /var/lib/fleet/backups, up to 100, on a "
-                  "machine\n"
+          .help = "How many daily backups are kept in /var/lib/fleet/backups, up to 100, on a machine\n"
                   "with the built-in or the replicated store. With 0, none are made." },
         { .name = "keep_schedule",
           .parse = config_value_bool,
@@ -192,8 +186,7 @@ const ConfigKey config_keys[] = {
           .kind = KIND_BOOL,
           .needs_restart = true,
           .initial = "false",
-          .help = "Keep this machine's units in /var/lib/fleet/schedule, and start them from "
-                  "there\n"
+          .help = "Keep this machine's units in /var/lib/fleet/schedule, and start them from there\n"
                   "if the store cannot be reached within agent_ttl after a boot. fleetd init and\n"
                   "fleetd join set this." },
         { .name = "schedule_max_age",
@@ -246,8 +239,7 @@ const ConfigKey config_keys[] = {
           .help = "When more machines than this vanish within twice the longest agent_ttl, no\n"
                   "unit is moved away from them until they are back, or fleetctl evict gives them\n"
                   "up: a share of the machines, rounded and never less than 2, or a number of\n"
-                  "them. 0: no unit ever moves without fleetctl evict; 100%: they always move. "
-                  "The\n"
+                  "them. 0: no unit ever moves without fleetctl evict; 100%: they always move. The\n"
                   "leader's value applies, so every machine of a cluster should have the same." },
         { .name = "verbosity",
           .parse = config_value_verbosity,
@@ -354,14 +346,13 @@ void config_print_help(FILE *file) {
 }
 
 void config_print_sample(FILE *file) {
-        (void)fputs("# The configuration of fleetd: " CONFIG_DEFAULT_PATH
-                    ". systemctl reload fleet reads "
-                    "it again.\n"
-                    "#\n"
-                    "# Every key is shown with its default. Values may be quoted with ' or \"; "
-                    "there are no escapes. The environment variable\n"
-                    "# FLEET_ followed by the key in capitals overrides this file.\n",
-                    file);
+        (void)fputs(
+                "# The configuration of fleetd: " CONFIG_DEFAULT_PATH
+                ". systemctl reload fleet reads it again.\n"
+                "#\n"
+                "# Every key is shown with its default. Values may be quoted with ' or \"; there are no escapes. The environment variable\n"
+                "# FLEET_ followed by the key in capitals overrides this file.\n",
+                file);
         for (size_t i = 0; i < config_n_keys; i++) {
                 if (!config_keys[i].help)
                         continue;

@@ -224,8 +224,7 @@ static int check_api(const Config *config, Diag *diag) {
         if (*config->api_cafile && streq(config->api_cafile, config->store_cafile))
                 return diag_set(
                         diag, -EINVAL,
-                        "api_cafile and store_cafile are the same, so people could write to the "
-                        "store whatever their role is: give them an authority of their own");
+                        "api_cafile and store_cafile are the same, so people could write to the store whatever their role is: give them an authority of their own");
         return 0;
 }
 
@@ -243,8 +242,7 @@ static int check(const Config *config, Diag *diag) {
         if (config->store_listen.n_items > 0 && names_etcd(config))
                 return diag_set(
                         diag, -EINVAL,
-                        "store_listen is set, but this machine's records are in etcd, since "
-                        "%s: only the built-in store can be served; set one of them",
+                        "store_listen is set, but this machine's records are in etcd, since %s: only the built-in store can be served; set one of them",
                         config->store == STORE_MODE_ETCD   ? "store=etcd is set"
                         : config->etcd_servers.n_items > 0 ? "etcd_servers is set"
                                                            : "etcd_username is set");

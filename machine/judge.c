@@ -88,8 +88,7 @@ static const char *cause_of(StateVerdict verdict) {
                 return " is missing, damaged, or of another cluster";
         case VERDICT_OTHER_MACHINE:
         case VERDICT_SHARED_KEY:
-                return "its key belongs to another machine: it is a clone, or its ID has "
-                       "changed";
+                return "its key belongs to another machine: it is a clone, or its ID has changed";
         case VERDICT_EXPIRED:
                 return "its certificate has expired, or its clock is ahead";
         case VERDICT_CLOCK_BEHIND:
@@ -97,11 +96,9 @@ static const char *cause_of(StateVerdict verdict) {
         case VERDICT_REMOVED:
                 return "it was removed from the cluster";
         case VERDICT_REPLACED:
-                return "its store has a lower epoch than this machine knows: a restore has "
-                       "replaced it";
+                return "its store has a lower epoch than this machine knows: a restore has replaced it";
         case VERDICT_STORE_LOST:
-                return "the store has lost its records: it is missing, empty, damaged or older "
-                       "than it was";
+                return "the store has lost its records: it is missing, empty, damaged or older than it was";
         case VERDICT_ETCD_LOST:
                 return "etcd was emptied or restored";
         case VERDICT_MEMBER_LOST:
@@ -127,14 +124,12 @@ static const char *remedy_of(StateJudgement judgement) {
                 return judgement.has_authority ? "run 'fleetd init' here" : JOIN_AGAIN;
         case VERDICT_OTHER_MACHINE:
         case VERDICT_SHARED_KEY:
-                return judgement.has_authority ? "on a clone, " JOIN_AGAIN
-                                                 "; if the other machine is gone for good, or only "
-                                                 "the ID has changed, run 'fleetd init --force'"
-                                               : JOIN_AGAIN;
+                return judgement.has_authority
+                               ? "on a clone, " JOIN_AGAIN
+                                 "; if the other machine is gone for good, or only the ID has changed, run 'fleetd init --force'"
+                               : JOIN_AGAIN;
         case VERDICT_EXPIRED:
-                return "check the clock. If it is right, run 'fleetctl create-token' on a member, "
-                       "and here the 'fleetd join' "
-                       "command that it prints. This machine keeps its ID and its units";
+                return "check the clock. If it is right, run 'fleetctl create-token' on a member, and here the 'fleetd join' command that it prints. This machine keeps its ID and its units";
         case VERDICT_CLOCK_BEHIND:
                 return "set the clock; fleet then recovers by itself";
         case VERDICT_REMOVED:
@@ -142,32 +137,21 @@ static const char *remedy_of(StateJudgement judgement) {
         case VERDICT_REPLACED:
                 return "run 'fleetd follow ADDRESS' here, with the address of the restored store";
         case VERDICT_STORE_LOST:
-                return "run 'fleetd restore' on the machine with the store, or on one with a copy "
-                       "of its backups; with --force if the store still answers. fleet's "
-                       "recovery.md has other ways, and how to begin with "
-                       "an empty store";
+                return "run 'fleetd restore' on the machine with the store, or on one with a copy of its backups; with --force if the store still answers. fleet's recovery.md has other ways, and how to begin with an empty store";
         case VERDICT_ETCD_LOST:
-                return "to continue with etcd as it is, run 'systemctl restart fleet' on every "
-                       "machine, which stops the units that etcd does not know. If this is the "
-                       "wrong etcd, bring the right one back; or go back to a backup with 'fleetd "
-                       "restore'";
+                return "to continue with etcd as it is, run 'systemctl restart fleet' on every machine, which stops the units that etcd does not know. If this is the wrong etcd, bring the right one back; or go back to a backup with 'fleetd restore'";
         case VERDICT_MEMBER_LOST:
-                return "if other members run, 'fleetctl remove' this one, and run 'fleetd join "
-                       "--store --force' here; otherwise run 'fleetd restore --replicated'";
+                return "if other members run, 'fleetctl remove' this one, and run 'fleetd join --store --force' here; otherwise run 'fleetd restore --replicated'";
         case VERDICT_OTHER_ADDRESS:
-                return "give it that address back, or run 'fleetd init --address ADDRESS' here "
-                       "with the new one";
+                return "give it that address back, or run 'fleetd init --address ADDRESS' here with the new one";
         case VERDICT_SECRETS_KEY_DAMAGED:
-                return "run 'fleetd secrets-key import' here, with that file of another machine as "
-                       "its input. If all lack the key, import your copy of a former one, or set "
-                       "the secrets again";
+                return "run 'fleetd secrets-key import' here, with that file of another machine as its input. If all lack the key, import your copy of a former one, or set the secrets again";
         case VERDICT_JOIN_UNFINISHED:
                 return "repeat the 'fleetd join --store' that was interrupted here";
         case VERDICT_RESTORE_UNFINISHED:
                 return "repeat that command here";
         case VERDICT_REPLACEMENT_UNFINISHED:
-                return "run 'fleetd replace-authorities --finish' here, which names the machines "
-                       "that have yet to join";
+                return "run 'fleetd replace-authorities --finish' here, which names the machines that have yet to join";
         default:
                 return NULL;
         }

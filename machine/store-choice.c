@@ -33,29 +33,28 @@ static StoreChoice choose_by_configuration(const StoreFacts *facts) {
                 .server = facts->names_etcd ? NULL : store_local_servers[0],
                 .why = facts->mode == STORE_MODE_ETCD ? "store=etcd is configured"
                                                       : "etcd is configured",
-                .warning = was_builtin
-                                   ? "This machine used its built-in store before; units in "
-                                     "that which were not copied are not in etcd, and come back "
-                                     "with store=builtin"
-                                   : NULL,
+                .warning =
+                        was_builtin
+                                ? "This machine used its built-in store before; units in that which were not copied are not in etcd, and come back with store=builtin"
+                                : NULL,
         };
 }
 
 static StoreChoice choose_builtin_again(const StoreFacts *facts) {
         if (facts->answering && !facts->has_records)
-                return (StoreChoice){ .server = facts->answering,
-                                      .is_remembered = true,
-                                      .why = "it answers, and no unit was ever put into the "
-                                             "built-in store" };
+                return (StoreChoice){
+                        .server = facts->answering,
+                        .is_remembered = true,
+                        .why = "it answers, and no unit was ever put into the built-in store"
+                };
         return (StoreChoice){
                 .is_builtin = true,
                 .is_remembered = true,
                 .why = "as before",
-                .warning = facts->answering
-                                   ? "etcd answers on this machine, but its built-in store has "
-                                     "records and stays in use; store=etcd in the configuration "
-                                     "changes that, and leaves them behind"
-                                   : NULL,
+                .warning =
+                        facts->answering
+                                ? "etcd answers on this machine, but its built-in store has records and stays in use; store=etcd in the configuration changes that, and leaves them behind"
+                                : NULL,
         };
 }
 

@@ -198,8 +198,8 @@ static int take_units(Boot *boot, const BootChoice *choice, uint64_t age_s) {
                                     &choice->units[i]);
         log_line(
                 LOG_WARNING,
-                "The store cannot be reached: starting %zu of %zu units from the schedule on "
-                "disk, which was current %" PRIu64 " h %" PRIu64
+                "The store cannot be reached: starting %zu of %zu units from the schedule on disk, which was current %" PRIu64
+                " h %" PRIu64
                 " min ago. Units that were stopped or moved since then run until the store is back",
                 n_used, choice->n_units, age_s / 3600, age_s / 60 % 60);
 
@@ -247,8 +247,7 @@ static const char *why_ignored(int error) {
         case -EXDEV:
                 return "it is from another cluster or machine";
         case -ETIME:
-                return "its last contact with the store is older than schedule_max_age, or the "
-                       "clock is wrong";
+                return "its last contact with the store is older than schedule_max_age, or the clock is wrong";
         default:
                 return strerror(-error);
         }
@@ -268,10 +267,10 @@ static void task_done(AgentDiskTask *task, int status, const char *answer, size_
         if (r == -ENOMEM) {
                 wait_for_store(boot, BOOT_RETRY_US);
         } else if (r < 0) {
-                log_line(LOG_WARNING,
-                         "The store cannot be reached, and no unit starts from the schedule on "
-                         "disk: %s",
-                         why_ignored(r));
+                log_line(
+                        LOG_WARNING,
+                        "The store cannot be reached, and no unit starts from the schedule on disk: %s",
+                        why_ignored(r));
                 set_phase(boot, BOOT_OVER);
                 tell(boot, AGENT_COPY_IGNORED, "");
         }

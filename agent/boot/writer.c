@@ -162,11 +162,11 @@ static void log_outcome(Writer *writer, int status) {
         if (status == 0)
                 log_line(LOG_NOTICE, "The schedule on disk is up to date again");
         else
-                log_line(LOG_WARNING,
-                         "Cannot %s the schedule on disk: %s. Units are not affected, but a boot "
-                         "without the store would find an older schedule, or none. Trying again",
-                         writer->doing == WRITER_DELETE ? "delete" : "write",
-                         status == -ETIMEDOUT ? "the disk does not answer" : strerror(-status));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot %s the schedule on disk: %s. Units are not affected, but a boot without the store would find an older schedule, or none. Trying again",
+                        writer->doing == WRITER_DELETE ? "delete" : "write",
+                        status == -ETIMEDOUT ? "the disk does not answer" : strerror(-status));
         writer->error = status;
 }
 

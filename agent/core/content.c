@@ -213,9 +213,9 @@ static void content_take(AgentOp *op, int status, const Record *record) {
         if (op->unit->agent->is_closing)
                 agent_op_on_content(op, -ECANCELED, NULL);
         else if (status == -ENOENT)
-                agent_op_on_content(op, HOST_E_LACK,
-                                    "the store cannot be reached, and the schedule on disk lacks a "
-                                    "file that it needs");
+                agent_op_on_content(
+                        op, HOST_E_LACK,
+                        "the store cannot be reached, and the schedule on disk lacks a file that it needs");
         else if (status != 0)
                 agent_op_on_content(op, status < 0 ? status : -EAGAIN, NULL);
         else if (op->secrets)
@@ -227,12 +227,11 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                                     op->text ? "an attached file is missing in the store"
                                              : "its unit file is missing in the store");
         else if (record->is_bad)
-                agent_op_on_content(op, HOST_E_LOAD,
-                                    op->text ? "an attached file is broken in the store: "
-                                               "the content does not have the hash that it is "
-                                               "stored under"
-                                             : "its unit file in the store is broken: the content "
-                                               "does not have the hash that it is stored under");
+                agent_op_on_content(
+                        op, HOST_E_LOAD,
+                        op->text
+                                ? "an attached file is broken in the store: the content does not have the hash that it is stored under"
+                                : "its unit file in the store is broken: the content does not have the hash that it is stored under");
         else if (!op->text)
                 take_text(op, record);
         else

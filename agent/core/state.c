@@ -82,8 +82,7 @@ static const char restarted_text[] = "it did not keep running: systemd had to st
 /* What the unit waits for if no feature makes it wait; or NULL. */
 static const char *unit_waits(const AgentUnit *unit) {
         if (agent_is_refused(unit))
-                return "waits for another machine, because this one has a unit of its own of this "
-                       "name";
+                return "waits for another machine, because this one has a unit of its own of this name";
         return unit->failure == AGENT_FAILURE_LACK ? lack_text(unit) : NULL;
 }
 

@@ -457,10 +457,10 @@ void agent_begin(AgentUnit *unit, AgentStep step) {
         }
 
         if (step == AGENT_STEP_REPAIR)
-                log_unit(LOG_NOTICE, unit->name,
-                         "The file of %s was changed or removed by hand: putting it back; the unit "
-                         "is not restarted",
-                         unit->name);
+                log_unit(
+                        LOG_NOTICE, unit->name,
+                        "The file of %s was changed or removed by hand: putting it back; the unit is not restarted",
+                        unit->name);
         log_unit(LOG_DEBUG, unit->name, "%s: %s", unit->name, agent_step_to_string(step));
         unit->op = op;
         unit->last_step = step;

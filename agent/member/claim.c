@@ -46,9 +46,9 @@ static void on_lease_queried(StoreRequest *request, int status, const StoreReply
                 left_us = 0;
         claim->alone_us = now_us(claim) + left_us;
         claim->state = CLAIM_GRANTED;
-        log_about(LOG_INFO, &(LogSubject){ .machine = claim->machine },
-                  "No other machine uses this machine's ID: the record was left from before its "
-                  "last boot");
+        log_about(
+                LOG_INFO, &(LogSubject){ .machine = claim->machine },
+                "No other machine uses this machine's ID: the record was left from before its last boot");
         claim->changed(claim);
 }
 

@@ -39,10 +39,10 @@ static void membership_set_closed(Membership *membership, const char *why) {
                 return;
 
         if (why)
-                log_about(LOG_WARNING, &subject,
-                          "The store is closed: %s. Units keep running, and nothing can be changed "
-                          "until it is open again",
-                          why);
+                log_about(
+                        LOG_WARNING, &subject,
+                        "The store is closed: %s. Units keep running, and nothing can be changed until it is open again",
+                        why);
         else
                 log_about(LOG_NOTICE, &subject, "The store is open again");
         if (membership->listener.on_closed)
@@ -181,11 +181,10 @@ static void log_set_back(const Membership *membership, int64_t revision, int64_t
                 log_about(LOG_NOTICE, &subject,
                           "The store was restored from a backup, and has the epoch %llu", theirs);
         else if (theirs < ours)
-                log_about(LOG_ERR, &subject,
-                          "The store has the epoch %llu, and a restore has replaced it by one with "
-                          "the epoch %llu. This machine stays out and its units keep running. Run "
-                          "'fleetd follow ADDRESS' here, with the address of the restored store",
-                          theirs, ours);
+                log_about(
+                        LOG_ERR, &subject,
+                        "The store has the epoch %llu, and a restore has replaced it by one with the epoch %llu. This machine stays out and its units keep running. Run 'fleetd follow ADDRESS' here, with the address of the restored store",
+                        theirs, ours);
         else
                 log_about(LOG_ERR, &subject,
                           "etcd was emptied or restored: it is at revision %lld and does not have "

@@ -85,10 +85,10 @@ void membership_note_ttl(Membership *membership) {
 
         membership->up_ttl_s = (uint32_t)membership->lease.ttl_s;
         if (membership->configured_ttl_s == 0 && membership->up_ttl_s != before_s)
-                log_line(LOG_INFO,
-                         "This machine counts as lost after %u s without a heartbeat "
-                         "(agent_ttl=auto)",
-                         membership->up_ttl_s);
+                log_line(
+                        LOG_INFO,
+                        "This machine counts as lost after %u s without a heartbeat (agent_ttl=auto)",
+                        membership->up_ttl_s);
 }
 
 uint64_t membership_ttl_us(const Membership *membership) {

@@ -55,10 +55,10 @@ static void membership_keep_lease(const Membership *membership) {
         r = lease_file_write(membership->lease_path, membership->up_lease, membership->machine,
                              membership_prefix(membership));
         if (r < 0)
-                log_line(LOG_WARNING,
-                         "Cannot keep the lease in %s: %s; after a restart this machine will take "
-                         "a moment longer to rejoin",
-                         membership->lease_path, strerror(-r));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot keep the lease in %s: %s; after a restart this machine will take a moment longer to rejoin",
+                        membership->lease_path, strerror(-r));
 }
 
 /* Joining and dropping out */
@@ -82,12 +82,12 @@ static void membership_join(Membership *membership) {
         if (revision < membership->identity_change.revision)
                 revision = membership->identity_change.revision;
 
-        log_about(LOG_INFO, &subject,
-                  membership_is_member(membership)
-                          ? "This machine stays a member of the cluster as %s, on a lease "
-                            "with another TTL"
-                          : "This machine is a member of the cluster as %s",
-                  membership->machine);
+        log_about(
+                LOG_INFO, &subject,
+                membership_is_member(membership)
+                        ? "This machine stays a member of the cluster as %s, on a lease with another TTL"
+                        : "This machine is a member of the cluster as %s",
+                membership->machine);
         /* If the TTL has changed again, this lease, too, is being replaced. */
         membership->state = membership->lease.is_changing ? MEMBERSHIP_MOVING : MEMBERSHIP_MEMBER;
         membership->up_lease = lease;
@@ -102,10 +102,10 @@ void membership_drop(Membership *membership, const char *why) {
 
         membership->state = MEMBERSHIP_OUT;
         claim_lapse(&membership->claim);
-        log_about(LOG_WARNING, &subject,
-                  "This machine is not a member of the cluster any more: %s. Its units keep "
-                  "running, except Exclusive ones",
-                  why);
+        log_about(
+                LOG_WARNING, &subject,
+                "This machine is not a member of the cluster any more: %s. Its units keep running, except Exclusive ones",
+                why);
         membership->listener.on_down(membership->listener.userdata);
 }
 
@@ -180,15 +180,12 @@ static void membership_complain(Membership *membership) {
                 return;
 
         membership->logged_revision = membership->revision;
-        log_about(LOG_ERR, &subject,
-                  "Another machine, %s, is in the cluster with this machine's ID %s: this one "
-                  "(host name %s, address %s) stays out until it is gone. "
-                  "If both were made from one image, give this one an ID of its "
-                  "own: " MACHINE_NEW_ID_COMMAND,
-                  membership->other_name ? membership->other_name : "(unknown)",
-                  membership->machine,
-                  membership->record.hostname ? membership->record.hostname : "-",
-                  membership->record.address ? membership->record.address : "-");
+        log_about(
+                LOG_ERR, &subject,
+                "Another machine, %s, is in the cluster with this machine's ID %s: this one (host name %s, address %s) stays out until it is gone. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND,
+                membership->other_name ? membership->other_name : "(unknown)", membership->machine,
+                membership->record.hostname ? membership->record.hostname : "-",
+                membership->record.address ? membership->record.address : "-");
 }
 
 /* The record may stay on an earlier lease for a while, and the watch may report that later still. */

@@ -43,14 +43,12 @@ const char *agent_why_no_exclusive(const Agent *agent) {
         if (gate->succession == SUCCESSION_FOUND)
                 return "is Exclusive, and the store was restored on another machine";
         if (gate->succession == SUCCESSION_UNKNOWN)
-                return "is Exclusive, and waits until this machine has asked whether the store was "
-                       "restored on another one";
+                return "is Exclusive, and waits until this machine has asked whether the store was restored on another one";
         if (gate->is_over || registry_epoch(agent->registry) == 0)
                 return NULL;
         return gate->followers && *gate->followers->text
                        ? gate->followers->text
-                       : "is Exclusive, and waits until all machines are known to have followed "
-                         "the restore";
+                       : "is Exclusive, and waits until all machines are known to have followed the restore";
 }
 
 void agent_set_succession(Agent *agent, AgentSuccession succession) {
@@ -91,10 +89,10 @@ static void followers_explain(Followers *followers) {
         if (names->n_items > NAMES_MAX)
                 (void)snprintf(list + n, sizeof(list) - n, " and %zu more",
                                names->n_items - NAMES_MAX);
-        (void)snprintf(followers->text, sizeof(followers->text),
-                       "is Exclusive, and waits for %s to follow the restore (fleetd follow) or to "
-                       "be removed (fleetctl remove)",
-                       list);
+        (void)snprintf(
+                followers->text, sizeof(followers->text),
+                "is Exclusive, and waits for %s to follow the restore (fleetd follow) or to be removed (fleetctl remove)",
+                list);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {

@@ -49,8 +49,7 @@ typedef struct FoundList {
 } FoundList;
 
 static const char why_lacking[] =
-        "it keeps running, although the restored store lacks it or has it "
-        "as inactive";
+        "it keeps running, although the restored store lacks it or has it as inactive";
 
 DEFINE_UNIT_OBJECT(found, Found, found_feature)
 DEFINE_AGENT_STATE(list_of, FoundList, found_feature)

@@ -204,8 +204,7 @@ static const char *earlier_lease_text(const AgentUnit *unit) {
 
 static const char *lock_text(const AgentUnit *unit) {
         if (unit->assignment.keeps > 0 && !unit->op && agent_lacks_lock(unit))
-                return "waits for its run to end, because the new content needs another lock "
-                       "(Exclusive=)";
+                return "waits for its run to end, because the new content needs another lock (Exclusive=)";
         if (!assignment_is_exclusive(unit) || is_there(unit))
                 return NULL;
         if (!agent_may_run_exclusive(unit->agent))
@@ -218,8 +217,7 @@ static const char *lock_text(const AgentUnit *unit) {
             (lock_of(unit) && now_us(unit->agent) < lock_free_us(lock_of(unit))))
                 return earlier_lease_text(unit);
         return deadline_of(unit->agent)->n_ending > 0
-                       ? "is Exclusive, and waits until the Exclusive units that "
-                         "must leave this machine have stopped"
+                       ? "is Exclusive, and waits until the Exclusive units that must leave this machine have stopped"
                        : NULL;
 }
 
@@ -302,10 +300,10 @@ static void agent_expire(Agent *agent, const char *why) {
         }
 
         if (n > 0)
-                log_line(LOG_WARNING,
-                         "%s: the %zu Exclusive unit%s here %s stopped, since other machines may "
-                         "start %s soon",
-                         why, n, n == 1 ? "" : "s", n == 1 ? "is" : "are", n == 1 ? "it" : "them");
+                log_line(
+                        LOG_WARNING,
+                        "%s: the %zu Exclusive unit%s here %s stopped, since other machines may start %s soon",
+                        why, n, n == 1 ? "" : "s", n == 1 ? "is" : "are", n == 1 ? "it" : "them");
 }
 
 /* Stops the Exclusive units here if the deadline has passed. */
@@ -372,10 +370,10 @@ static int agent_extend_guard(Agent *agent) {
         if (r == 0)
                 deadline->guarded_until_us = until_us;
         if (r < 0 && !deadline->is_guard_broken)
-                log_line(LOG_ERR,
-                         "Cannot tell the guard of Exclusive units how long they may run, so it "
-                         "will stop them: %s",
-                         strerror(-r));
+                log_line(
+                        LOG_ERR,
+                        "Cannot tell the guard of Exclusive units how long they may run, so it will stop them: %s",
+                        strerror(-r));
         deadline->is_guard_broken = r < 0;
         return r;
 }
@@ -476,16 +474,17 @@ const AgentFeature deadline_feature = {
 
 static void lock_explain(AgentLock *lock, const Record *record) {
         if (record->is_bad)
-                (void)snprintf(lock->text, sizeof(lock->text),
-                               "is Exclusive, and the record of which machine may run it cannot be "
-                               "read: %.80s",
-                               record->why_bad);
+                (void)snprintf(
+                        lock->text, sizeof(lock->text),
+                        "is Exclusive, and the record of which machine may run it cannot be read: %.80s",
+                        record->why_bad);
         else
-                (void)snprintf(lock->text, sizeof(lock->text),
-                               "waits for machine %s, which may still run it: until it has "
-                               "ended there, or %" PRIu64 " s after that machine is lost",
-                               machine_name_stored(record->lock.machine, record->lock.name).text,
-                               record->lock.stop_s);
+                (void)snprintf(
+                        lock->text, sizeof(lock->text),
+                        "waits for machine %s, which may still run it: until it has ended there, or %" PRIu64
+                        " s after that machine is lost",
+                        machine_name_stored(record->lock.machine, record->lock.name).text,
+                        record->lock.stop_s);
         agent_mark_state(lock->unit);
 }
 

@@ -104,10 +104,10 @@ static void file_put(JobRuns *runs, const JobRun *run) {
         int r = job_file_write(&file, unit->name, run);
 
         if (r < 0)
-                log_unit(LOG_WARNING, unit->name,
-                         "Cannot note in %s how far %s is: %s; it may run again when fleet is "
-                         "restarted",
-                         file.path, unit->name, strerror(-r));
+                log_unit(
+                        LOG_WARNING, unit->name,
+                        "Cannot note in %s how far %s is: %s; it may run again when fleet is restarted",
+                        file.path, unit->name, strerror(-r));
         runs->is_unstarted = run && run->is_unstarted;
 }
 

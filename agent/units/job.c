@@ -262,11 +262,13 @@ static void job_on_record(JobRuns *runs) {
         else if (job->phase == JOB_ENDING)
                 job_end_again(job, past);
         else if (past == PAST_TIMED_OUT)
-                job_stay_failed(job, "its last run took longer than TimeoutStartSec= allows, and "
-                                     "is not repeated; to run it: fleetctl start");
+                job_stay_failed(
+                        job,
+                        "its last run took longer than TimeoutStartSec= allows, and is not repeated; to run it: fleetctl start");
         else if (past == PAST_FAILED && job_has_other_content(job))
-                job_stay_failed(job, "its last run has failed or was missed, and new content alone "
-                                     "does not start it; to run it: fleetctl start");
+                job_stay_failed(
+                        job,
+                        "its last run has failed or was missed, and new content alone does not start it; to run it: fleetctl start");
         else if (job_is_superseded(job, past))
                 job_end(job, JOB_END_SUCCEEDED);
         else if (past == PAST_NONE || past == PAST_FAILED)

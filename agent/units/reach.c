@@ -32,19 +32,19 @@ Reach reach_find(const Host *host, const EndpointPorts *ports, const char *addre
                 return n_open == ports->n_items ? REACH_ALL : REACH_PENDING;
 
         if (cause == HOST_LISTENING_NOWHERE)
-                (void)diag_set(ret_reason, 0,
-                               "port %u is in a network of its own; remove %s=, or let a socket "
-                               "unit listen for it",
-                               closed->number, own_network);
+                (void)diag_set(
+                        ret_reason, 0,
+                        "port %u is in a network of its own; remove %s=, or let a socket unit listen for it",
+                        closed->number, own_network);
         else
-                (void)diag_set(ret_reason, 0,
-                               "port %u is open %s only; set ListenStream=, or the "
-                               "program's bind or listen address, to %s or to all addresses",
-                               closed->number,
-                               cause == HOST_LISTENING_LOOPBACK ? "on the loopback"
-                               : family == AF_INET              ? "for IPv6"
-                                                                : "for IPv4",
-                               address);
+                (void)diag_set(
+                        ret_reason, 0,
+                        "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
+                        closed->number,
+                        cause == HOST_LISTENING_LOOPBACK ? "on the loopback"
+                        : family == AF_INET              ? "for IPv6"
+                                                         : "for IPv4",
+                        address);
         /* Whoever has made a namespace may have forwarded the port into it, too. */
         return n_open > 0 || (cause == HOST_LISTENING_NOWHERE &&
                               streq(own_network, "NetworkNamespacePath"))

@@ -147,10 +147,10 @@ static void stamp_reset(AgentTimer *timer) {
         int r = host_set_stamp(unit->agent->host, unit->name, timer->ended_us);
 
         if (r < 0)
-                log_unit(LOG_WARNING, unit->name,
-                         "Cannot set the stamp of %s: %s; a run may be missed or repeated. fleetd "
-                         "must be able to write to systemd's folder of timers",
-                         unit->name, strerror(-r));
+                log_unit(
+                        LOG_WARNING, unit->name,
+                        "Cannot set the stamp of %s: %s; a run may be missed or repeated. fleetd must be able to write to systemd's folder of timers",
+                        unit->name, strerror(-r));
         timer->stamp_us = host_stamp_us(unit->agent->host, unit->name);
         if (timer->run != RUN_PAUSED)
                 timer->run = RUN_OVER;
@@ -454,10 +454,10 @@ static bool prepare_start(AgentTimer *timer) {
         if (timer->stamp_us <= wall_us)
                 return true;
         if (timer->stamp_us - wall_us > TIMER_SKEW_MAX_US) {
-                log_unit(LOG_WARNING, unit->name,
-                         "The last run of %s is dated in the future, so the timer counts from now; "
-                         "check the clocks of the machines",
-                         unit->name);
+                log_unit(
+                        LOG_WARNING, unit->name,
+                        "The last run of %s is dated in the future, so the timer counts from now; check the clocks of the machines",
+                        unit->name);
                 timer->ended_us = wall_us;
                 stamp_reset(timer);
                 return true;

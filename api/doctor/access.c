@@ -77,12 +77,12 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer, const R
 static void note_open_store(Findings *findings, const DoctorView *view, const char *address) {
         bool is_built_in = view->store_outcome == 0 && !*view->status.version;
 
-        findings_add(findings, address, NULL,
-                     "the store is open to everyone who can reach it, and they are root on every "
-                     "machine, whatever the roles: %s",
-                     is_built_in ? "run 'fleetd init' on the machine that serves it"
-                                 : "have etcd require TLS with client certificates (etcd_certfile "
-                                   "in fleet.conf); with etcd, 'fleetd init' secures only the API");
+        findings_add(
+                findings, address, NULL,
+                "the store is open to everyone who can reach it, and they are root on every machine, whatever the roles: %s",
+                is_built_in
+                        ? "run 'fleetd init' on the machine that serves it"
+                        : "have etcd require TLS with client certificates (etcd_certfile in fleet.conf); with etcd, 'fleetd init' secures only the API");
 }
 
 void check_access(Findings *findings, const DoctorView *view, HashNode *const *answers) {

@@ -28,12 +28,11 @@ static void check_copies(Findings *findings, const DoctorView *view, HashNode *c
                 *ret_n_copies += other->report.backup_s == maker->report.backup_s;
         }
         if (age_s >= SETTLED_S && *ret_n_copies < (n_others < COPIES ? n_others : COPIES))
-                findings_add(findings, maker->machine->id,
-                             "a machine that is lost is replaced within minutes; to do that now, "
-                             "run 'fleetd backup' on the store's machine. Only machines that have "
-                             "joined by token keep copies",
-                             "the last backup has %zu of %d copies on other machines",
-                             *ret_n_copies, COPIES);
+                findings_add(
+                        findings, maker->machine->id,
+                        "a machine that is lost is replaced within minutes; to do that now, run 'fleetd backup' on the store's machine. Only machines that have joined by token keep copies",
+                        "the last backup has %zu of %d copies on other machines", *ret_n_copies,
+                        COPIES);
 }
 
 void check_backups(Findings *findings, const DoctorView *view, HashNode *const *answers) {
@@ -48,12 +47,12 @@ void check_backups(Findings *findings, const DoctorView *view, HashNode *const *
                 const ReportRecord *report = &answer->report;
 
                 if (report->backup_fault)
-                        findings_add(findings, answer->machine->id,
-                                     "fix that; it is tried again by itself, and at once after "
-                                     "'systemctl reload fleet' there",
-                                     "the automatic backup fails on %s: %s",
-                                     findings_label(report->hostname, report->address, label),
-                                     report->backup_fault);
+                        findings_add(
+                                findings, answer->machine->id,
+                                "fix that; it is tried again by itself, and at once after 'systemctl reload fleet' there",
+                                "the automatic backup fails on %s: %s",
+                                findings_label(report->hostname, report->address, label),
+                                report->backup_fault);
                 if (report->makes_backups &&
                     report->backup_s > (maker ? maker->report.backup_s : 0))
                         maker = answer;

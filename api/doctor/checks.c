@@ -29,8 +29,7 @@ static void check_leader(Findings *findings, const DoctorView *view) {
         if (!view->leader)
                 findings_add(
                         findings, NULL,
-                        "look at journalctl -u fleet on the machines; at least one must not have "
-                        "disable_engine set",
+                        "look at journalctl -u fleet on the machines; at least one must not have disable_engine set",
                         "no machine leads: nothing is scheduled");
         else if (!is_present(view, view->leader))
                 findings_add(findings, view->leader,
@@ -55,28 +54,25 @@ static const char *stray_remedy(const DoctorStray *stray) {
         } remedies[] = {
                 { "unit/", "submit the unit again (fleetctl start --replace), or destroy it" },
                 { "versions/",
-                  "remove it with etcdctl del: the unit loses its history, its set and, after an "
-                  "hour or two, its File= contents, so change and apply it again" },
-                { "kept/", "remove it with etcdctl del; a version with this content cannot be "
-                           "rolled back to, and a File= with it must be applied again" },
+                  "remove it with etcdctl del: the unit loses its history, its set and, after an hour or two, its File= contents, so change and apply it again" },
+                { "kept/",
+                  "remove it with etcdctl del; a version with this content cannot be rolled back to, and a File= with it must be applied again" },
                 { "endpoint/", "remove it with etcdctl del; if the unit runs there, restart it" },
                 { "awaited/",
                   "run 'fleetd follow ADDRESS' there; if it is lost, fleetctl remove it" },
                 { "hold/", "when the unit runs on no machine, remove it with etcdctl del" },
-                { "held/", "run 'systemctl restart fleet' on that machine; if it stays, remove it "
-                           "with etcdctl del" },
+                { "held/",
+                  "run 'systemctl restart fleet' on that machine; if it stays, remove it with etcdctl del" },
         };
 
         if (stray->is_note)
                 return NULL;
         if (streq(stray->why, doctor_why_lacking))
-                return "to keep it, fleetctl start or apply it; to end it, systemctl stop it on "
-                       "that machine";
+                return "to keep it, fleetctl start or apply it; to end it, systemctl stop it on that machine";
         for (size_t i = 0; i < ELEMENTSOF(remedies); i++)
                 if (strncmp(stray->key, remedies[i].prefix, strlen(remedies[i].prefix)) == 0)
                         return remedies[i].remedy;
-        return "fleet leaves it alone or repairs it by itself; if it stays, remove it with etcdctl "
-               "del";
+        return "fleet leaves it alone or repairs it by itself; if it stays, remove it with etcdctl del";
 }
 
 /* Reports locks without the matching held/ record: no agent has written those. Locks of lost machines
@@ -89,10 +85,8 @@ static void check_locks(Findings *findings, const DoctorView *view) {
                 if (lock->machine && !lock->is_held && is_present(view, lock->machine))
                         findings_add(
                                 findings, lock->unit,
-                                "if that machine does not run it, remove hold/ of the unit with "
-                                "etcdctl del",
-                                "it is locked for machine %s, which does not know that: it "
-                                "cannot start anywhere else",
+                                "if that machine does not run it, remove hold/ of the unit with etcdctl del",
+                                "it is locked for machine %s, which does not know that: it cannot start anywhere else",
                                 findings_name(view, lock->machine).text);
         }
 }
@@ -102,10 +96,10 @@ static void check_endpoints(Findings *findings, const DoctorView *view) {
                 const DoctorAssignment *assignment = &view->assignments[i];
 
                 if (assignment->state.endpoint != 0 && !assignment->has_endpoint)
-                        findings_add(findings, assignment->unit->name, "restart the unit",
-                                     "machine %s has announced it, but its record under endpoint/ "
-                                     "is gone: it is not in DNS",
-                                     assignment->machine->name.text);
+                        findings_add(
+                                findings, assignment->unit->name, "restart the unit",
+                                "machine %s has announced it, but its record under endpoint/ is gone: it is not in DNS",
+                                assignment->machine->name.text);
         }
 }
 
@@ -183,8 +177,7 @@ static void check_rollout(Findings *findings, const DoctorView *view, const Doct
         if (file_is_there(view, rollout->former))
                 findings_add(
                         findings, unit->name, NULL,
-                        "machines up to %s have its new content, the others still the former one: "
-                        "fleetctl start --replace continues",
+                        "machines up to %s have its new content, the others still the former one: fleetctl start --replace continues",
                         findings_name(view, rollout->upto).text);
         else
                 findings_add(findings, unit->name,
@@ -197,17 +190,16 @@ static void check_attached(Findings *findings, const DoctorView *view, const Doc
         const char *lacks = file ? file->lacks : NULL;
 
         if (lacks)
-                findings_add(findings, unit->name,
-                             "change that file (a comment will do), then fleetctl apply, or start "
-                             "--replace",
-                             "the content of its File=%s is missing or damaged in the store: no "
-                             "other machine can load the unit",
-                             lacks);
+                findings_add(
+                        findings, unit->name,
+                        "change that file (a comment will do), then fleetctl apply, or start --replace",
+                        "the content of its File=%s is missing or damaged in the store: no other machine can load the unit",
+                        lacks);
         if (file && file->lacks_secret)
-                findings_add(findings, unit->name, "set it again: fleetctl secret set NAME",
-                             "its version of the secret %s is missing or damaged in the store: no "
-                             "machine can load the unit again",
-                             file->lacks_secret);
+                findings_add(
+                        findings, unit->name, "set it again: fleetctl secret set NAME",
+                        "its version of the secret %s is missing or damaged in the store: no machine can load the unit again",
+                        file->lacks_secret);
 }
 
 static void check_podman(Findings *findings, const DoctorUnit *unit, const DoctorFile *file,
@@ -287,21 +279,20 @@ static void check_settled(Findings *findings, const DoctorView *view,
                 findings_add(findings, name, "look at journalctl -u fleet there",
                              "on machine %s it has the wrong content", machine);
         else if (health == HEALTH_FAILED && expectation == EXPECT_NOTHING)
-                findings_add(findings, name,
-                             "fleetctl status and fleetctl journal say why; a run that succeeds "
-                             "clears it, and so does fleetctl unload",
-                             "its last run has failed on machine %s%s%s", machine, colon, fell);
+                findings_add(
+                        findings, name,
+                        "fleetctl status and fleetctl journal say why; a run that succeeds clears it, and so does fleetctl unload",
+                        "its last run has failed on machine %s%s%s", machine, colon, fell);
         else if (health == HEALTH_FAILED)
-                findings_add(findings, name,
-                             "fleetctl status and fleetctl journal say why; fleetctl start "
-                             "starts it again",
-                             "it has failed on machine %s after it was started%s%s", machine, colon,
-                             fell);
+                findings_add(
+                        findings, name,
+                        "fleetctl status and fleetctl journal say why; fleetctl start starts it again",
+                        "it has failed on machine %s after it was started%s%s", machine, colon,
+                        fell);
         else if (health == HEALTH_ENDED)
                 findings_add(
                         findings, name, NULL,
-                        "it is meant to run and does not on machine %s: it ended by itself, or "
-                        "somebody stopped it there",
+                        "it is meant to run and does not on machine %s: it ended by itself, or somebody stopped it there",
                         machine);
         else if (health == HEALTH_RESTARTING)
                 findings_add(
@@ -335,28 +326,28 @@ static void check_assignment(Findings *findings, const DoctorView *view,
                         findings, name, "wait a moment, then look at journalctl -u fleet there",
                         "machine %s, to which it is scheduled, reports nothing of it", machine);
         else if (is_stopping_after_failure(assignment))
-                findings_add(findings, name,
-                             "systemd waits for it for up to TimeoutStopSec=; to end it now, run "
-                             "systemctl kill --signal=KILL for its service on that machine",
-                             "on machine %s it is still stopping: %s", machine,
-                             state->why ?: state->fell);
+                findings_add(
+                        findings, name,
+                        "systemd waits for it for up to TimeoutStopSec=; to end it now, run systemctl kill --signal=KILL for its service on that machine",
+                        "on machine %s it is still stopping: %s", machine,
+                        state->why ?: state->fell);
         else if (state->why)
                 findings_add(findings, name, "fix the cause, then fleetctl start it again",
                              "on machine %s: %s%s%s", machine, state->why, state->fell ? "; " : "",
                              state->fell ?: "");
         else if (state->is_differing)
-                findings_add(findings, name,
-                             /* A restart would launch a unit that is only loaded. */
-                             assignment->record.desired == JOB_STATE_LAUNCHED
-                                     ? "fleetctl apply the content that you want, or fleetctl "
-                                       "restart it to get the store's"
-                                     : "fleetctl apply the content that you want",
-                             "on machine %s: %s", machine, health_why_differs);
+                findings_add(
+                        findings, name,
+                        /* A restart would launch a unit that is only loaded. */
+                        assignment->record.desired == JOB_STATE_LAUNCHED
+                                ? "fleetctl apply the content that you want, or fleetctl restart it to get the store's"
+                                : "fleetctl apply the content that you want",
+                        "on machine %s: %s", machine, health_why_differs);
         else if (wait_for_is_blocked(state->waits))
-                findings_add(findings, name,
-                             "start or repair that unit, or take it out of WaitFor=; this one then "
-                             "starts by itself",
-                             "on machine %s it %s", machine, state->waits);
+                findings_add(
+                        findings, name,
+                        "start or repair that unit, or take it out of WaitFor=; this one then starts by itself",
+                        "on machine %s it %s", machine, state->waits);
         else if (wait_for_is_reason(state->waits))
                 findings_add(findings, name, NULL, "on machine %s it %s", machine, state->waits);
         else if (state->waits)
@@ -450,8 +441,7 @@ int doctor_check_alone(const char *machine, const ReportRecord *report, bool is_
                           "the store has a new address, or was restored elsewhere, run 'fleetd "
                           "follow ADDRESS' here. Ask "
                           "another machine's API how the rest of the cluster is",
-                "this machine is not in the cluster: %s. Its %zu unit%s %s running, unless "
-                "Exclusive",
+                "this machine is not in the cluster: %s. Its %zu unit%s %s running, unless Exclusive",
                 report->why ? report->why : "it cannot reach etcd", PLURAL(report->n_units),
                 report->n_units == 1 ? "keeps" : "keep");
         findings_end(&findings, "%s",

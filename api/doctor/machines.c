@@ -18,10 +18,8 @@ static void check_silence(Findings *findings, const DoctorView *view,
                 return;
         findings_add(
                 findings, machine->id,
-                "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches "
-                "etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
-                "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too "
-                "old to answer doctor (%s)",
+                "look there: systemctl status fleet, journalctl -u fleet, and whether it reaches etcd. After agent_ttl it counts as lost, and its units are started elsewhere",
+                "%s did not answer within %d s: its fleetd hangs, has lost the store, or is too old to answer doctor (%s)",
                 label, DOCTOR_TIMEOUT_US / 1000000,
                 machine->record.version ? machine->record.version : "unknown version");
 }
@@ -47,34 +45,30 @@ static void check_machine(Findings *findings, const DoctorView *view,
         else if (machine->is_retained)
                 findings_add(
                         findings, machine->id,
-                        "find out what they have in common; if the store has a new address, run "
-                        "'fleetd follow ADDRESS' there. Its units move when so many are back "
-                        "that evictions resume. If it is really down, at once: fleetctl evict",
-                        "the machine is not there and keeps its units, because too many machines "
-                        "vanished together (eviction_limit)");
+                        "find out what they have in common; if the store has a new address, run 'fleetd follow ADDRESS' there. Its units move when so many are back that evictions resume. If it is really down, at once: fleetctl evict",
+                        "the machine is not there and keeps its units, because too many machines vanished together (eviction_limit)");
         else if (machine->n_singles > machine->n_misfits)
                 findings_add(
                         findings, machine->id, check_remedy_unmoved(view),
-                        "the machine is not there, and the leader has not yet moved %zu unit%s "
-                        "off it",
+                        "the machine is not there, and the leader has not yet moved %zu unit%s off it",
                         PLURAL(machine->n_singles - machine->n_misfits));
         else if (machine->n_singles == 1)
-                findings_add(findings, machine->id,
-                             "bring it back, or give the unit another machine that fits",
-                             "the machine is not there, and 1 unit that fits nowhere else stays "
-                             "scheduled to it");
+                findings_add(
+                        findings, machine->id,
+                        "bring it back, or give the unit another machine that fits",
+                        "the machine is not there, and 1 unit that fits nowhere else stays scheduled to it");
         else if (machine->n_singles > 0)
-                findings_add(findings, machine->id,
-                             "bring it back, or give the units another machine that fits",
-                             "the machine is not there, and %zu units that fit nowhere else stay "
-                             "scheduled to it",
-                             machine->n_singles);
+                findings_add(
+                        findings, machine->id,
+                        "bring it back, or give the units another machine that fits",
+                        "the machine is not there, and %zu units that fit nowhere else stay scheduled to it",
+                        machine->n_singles);
         else if (machine->n_assignments > 0)
-                findings_add(findings, machine->id, NULL,
-                             "the machine is not there; %zu global unit%s %s scheduled to it until "
-                             "it is back, or for an hour",
-                             PLURAL(machine->n_assignments),
-                             machine->n_assignments == 1 ? "stays" : "stay");
+                findings_add(
+                        findings, machine->id, NULL,
+                        "the machine is not there; %zu global unit%s %s scheduled to it until it is back, or for an hour",
+                        PLURAL(machine->n_assignments),
+                        machine->n_assignments == 1 ? "stays" : "stay");
 }
 
 static void check_operations(Findings *findings, const DoctorMachine *machine) {
@@ -90,10 +84,10 @@ static void check_operations(Findings *findings, const DoctorMachine *machine) {
                 findings_add(findings, machine->id, NULL,
                              "%s is drained; it gets units again after fleetctl undrain", label);
         if (machine->has_reboot)
-                findings_add(findings, machine->id, NULL,
-                             "%s is part of a fleetctl reboot that has not finished; if that has "
-                             "stopped, run it again, or with --cancel",
-                             label);
+                findings_add(
+                        findings, machine->id, NULL,
+                        "%s is part of a fleetctl reboot that has not finished; if that has stopped, run it again, or with --cancel",
+                        label);
 }
 
 static void check_answer(Findings *findings, const DoctorAnswer *answer) {
@@ -106,11 +100,11 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
                 findings_add(findings, id, report->state_remedy ?: "see journalctl -u fleet there",
                              "on %s: %s", label, report->state_fault);
         else if (report->why)
-                findings_add(findings, id,
-                             "if both were made from one image, give this one an ID of its "
-                             "own: " MACHINE_NEW_ID_COMMAND
-                             "; else look at journalctl -u fleet there",
-                             "%s is kept out of the cluster: %s", label, report->why);
+                findings_add(
+                        findings, id,
+                        "if both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        "; else look at journalctl -u fleet there",
+                        "%s is kept out of the cluster: %s", label, report->why);
         if (report->is_host_lost)
                 findings_add(findings, id,
                              "look there: systemctl is-system-running, journalctl -u fleet",
@@ -120,21 +114,20 @@ static void check_answer(Findings *findings, const DoctorAnswer *answer) {
                 findings_add(findings, id, check_remedy_resolver, "on %s: %s", label,
                              report->resolver_fault);
         if (report->disk_percent >= DOCTOR_FULL_PERCENT)
-                findings_add(findings, id, NULL,
-                             "the disk that holds the built-in store on %s is %llu%% full: make "
-                             "room, since at 100%% nothing is scheduled or reported",
-                             label, (unsigned long long)report->disk_percent);
+                findings_add(
+                        findings, id, NULL,
+                        "the disk that holds the built-in store on %s is %llu%% full: make room, since at 100%% nothing is scheduled or reported",
+                        label, (unsigned long long)report->disk_percent);
         if (report->n_late > 0)
-                findings_add(findings, id, "look at journalctl -u fleet there, and at the store",
-                             "%s could not report %llu of its %zu unit%s for some seconds: what is "
-                             "shown of them is not what systemd says",
-                             label, (unsigned long long)report->n_late, PLURAL(report->n_units));
+                findings_add(
+                        findings, id, "look at journalctl -u fleet there, and at the store",
+                        "%s could not report %llu of its %zu unit%s for some seconds: what is shown of them is not what systemd says",
+                        label, (unsigned long long)report->n_late, PLURAL(report->n_units));
 }
 
 static void check_addresses(Findings *findings, const DoctorView *view) {
         static const char remedy[] =
-                "set public_ip in /etc/fleet/fleet.conf of each to an address that the others "
-                "reach, then run 'systemctl reload fleet' there";
+                "set public_ip in /etc/fleet/fleet.conf of each to an address that the others reach, then run 'systemctl reload fleet' there";
         _cleanup_(doctor_addresses_done) DoctorAddresses addresses = { 0 };
         DoctorShared shared;
 
@@ -144,14 +137,13 @@ static void check_addresses(Findings *findings, const DoctorView *view) {
                 if (shared.address)
                         findings_add(
                                 findings, shared.address, remedy,
-                                "%zu machines have this address, so that fleetctl ssh, status and "
-                                "journal cannot tell them apart: %s",
+                                "%zu machines have this address, so that fleetctl ssh, status and journal cannot tell them apart: %s",
                                 shared.n_machines, shared.names);
                 else
-                        findings_add(findings, NULL, remedy,
-                                     "no address is known of %s: fleetctl ssh, status and journal "
-                                     "do not get there",
-                                     shared.names);
+                        findings_add(
+                                findings, NULL, remedy,
+                                "no address is known of %s: fleetctl ssh, status and journal do not get there",
+                                shared.names);
 }
 
 /* Nobody has configured that failover takes longer in a large cluster, so say it. */
@@ -173,10 +165,10 @@ static void check_ttl(Findings *findings, const DoctorView *view, HashNode *cons
                 n_longest += machine->record.ttl_s == longest_s;
         }
         if (longest_s > CLUSTER_TTL_MIN_S)
-                findings_add(findings, NULL, NULL,
-                             "agent_ttl=auto is %u s on %zu machine%s, because the cluster is "
-                             "large: a lost machine is noticed after that time",
-                             longest_s, PLURAL(n_longest));
+                findings_add(
+                        findings, NULL, NULL,
+                        "agent_ttl=auto is %u s on %zu machine%s, because the cluster is large: a lost machine is noticed after that time",
+                        longest_s, PLURAL(n_longest));
 }
 
 void check_machines(Findings *findings, const DoctorView *view, HashNode *const *machines,
@@ -227,10 +219,8 @@ void check_clocks(Findings *findings, const DoctorView *view, HashNode *const *a
                         continue;
                 findings_add(
                         findings, answer->machine->id,
-                        "have it keep time: timedatectl set-ntp true (fleet itself does not depend "
-                        "on it, logs and certificates do)",
-                        "the clock of %s is at least %lld.%03lld s %s that of the machine that "
-                        "answers here",
+                        "have it keep time: timedatectl set-ntp true (fleet itself does not depend on it, logs and certificates do)",
+                        "the clock of %s is at least %lld.%03lld s %s that of the machine that answers here",
                         findings_label(answer->report.hostname, answer->report.address, label),
                         (long long)(size_ms / 1000), (long long)(size_ms % 1000),
                         ms > 0 ? "ahead of" : "behind");
@@ -300,14 +290,13 @@ static void check_levels(Findings *findings, const DoctorView *view, HashNode *c
                 if (record->level < feature_level(needed))
                         findings_add(
                                 findings, machine->id, "upgrade fleet there",
-                                "fleetd on %s knows no %s, which the cluster has: it cannot run "
-                                "these units, and removes their contents if it becomes the leader",
+                                "fleetd on %s knows no %s, which the cluster has: it cannot run these units, and removes their contents if it becomes the leader",
                                 label, feature_name(needed));
                 else if (record->level < highest)
-                        findings_add(findings, machine->id, NULL,
-                                     "fleetd on %s has feature level %u, and others have %u: newer "
-                                     "features are refused or ignored until it is upgraded",
-                                     label, record->level, highest);
+                        findings_add(
+                                findings, machine->id, NULL,
+                                "fleetd on %s has feature level %u, and others have %u: newer features are refused or ignored until it is upgraded",
+                                label, record->level, highest);
         }
 }
 

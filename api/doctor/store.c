@@ -13,10 +13,8 @@ static void check_built_in_space(Findings *findings, const StoreStatus *status,
         if (status->is_full)
                 findings_add(
                         findings, endpoint,
-                        "make room on the disk that holds it, see journalctl -u fleet; fleet "
-                        "resumes by itself",
-                        "the store accepts no more writes: %s. Units keep running, but nothing is "
-                        "scheduled and no state is reported",
+                        "make room on the disk that holds it, see journalctl -u fleet; fleet resumes by itself",
+                        "the store accepts no more writes: %s. Units keep running, but nothing is scheduled and no state is reported",
                         status->troubles);
 }
 
@@ -26,16 +24,12 @@ static void check_space(Findings *findings, const StoreStatus *status, const cha
         if (status->is_full)
                 findings_add(
                         findings, endpoint,
-                        "compact its history and defragment each member (etcdctl compact, etcdctl "
-                        "defrag), raise --quota-backend-bytes if that is too little, then etcdctl "
-                        "alarm disarm; fleet resumes by itself",
-                        "the store is full (alarm NOSPACE): units keep running, but nothing is "
-                        "scheduled and no state is reported");
+                        "compact its history and defragment each member (etcdctl compact, etcdctl defrag), raise --quota-backend-bytes if that is too little, then etcdctl alarm disarm; fleet resumes by itself",
+                        "the store is full (alarm NOSPACE): units keep running, but nothing is scheduled and no state is reported");
         else if (status->size_bytes / 100 * 100 >= quota / 100 * DOCTOR_FULL_PERCENT)
                 findings_add(
                         findings, endpoint,
-                        "compact and defragment it before it is full, and let it compact by itself "
-                        "(--auto-compaction-retention)",
+                        "compact and defragment it before it is full, and let it compact by itself (--auto-compaction-retention)",
                         "the store takes %lld MiB, which is near %s of %lld MiB",
                         (long long)(status->size_bytes >> 20),
                         status->quota_bytes > 0 ? "its quota" : "etcd's default quota",
@@ -58,10 +52,10 @@ static void check_status(Findings *findings, const StoreStatus *status, const ch
         else
                 check_built_in_space(findings, status, endpoint);
         if (status->is_corrupt)
-                findings_add(findings, endpoint,
-                             "replace the member whose data differ, see etcd's documentation on "
-                             "data corruption",
-                             "the store's members have different data (alarm CORRUPT)");
+                findings_add(
+                        findings, endpoint,
+                        "replace the member whose data differ, see etcd's documentation on data corruption",
+                        "the store's members have different data (alarm CORRUPT)");
         if (!status->has_leader)
                 findings_add(findings, endpoint, "bring back a majority of etcd's members",
                              "the store's member knows of no leader: nothing can be changed");
@@ -76,11 +70,10 @@ void check_store(Findings *findings, const DoctorView *view) {
 
         findings_begin(findings, "store");
         if (view->n_uncompacted > 0)
-                findings_add(findings, view->endpoint, NULL,
-                             "none of the store's %lld revisions has been compacted, so it grows "
-                             "until it is full: give etcd --auto-compaction-retention=1h, or set "
-                             "etcd_compact_after=1h in fleet.conf",
-                             (long long)view->n_uncompacted);
+                findings_add(
+                        findings, view->endpoint, NULL,
+                        "none of the store's %lld revisions has been compacted, so it grows until it is full: give etcd --auto-compaction-retention=1h, or set etcd_compact_after=1h in fleet.conf",
+                        (long long)view->n_uncompacted);
         if (view->store_outcome == STORE_E_DENIED) {
                 findings_end(findings,
                              "etcd, which reports its version, size and alarms only to root");

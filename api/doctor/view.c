@@ -395,8 +395,7 @@ static int apply_own_lock(DoctorView *view, const Record *record) {
         if (!lock || !lock->machine || !streq(lock->machine, record->key.machine))
                 return view_stray(
                         view, record,
-                        "the machine may run this Exclusive unit, and hold/ does not keep "
-                        "the others from it",
+                        "the machine may run this Exclusive unit, and hold/ does not keep the others from it",
                         false);
         lock->is_held = true;
         return 0;

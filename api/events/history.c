@@ -253,16 +253,17 @@ static void on_leader_machine(ApiCall *call, const RegistryPage *page) {
         else
                 warn_and_continue(
                         call,
-                        text_format("no events are being recorded: the leader, %.100s, is too "
-                                    "old for that; upgrade it to fleet %s",
-                                    record->machine.hostname ?: record->key.machine,
-                                    feature_release(FEATURE_HISTORY)));
+                        text_format(
+                                "no events are being recorded: the leader, %.100s, is too old for that; upgrade it to fleet %s",
+                                record->machine.hostname ?: record->key.machine,
+                                feature_release(FEATURE_HISTORY)));
 }
 
 static void on_leader(ApiCall *call, const RegistryPage *page) {
         if (page->n_records == 0 || page->records->is_bad)
-                warn_and_continue(call, strdup("the latest events may not be recorded yet: the "
-                                               "cluster has no leader"));
+                warn_and_continue(
+                        call,
+                        strdup("the latest events may not be recorded yet: the cluster has no leader"));
         else
                 api_call_read(call,
                               &(RegistryRange){ { RECORD_MACHINE, page->records->leader.machine } },

@@ -194,8 +194,7 @@ static void on_cluster(ApiCall *call, const RegistryPage *page) {
         if (page->n_records > 0 && cluster_record_member(&page->records->cluster, machine))
                 api_call_error(
                         call, 409,
-                        "machine %s is a member of the store: use 'fleetctl remove', which "
-                        "takes it out first",
+                        "machine %s is a member of the store: use 'fleetctl remove', which takes it out first",
                         machine_name(machine, change_of(call)->answer.items[0].key.hostname, false)
                                 .text);
         else
@@ -244,10 +243,10 @@ static void on_keys(ApiCall *call, const RegistryPage *page) {
                 api_call_error(call, 404, "%s has no valid key or invitation: invite them",
                                whom->person);
         else
-                api_call_error(call, 404,
-                               "the cluster has issued no key to the %s %s; a key from fleet-certs "
-                               "is revoked by its fingerprint",
-                               whom_kind(whom), whom_name(whom));
+                api_call_error(
+                        call, 404,
+                        "the cluster has issued no key to the %s %s; a key from fleet-certs is revoked by its fingerprint",
+                        whom_kind(whom), whom_name(whom));
 }
 
 static void read_keys(ApiCall *call) {

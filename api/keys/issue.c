@@ -146,9 +146,9 @@ static const char *token_refusal(const TokenRecord *token, const KeyRequest *req
         const bool is_person = token->kind == HOLDER_PERSON;
 
         if (token->kind != request->kind)
-                return is_person ? "the token is a person's invitation: use it with 'fleetctl "
-                                   "login'"
-                                 : "the token is for machines: use it with 'fleetd join'";
+                return is_person
+                               ? "the token is a person's invitation: use it with 'fleetctl login'"
+                               : "the token is for machines: use it with 'fleetd join'";
         if (token->is_revoked)
                 return "the token has been revoked: ask an admin for a new one";
         if (token->used_by && !streq(token->used_by, request->fingerprint))
@@ -156,8 +156,7 @@ static const char *token_refusal(const TokenRecord *token, const KeyRequest *req
         if (now_s >= token->expires_s)
                 return "the token has expired: ask an admin for a new one";
         if (request->is_for_store && !token->is_for_store)
-                return "the token admits no member of the store: make one with 'fleetctl "
-                       "create-token --store'";
+                return "the token admits no member of the store: make one with 'fleetctl create-token --store'";
         return NULL;
 }
 
@@ -167,9 +166,9 @@ static void on_token(ApiCall *call, const RegistryPage *page) {
         const char *refusal;
 
         if (!stored || stored->is_bad || !token_has_hash(&stored->token, issue->request.hash)) {
-                api_call_refuse(call, 404,
-                                "the cluster does not know this token: it is wrong, or no longer "
-                                "valid");
+                api_call_refuse(
+                        call, 404,
+                        "the cluster does not know this token: it is wrong, or no longer valid");
                 return;
         }
         refusal = token_refusal(&stored->token, &issue->request, api_call_wall_s(call));

@@ -44,8 +44,7 @@ const char *key_table_refusal(const KeyTable *table, const char *fingerprint) {
         if (key && key->is_revoked)
                 return "the key has been revoked";
         if (table->is_incomplete)
-                return "the server does not know which keys are revoked until it has read the "
-                       "store";
+                return "the server does not know which keys are revoked until it has read the store";
         return NULL;
 }
 

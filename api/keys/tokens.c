@@ -163,10 +163,10 @@ static void put_on_tokens(ApiCall *call, const RegistryPage *page) {
 
         api_call_begin_write(call);
         if (remove_useless(call, page) >= TOKENS_MAX) {
-                api_call_error(call, 409,
-                               "the cluster has %d valid tokens and invitations, which is the "
-                               "limit: revoke some",
-                               TOKENS_MAX);
+                api_call_error(
+                        call, 409,
+                        "the cluster has %d valid tokens and invitations, which is the limit: revoke some",
+                        TOKENS_MAX);
                 return;
         }
         registry_write_if_absent(&call->write, key_of(call));

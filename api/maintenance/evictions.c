@@ -88,8 +88,7 @@ static void on_machine(ApiCall *call, const RegistryPage *page) {
         if (page->n_records > 0)
                 api_call_error(
                         call, 409,
-                        "machine %s is in the cluster, and not given up: stop fleet there, "
-                        "and its units move",
+                        "machine %s is in the cluster, and not given up: stop fleet there, and its units move",
                         machine_name(call->name, page->records->machine.hostname, false).text);
         else
                 api_call_read(call, &range, on_earlier);

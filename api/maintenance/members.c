@@ -148,9 +148,9 @@ static void on_cluster(ApiCall *call, const RegistryPage *page) {
         check->revision = page->revision;
         check->cluster_revision = record ? record->mod_revision : 0;
         if (record && record->is_bad) {
-                api_call_error(call, 500,
-                               "the record \"cluster\" is damaged, so the members of the store are "
-                               "not known; see: fleetctl doctor");
+                api_call_error(
+                        call, 500,
+                        "the record \"cluster\" is damaged, so the members of the store are not known; see: fleetctl doctor");
                 return;
         }
         if (record && record->cluster.n_members > 0)

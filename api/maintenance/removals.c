@@ -57,10 +57,10 @@ static void read_placements(ApiCall *call) {
 
         if (self->is_too_old && !self->removal.is_store_built_in &&
             !self->removal.is_store_replicated)
-                api_call_error(call, 409,
-                               "the fleetd of machine %s is too old to say whether it has the "
-                               "store: upgrade it, or drain it and stop fleet there",
-                               self->name.text);
+                api_call_error(
+                        call, 409,
+                        "the fleetd of machine %s is too old to say whether it has the store: upgrade it, or drain it and stop fleet there",
+                        self->name.text);
         else
                 api_call_scan(call, (ApiScan){ range, take_placement, read_awaited });
 }

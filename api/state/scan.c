@@ -49,9 +49,9 @@ void list_states_by_machine(ListCall *list) {
         list->is_large = true;
         list_bound_states(list->machine_prefix ? NULL : list->token.after, list->until);
         if (unit || machine)
-                api_call_error(&list->call, 400,
-                               "order=machine takes unitPrefix and machinePrefix, not unitName or "
-                               "machineID");
+                api_call_error(
+                        &list->call, 400,
+                        "order=machine takes unitPrefix and machinePrefix, not unitName or machineID");
         else
                 list_read(list, RECORD_STATE, on_states);
 }

@@ -87,10 +87,10 @@ static void units_reply_one(UnitsCall *units) {
         int r;
 
         if (!item->file->file) {
-                api_call_error(&units->list.call, 500,
-                               "the content of unit %s (record file/%s) is missing or damaged: "
-                               "submit the unit again (fleetctl start --replace), or destroy it",
-                               item->name, item->hash);
+                api_call_error(
+                        &units->list.call, 500,
+                        "the content of unit %s (record file/%s) is missing or damaged: submit the unit again (fleetctl start --replace), or destroy it",
+                        item->name, item->hash);
                 return;
         }
 

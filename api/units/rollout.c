@@ -57,10 +57,10 @@ int unit_rollout_check(const UnitWrite *change, const UnitRecord *stored, Diag *
 
         is_new = is_new_content(change, stored);
         if (!asked->former || (is_new && !asked->upto))
-                return refuse(400,
-                              "a unit has new content \"upto\" a machine, and \"former\" on the "
-                              "others",
-                              diag);
+                return refuse(
+                        400,
+                        "a unit has new content \"upto\" a machine, and \"former\" on the others",
+                        diag);
         if (asked->upto && !record_machine_id_is_valid(asked->upto))
                 return refuse(400, "\"upto\" must be a machine ID", diag);
         if (asked->restart || (asked->desired_state && !streq(asked->desired_state, desired)))

@@ -367,10 +367,10 @@ static void selection_start(ApiCall *call) {
                                                                        : read_states;
         if (r == -EINVAL || selection->sets.n_items > 1 ||
             (units->is_files_only && selection->prefixes.n_items + selection->sets.n_items > 0))
-                api_call_error(call, 400,
-                               "a selection takes up to %d valid values of either machineID, or "
-                               "unitPrefix and one set",
-                               TERMS_MAX);
+                api_call_error(
+                        call, 400,
+                        "a selection takes up to %d valid values of either machineID, or unitPrefix and one set",
+                        TERMS_MAX);
         else if (r < 0)
                 api_call_fail(call, r);
         else

@@ -64,10 +64,10 @@ static void on_record(ApiCall *call, const RegistryPage *page) {
         else if (!stored)
                 require_level(call, reply_missing);
         else if (stored->is_bad)
-                api_call_error(call, 500,
-                               "the record of set %s is damaged (%s): the next apply that changes "
-                               "the set replaces it",
-                               call->name, stored->why_bad);
+                api_call_error(
+                        call, 500,
+                        "the record of set %s is damaged (%s): the next apply that changes the set replaces it",
+                        call->name, stored->why_bad);
         else
                 api_call_reply_json(call, stored->text, stored->n_text_bytes);
 }

@@ -72,9 +72,9 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
                 return;
         }
         if (unit->is_bad) {
-                api_call_error(call, 500,
-                               "the record of the unit is damaged: submit the unit again or "
-                               "destroy it");
+                api_call_error(
+                        call, 500,
+                        "the record of the unit is damaged: submit the unit again or destroy it");
                 return;
         }
         if (verdict->versions_revision < unit->create_revision)

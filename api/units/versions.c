@@ -108,10 +108,11 @@ static void on_unit(ApiCall *call, const RegistryPage *page) {
         RegistryRange range = { .key = { .kind = RECORD_VERSIONS, .unit = versions->answer.name } };
 
         if (page->n_records == 0 || page->records->is_bad) {
-                api_call_error(call, page->n_records == 0 ? 404 : 500,
-                               page->n_records == 0 ? "unit does not exist"
-                                                    : "the record of the unit is damaged: submit "
-                                                      "the unit again or destroy it");
+                api_call_error(
+                        call, page->n_records == 0 ? 404 : 500,
+                        page->n_records == 0
+                                ? "unit does not exist"
+                                : "the record of the unit is damaged: submit the unit again or destroy it");
                 return;
         }
         memcpy(versions->file, page->records->unit.file, sizeof(versions->file));

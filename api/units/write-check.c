@@ -197,10 +197,10 @@ static int decide_restart(UnitWrite *change, const UnitRecord *stored) {
 /* Are the members about content well-formed? Returns 0 or an HTTP status. */
 static int check_origin(const Unit *asked, Diag *diag) {
         if (asked->set && *asked->set && !unit_set_is_valid(asked->set))
-                diag_set(diag, 0,
-                         "invalid name of a set: it must have at most %d letters, digits and "
-                         "\"-_.\"",
-                         UNIT_SET_MAX_BYTES);
+                diag_set(
+                        diag, 0,
+                        "invalid name of a set: it must have at most %d letters, digits and \"-_.\"",
+                        UNIT_SET_MAX_BYTES);
         else if (asked->by && strlen(asked->by) > VERSION_BY_MAX_BYTES)
                 diag_set(diag, 0, "\"by\" is longer than %d bytes", VERSION_BY_MAX_BYTES);
         else if (asked->replaces && !streq(asked->replaces, "none") &&

@@ -349,18 +349,18 @@ static void on_versions(ApiCall *call) {
         int r;
 
         if (secret) {
-                (void)snprintf(why, sizeof(why),
-                               "the cluster does not have version %s of the secret %s; see: "
-                               "fleetctl secret list",
-                               secret->version, secret->pin.name);
+                (void)snprintf(
+                        why, sizeof(why),
+                        "the cluster does not have version %s of the secret %s; see: fleetctl secret list",
+                        secret->version, secret->pin.name);
                 write_refuse(write, 409, secret->change->asked.name, why);
                 return;
         }
         if (missing) {
-                (void)snprintf(why, sizeof(why),
-                               "File=%.*s: the store does not have its content; submit the unit "
-                               "with fleetctl",
-                               (int)missing->file.n_name_bytes, missing->file.name);
+                (void)snprintf(
+                        why, sizeof(why),
+                        "File=%.*s: the store does not have its content; submit the unit with fleetctl",
+                        (int)missing->file.n_name_bytes, missing->file.name);
                 write_refuse(write, 409, missing->change->asked.name, why);
                 return;
         }
@@ -392,10 +392,10 @@ static void write_read_versions(ApiCall *call) {
         }
         unrecorded = versions_find_unrecorded(&write->versions, write->n_changes);
         if (unrecorded) {
-                api_call_error(call, 413,
-                               "%s: it has File=, so the request may have at most %d units: send "
-                               "fewer at a time, or use fleetctl apply",
-                               unrecorded->asked.name, VERSIONS_BATCH_MAX);
+                api_call_error(
+                        call, 413,
+                        "%s: it has File=, so the request may have at most %d units: send fewer at a time, or use fleetctl apply",
+                        unrecorded->asked.name, VERSIONS_BATCH_MAX);
                 return;
         }
         api_call_fetch(&write->call, versions_read_size(&write->versions), versions_range,

@@ -303,10 +303,10 @@ static void pause_log(const EvictionPause *pause) {
         char names[PAUSE_NAMES_MAX * (MACHINE_NAME_BYTES + 2) + 32];
 
         if (!missing_set->is_retaining) {
-                log_line(LOG_NOTICE,
-                         "Units may move away from lost machines again: %zu of %zu machines are "
-                         "still missing, and have %d s to come back",
-                         missing_set->n_missing, n_machines, (int)(MISSING_RETURN_US / US_PER_S));
+                log_line(
+                        LOG_NOTICE,
+                        "Units may move away from lost machines again: %zu of %zu machines are still missing, and have %d s to come back",
+                        missing_set->n_missing, n_machines, (int)(MISSING_RETURN_US / US_PER_S));
                 return;
         }
 

@@ -19,10 +19,10 @@ static void unwant_globals(Cluster *cluster, ClusterMachine *machine) {
                 n_assignments++;
         }
         if (n_assignments > 0)
-                log_about(LOG_NOTICE, &subject,
-                          "Machine %s has been away for an hour: its %zu global units are no "
-                          "longer scheduled to it",
-                          cluster_machine_name(machine).text, n_assignments);
+                log_about(
+                        LOG_NOTICE, &subject,
+                        "Machine %s has been away for an hour: its %zu global units are no longer scheduled to it",
+                        cluster_machine_name(machine).text, n_assignments);
 }
 
 void gone_machines_scan(MissingSet *missing_set, Cluster *cluster, uint64_t now_us) {

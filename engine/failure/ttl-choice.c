@@ -39,10 +39,10 @@ uint32_t ttl_choose(TtlChoice *choice, const MissingSet *missing_set, uint32_t t
                 return present_s > CLUSTER_TTL_MIN_S ? present_s : ttl_s;
 
         if (next_s != choice->logged_s)
-                log_line(LOG_NOTICE,
-                         "The cluster has %zu machines: those with agent_ttl=auto move to leases "
-                         "of %u s",
-                         n_expected, next_s);
+                log_line(
+                        LOG_NOTICE,
+                        "The cluster has %zu machines: those with agent_ttl=auto move to leases of %u s",
+                        n_expected, next_s);
         choice->logged_s = next_s;
         return next_s;
 }

@@ -43,10 +43,10 @@ static void forget_all(UnusedBlobs *blobs) {
 /* The scan is over, complete or not: the next one follows in an hour. */
 static void scan_ended(UnusedBlobs *blobs, const char *why) {
         if (why)
-                log_line(LOG_INFO,
-                         "Cannot remove unused former versions of unit files, trying again in an "
-                         "hour: %s",
-                         why);
+                log_line(
+                        LOG_INFO,
+                        "Cannot remove unused former versions of unit files, trying again in an hour: %s",
+                        why);
         (void)long_list_stop(blobs->list, blobs);
         forget_all(blobs);
         blobs->scanned_at = blobs->revision;

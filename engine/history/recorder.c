@@ -186,10 +186,10 @@ static int follow_space(Recorder *recorder) {
                 log_line(LOG_NOTICE, "The store has room again: events are recorded again");
                 return entries_resume(&recorder->entries, recorder->revision, wall_ms(recorder));
         }
-        log_line(LOG_WARNING,
-                 "The store has reached %d %% of its quota, so events are no longer recorded; see: "
-                 "fleetctl doctor",
-                 QUOTA_PERCENT);
+        log_line(
+                LOG_WARNING,
+                "The store has reached %d %% of its quota, so events are no longer recorded; see: fleetctl doctor",
+                QUOTA_PERCENT);
         return entries_pause(&recorder->entries, recorder->revision,
                              "the store had reached 80 % of its quota", wall_ms(recorder));
 }

@@ -28,8 +28,8 @@ static void group_add(Group *group, const Cluster *cluster, ClusterUnit *unit) {
         if (fit_is_placeable(unit))
                 group->asked_mib += unit->requirements->memory_hint_mib;
         else
-                group->why_broken = "its records, or those of a unit that goes with it, cannot be "
-                                    "read (fleetctl doctor)";
+                group->why_broken =
+                        "its records, or those of a unit that goes with it, cannot be read (fleetctl doctor)";
 }
 
 /* Instances first; among them, those that follow no other unit. */

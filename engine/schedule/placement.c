@@ -223,10 +223,10 @@ static int keep_retained(Cluster *cluster, ClusterUnit *unit, ClusterAssignment 
         if (known->generation == unit->record.generation && known->machine &&
             streq(known->machine, id) && !streq_optional(known->why, cluster_why_awaits_update))
                 return cluster_want_placement(cluster, unit, id, known->why);
-        (void)snprintf(why, sizeof(why),
-                       "machine %s is missing, and keeps its units until it is back or given up "
-                       "(fleetctl list-machines, fleetctl evict)",
-                       cluster_machine_name(current->machine).text);
+        (void)snprintf(
+                why, sizeof(why),
+                "machine %s is missing, and keeps its units until it is back or given up (fleetctl list-machines, fleetctl evict)",
+                cluster_machine_name(current->machine).text);
         return cluster_want_placement(cluster, unit, id, why);
 }
 

@@ -481,11 +481,10 @@ static int write_home(Reason *reason, DataAffinity home, Buf *out) {
         if (r < 0)
                 return r;
         if (!machine || !machine->is_present)
-                return buf_printf(out,
-                                  ", which is %s; to begin elsewhere without the data, "
-                                  "destroy %s and start it again",
-                                  machine && machine->is_leaving ? "leaving" : "not there",
-                                  home.owner->name);
+                return buf_printf(
+                        out,
+                        ", which is %s; to begin elsewhere without the data, destroy %s and start it again",
+                        machine && machine->is_leaving ? "leaving" : "not there", home.owner->name);
 
         list_machine(reason, machine);
         r = buf_append_string(out, "; ");

@@ -465,8 +465,7 @@ const ClusterPlacement *cluster_placement(const ClusterUnit *unit) {
 }
 
 const char cluster_why_awaits_update[] =
-        "its machine was lost during an update; it moves when the update has ended, in 10 s at the "
-        "latest";
+        "its machine was lost during an update; it moves when the update has ended, in 10 s at the latest";
 
 /* A placement with another reason was made after the loss: for a later request, or because the machine
  * left cleanly. */

@@ -337,15 +337,14 @@ static void check_enabled(Graph *graph, Node *unit) {
         if (strlist_has(&words, name))
                 return;
         if (streq(strrchr(unit->name, '.'), ".timer"))
-                faults_add(graph->warnings, unit->path,
-                           "it counts from a run of %s, which fleet only loads in spite of "
-                           "its [Install]: add OnActiveSec=0 to [Timer]",
-                           other->name);
+                faults_add(
+                        graph->warnings, unit->path,
+                        "it counts from a run of %s, which fleet only loads in spite of its [Install]: add OnActiveSec=0 to [Timer]",
+                        other->name);
         else
                 faults_add(
                         graph->warnings, unit->path,
-                        "fleet only loads %s, in spite of its [Install]: to start it at once, add "
-                        "Wants=%s to [Unit]; otherwise remove that [Install]",
+                        "fleet only loads %s, in spite of its [Install]: to start it at once, add Wants=%s to [Unit]; otherwise remove that [Install]",
                         other->name, name);
 }
 
@@ -404,15 +403,15 @@ static void check_templates(Graph *graph, Node *unit) {
                 const Node *other = find_meant(graph, names.items[i]);
 
                 if (other && !streq(other->name, names.items[i]))
-                        faults_add(graph->warnings, unit->path,
-                                   "it needs %s, but a Quadlet template does not go to its "
-                                   "machine: write %s with podman run instead",
-                                   other->name, names.items[i]);
+                        faults_add(
+                                graph->warnings, unit->path,
+                                "it needs %s, but a Quadlet template does not go to its machine: write %s with podman run instead",
+                                other->name, names.items[i]);
                 else if (other && other->requirements->exclusive)
-                        faults_add(graph->warnings, unit->path,
-                                   "it needs %s, but an Exclusive template does not go to its "
-                                   "machine: remove Exclusive= there",
-                                   other->name);
+                        faults_add(
+                                graph->warnings, unit->path,
+                                "it needs %s, but an Exclusive template does not go to its machine: remove Exclusive= there",
+                                other->name);
         }
 }
 
@@ -458,24 +457,23 @@ static void check_podman_name(Graph *graph, Node *unit, const char *key, Quadlet
 
         maker = find_maker(graph, kind, name.text);
         if (!maker && kind == QUADLET_NETWORK && !root_of(unit)->is_pinned && !graph->is_part) {
-                faults_add(graph->warnings, unit->path,
-                           "Network= names a network that no file makes: add NAME.network with "
-                           "NetworkName=NAME and write Network=NAME.network, or create it on every "
-                           "machine");
+                faults_add(
+                        graph->warnings, unit->path,
+                        "Network= names a network that no file makes: add NAME.network with NetworkName=NAME and write Network=NAME.network, or create it on every machine");
                 return;
         }
         if (!maker || is_global(maker) || root_of(maker) == root_of(unit) ||
             strlist_has(&unit->named, maker->name))
                 return;
         if (kind != QUADLET_CONTAINER) {
-                faults_add(graph->warnings, unit->path,
-                           "%s= has podman's name for %s, which does not bring that file to "
-                           "its machine: write %s%s",
-                           key, maker->name,
-                           streq(key, "Mount")      ? "source="
-                           : kind == QUADLET_VOLUME ? "Volume="
-                                                    : "Network=",
-                           maker->name);
+                faults_add(
+                        graph->warnings, unit->path,
+                        "%s= has podman's name for %s, which does not bring that file to its machine: write %s%s",
+                        key, maker->name,
+                        streq(key, "Mount")      ? "source="
+                        : kind == QUADLET_VOLUME ? "Volume="
+                                                 : "Network=",
+                        maker->name);
                 return;
         }
         advise(unit, maker, false, &advice);
@@ -516,10 +514,10 @@ static void check_absent(Graph *graph, Node *unit) {
 
                 if (*name != '/' && !other && !find_template(graph, name) &&
                     !unit_name_is_template(unit->name))
-                        faults_add(graph->warnings, unit->path,
-                                   "it cannot start without %s, which neither the folder nor "
-                                   "the cluster has: add that file",
-                                   name);
+                        faults_add(
+                                graph->warnings, unit->path,
+                                "it cannot start without %s, which neither the folder nor the cluster has: add that file",
+                                name);
         }
 }
 
@@ -574,15 +572,15 @@ static void check_shared(Graph *graph, Node *unit, QuadletKind kind) {
                     root_of(other) == root_of(unit) || are_meant_apart(unit, other, kind))
                         continue;
                 advise(unit, other, by_instance, &advice);
-                faults_add(graph->warnings, unit->path,
-                           "it shares %s with %s only on the same machine, but they may be "
-                           "apart: %s%s",
-                           *resource->name == '/' ? "a named volume"
-                                                  : name_for(unit, resource, by_instance, &room),
-                           name_for(unit, other, by_instance, &other_room), advice.message,
-                           kind == QUADLET_VOLUME
-                                   ? ", or Data=shared if the volume is on NFS or the like"
-                                   : "");
+                faults_add(
+                        graph->warnings, unit->path,
+                        "it shares %s with %s only on the same machine, but they may be apart: %s%s",
+                        *resource->name == '/' ? "a named volume"
+                                               : name_for(unit, resource, by_instance, &room),
+                        name_for(unit, other, by_instance, &other_room), advice.message,
+                        kind == QUADLET_VOLUME
+                                ? ", or Data=shared if the volume is on NFS or the like"
+                                : "");
         }
 }
 

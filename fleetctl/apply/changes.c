@@ -288,14 +288,13 @@ static void check_prune(const Comparison *comparison) {
         const ChangesOptions *options = comparison->options;
 
         if (options->prune != PRUNE_NONE && (!options->set || !options->set[0]))
-                add_fault(comparison->faults,
-                          "--prune needs a set, which says whose units may be destroyed: put "
-                          "its name into the file fleet.set of the folder, or use --set=NAME");
+                add_fault(
+                        comparison->faults,
+                        "--prune needs a set, which says whose units may be destroyed: put its name into the file fleet.set of the folder, or use --set=NAME");
         else if (options->prune == PRUNE_SET && comparison->n_pruned * 2 > comparison->n_members)
                 add_fault(
                         comparison->faults,
-                        "--prune would destroy %zu of the %zu units of the set %s, more than half: "
-                        "is the folder complete? --prune=all destroys them",
+                        "--prune would destroy %zu of the %zu units of the set %s, more than half: is the folder complete? --prune=all destroys them",
                         comparison->n_pruned, comparison->n_members, options->set);
 }
 

@@ -134,8 +134,8 @@ static int check_flags(const Cli *cli, bool is_saved) {
                 return -EINVAL;
         }
         if (is_saved && (options->prune || options->set || options->take_from)) {
-                (void)cli_fail("A saved plan already says what is pruned, and which set "
-                               "its units belong to: leave out --prune, --set and --take-from");
+                (void)cli_fail(
+                        "A saved plan already says what is pruned, and which set its units belong to: leave out --prune, --set and --take-from");
                 return -EINVAL;
         }
         return 0;
@@ -189,9 +189,9 @@ static bool report_unit_file(const char *path) {
 
         if (!dot || !unit_suffix_is_valid(dot + 1))
                 return false;
-        (void)cli_fail("%s is a unit file: name the folder that it is in. For this file alone: "
-                       "fleetctl %s --replace %s",
-                       path, dot > path && dot[-1] == '@' ? "submit" : "start", path);
+        (void)cli_fail(
+                "%s is a unit file: name the folder that it is in. For this file alone: fleetctl %s --replace %s",
+                path, dot > path && dot[-1] == '@' ? "submit" : "start", path);
         return true;
 }
 

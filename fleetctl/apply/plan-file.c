@@ -261,9 +261,9 @@ static int find_source(const Intent *intent, const char *unit, UnitOption *optio
                 return 0;
         if (!find_moved(".", option->source, file.hash, path) &&
             !find_moved(intent->name, option->source, file.hash, path)) {
-                (void)cli_fail("%s: %s has changed since the plan was made, or is missing. If the "
-                               "checkout has moved, run apply in it",
-                               unit, option->source);
+                (void)cli_fail(
+                        "%s: %s has changed since the plan was made, or is missing. If the checkout has moved, run apply in it",
+                        unit, option->source);
                 return -ESTALE;
         }
         free(option->source);

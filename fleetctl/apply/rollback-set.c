@@ -133,14 +133,14 @@ static void print_untouched(const SetRecord *record, const Snapshot *cluster) {
                                      record->changed[i].unit);
         for (size_t i = 0; i < record->created.n_items; i++)
                 if (snapshot_unit(cluster, record->created.items[i]))
-                        (void)printf("%s was created by that apply, and stays; 'fleetctl destroy' "
-                                     "removes it.\n",
-                                     record->created.items[i]);
+                        (void)printf(
+                                "%s was created by that apply, and stays; 'fleetctl destroy' removes it.\n",
+                                record->created.items[i]);
         for (size_t i = 0; i < record->pruned.n_items; i++)
                 if (!snapshot_unit(cluster, record->pruned.items[i]))
-                        (void)printf("%s was pruned by that apply; only a folder that has it "
-                                     "brings it back.\n",
-                                     record->pruned.items[i]);
+                        (void)printf(
+                                "%s was pruned by that apply; only a folder that has it brings it back.\n",
+                                record->pruned.items[i]);
 }
 
 static bool has_sibling(const Folder *folder, size_t n_units, const char *name) {

@@ -50,11 +50,11 @@ static void choose_former(Candidate *candidate) {
                                "all former versions of %s have failed; see: fleetctl history %s",
                                name, name);
         else if (number == versions->n_versions && n_alike > 0)
-                (void)diag_set(&candidate->why_not, 0,
-                               "the former versions of %s differ only in a secret, to which only "
-                               "--to=N returns%s%s; see: fleetctl history %s",
-                               name, versions->set ? ". For an earlier release, use --set=" : "",
-                               versions->set ?: "", name);
+                (void)diag_set(
+                        &candidate->why_not, 0,
+                        "the former versions of %s differ only in a secret, to which only --to=N returns%s%s; see: fleetctl history %s",
+                        name, versions->set ? ". For an earlier release, use --set=" : "",
+                        versions->set ?: "", name);
         else if (versions_get(versions, number, &candidate->why_not))
                 candidate->former = &versions->versions[number];
 }

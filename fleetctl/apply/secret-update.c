@@ -57,10 +57,10 @@ static int check_global(Client *client, const Unit *unit, Diag *diag) {
                         r = !secret_equals_unpinned(versions.versions[i].options, unit->options);
         if (r <= 0)
                 return r;
-        return diag_set(diag, -EBUSY,
-                        "%s has new content on some machines only: finish that update with "
-                        "'fleetctl apply', or take it back with 'fleetctl rollback'",
-                        unit->name);
+        return diag_set(
+                diag, -EBUSY,
+                "%s has new content on some machines only: finish that update with 'fleetctl apply', or take it back with 'fleetctl rollback'",
+                unit->name);
 }
 
 static int check_cluster(Client *client, const char *name, Diag *diag) {
@@ -213,7 +213,7 @@ int secret_update(const Cli *cli, const char *name, const Buf *value) {
         if (result.has_failed && !cli->options.no_revert &&
             (entry.current.former > 0 || !entry.is_unchanged))
                 return revert(cli, name, entry.current);
-        return cli_fail("The secret %s has the new value, but not all units run with it. The same "
-                        "command again continues.",
-                        name);
+        return cli_fail(
+                "The secret %s has the new value, but not all units run with it. The same command again continues.",
+                name);
 }

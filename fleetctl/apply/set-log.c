@@ -152,10 +152,10 @@ static int add_former(Client *client, const Unit *unit, const char *hash, Folder
                         return 0;
                 }
         return r
-                       ?: diag_set(diag, -ENOENT,
-                                   "the cluster no longer keeps version %.*s of %s; see: fleetctl "
-                                   "history %s",
-                                   UNIT_HASH_SHORT, hash, unit->name, unit->name);
+                       ?: diag_set(
+                                  diag, -ENOENT,
+                                  "the cluster no longer keeps version %.*s of %s; see: fleetctl history %s",
+                                  UNIT_HASH_SHORT, hash, unit->name, unit->name);
 }
 
 int set_log_formers(Client *client, const SetRecord *record, const Snapshot *cluster,

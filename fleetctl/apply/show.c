@@ -261,10 +261,10 @@ static void print_obstacles(const Change *change, const char *indent, Buf *out) 
         if (change->why_waits)
                 xbuf_printf(out, "%s%s\n", indent, change->why_waits);
         for (size_t i = 0; i < predecessors->n_items; i++)
-                xbuf_printf(out,
-                            "%sfits only once %s has gone: that is stopped first, and comes "
-                            "back if this fails\n",
-                            indent, predecessors->items[i]);
+                xbuf_printf(
+                        out,
+                        "%sfits only once %s has gone: that is stopped first, and comes back if this fails\n",
+                        indent, predecessors->items[i]);
 }
 
 static void row_print(const Row *row, size_t column, const ShowOptions *options, Buf *out) {

@@ -344,10 +344,10 @@ int client_set_units(Client *client, const Unit *units, size_t n_units, Diag *di
                 return 0;
         r = encode_units(client, units, n_units, &body);
         if (r == -ENOBUFS)
-                return diag_set(diag, -E2BIG,
-                                "the files of the %zu units are more than one request can hold, "
-                                "which is %d MiB: name fewer at a time",
-                                n_units, BODY_MAX_BYTES / (1024 * 1024));
+                return diag_set(
+                        diag, -E2BIG,
+                        "the files of the %zu units are more than one request can hold, which is %d MiB: name fewer at a time",
+                        n_units, BODY_MAX_BYTES / (1024 * 1024));
         if (r < 0)
                 return r;
 
@@ -505,10 +505,9 @@ static int driver_check(const char *driver, Diag *diag) {
         if (streq(driver, "API"))
                 return 0;
         if (streq(driver, "etcd"))
-                return diag_set(diag, -EINVAL,
-                                "the driver \"etcd\" is gone, only fleetd talks to etcd: leave "
-                                "--driver and FLEETCTL_DRIVER out, and name the API of a machine "
-                                "with --endpoint or FLEETCTL_ENDPOINT");
+                return diag_set(
+                        diag, -EINVAL,
+                        "the driver \"etcd\" is gone, only fleetd talks to etcd: leave --driver and FLEETCTL_DRIVER out, and name the API of a machine with --endpoint or FLEETCTL_ENDPOINT");
         return diag_set(diag, -EINVAL, "unrecognized driver \"%s\": the only one is API", driver);
 }
 

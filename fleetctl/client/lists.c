@@ -231,9 +231,9 @@ static int take_state(Page *units, UnitState *state, Diag *diag) {
         if (!unit || !lacks_state(unit) || !streq_optional(unit->machine_id, state->machine_id))
                 return 0;
         if (!state->current)
-                return diag_set(diag, -EPROTO,
-                                "servers of different versions have answered: give the endpoint "
-                                "of a single machine");
+                return diag_set(
+                        diag, -EPROTO,
+                        "servers of different versions have answered: give the endpoint of a single machine");
 
         unit->current_state = TAKE(state->current);
         if (!unit->why)

@@ -18,9 +18,9 @@ int client_go_local(Client *client, Diag *diag) {
         int r = client_call_run(client, &call, diag);
 
         if (call.request.status == HTTP_STATUS_NOT_FOUND)
-                return diag_set(diag, -EOPNOTSUPP,
-                                "--local needs fleetd 2.1.0 or later on the machine; use systemctl "
-                                "and journalctl there");
+                return diag_set(
+                        diag, -EOPNOTSUPP,
+                        "--local needs fleetd 2.1.0 or later on the machine; use systemctl and journalctl there");
         if (r == 0)
                 r = API_DECODE(page_decode, &call.request, &page, diag);
         if (r == 0 && page.n_machines != 1)

@@ -143,10 +143,10 @@ static int find_directory(const char *name, char **ret_directory, Diag *diag) {
                 return r;
         *ret_directory = xformat("%s/%s", clusters, name);
         if (access(*ret_directory, F_OK) < 0 && errno == ENOENT)
-                return diag_set(diag, -ENOENT,
-                                "there is no login for a cluster called %s; see: fleetctl "
-                                "list-clusters",
-                                name);
+                return diag_set(
+                        diag, -ENOENT,
+                        "there is no login for a cluster called %s; see: fleetctl list-clusters",
+                        name);
         return 0;
 }
 
@@ -168,10 +168,10 @@ int login_load(const char *name, Login **ret_login, Diag *diag) {
         r = read_files(login, diag);
         check_oom(r);
         if (r < 0)
-                return diag_wrap(diag, -EBADMSG,
-                                 "the login for %s is unusable (log in again, or "
-                                 "run: fleetctl logout %s)",
-                                 name, name);
+                return diag_wrap(
+                        diag, -EBADMSG,
+                        "the login for %s is unusable (log in again, or run: fleetctl logout %s)",
+                        name, name);
         *ret_login = TAKE(login);
         return 0;
 }
@@ -247,11 +247,11 @@ int login_check_expiry(const Login *login, Diag *diag) {
 
         if (env_wall_us(env_system()) / US_PER_S < login->certificate.expires_s)
                 return 0;
-        return diag_set(diag, -EKEYEXPIRED,
-                        "your certificate for the cluster %s expired on %s; ask an admin to run "
-                        "'fleetctl invite %s', and log in again",
-                        login->name, date_format(login->certificate.expires_s, date),
-                        login->certificate.name);
+        return diag_set(
+                diag, -EKEYEXPIRED,
+                "your certificate for the cluster %s expired on %s; ask an admin to run 'fleetctl invite %s', and log in again",
+                login->name, date_format(login->certificate.expires_s, date),
+                login->certificate.name);
 }
 
 void login_note_answer(Login *login, const char *endpoint) {

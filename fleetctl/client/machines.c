@@ -56,10 +56,10 @@ int machines_resolve(const Page *machines, const char *word, StrList *prefixes, 
                 xstrlist_add_bytes(prefixes, word, n_id_bytes);
                 return 0;
         }
-        return diag_set(diag, -ENXIO,
-                        "no machine is called %.100s; see: fleetctl list-machines "
-                        "--fields=machine,hostname,ip",
-                        word);
+        return diag_set(
+                diag, -ENXIO,
+                "no machine is called %.100s; see: fleetctl list-machines --fields=machine,hostname,ip",
+                word);
 }
 
 int machines_find_one(const Page *machines, const char *word, size_t min_digits,

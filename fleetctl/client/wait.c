@@ -144,10 +144,10 @@ static int wait_ask(ApiWait *wait) {
         if (r == 0)
                 r = wait_on_line(&wait->line);
         if (r == 0 && wait->n_open > 0)
-                r = diag_set(wait->diag, -EHOSTUNREACH,
-                             "fleet ended its answer before the outcome of %zu of %zu units was "
-                             "known; 'fleetctl list-units' shows where they are",
-                             wait->n_open, wait->request->n_units);
+                r = diag_set(
+                        wait->diag, -EHOSTUNREACH,
+                        "fleet ended its answer before the outcome of %zu of %zu units was known; 'fleetctl list-units' shows where they are",
+                        wait->n_open, wait->request->n_units);
 
         buf_done(&http_request.reply);
         return r;

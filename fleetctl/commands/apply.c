@@ -64,9 +64,8 @@ static int run(Cli *cli) {
 
 const Command cmd_apply = {
         .name = "apply",
-        .usage = "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] "
-                 "[--block-attempts=N] [--no-revert] [--by=WHO] "
-                 "[--set=NAME] [--take-from=SET] FOLDER|PLAN",
+        .usage =
+                "[--prune] [--canary=N] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--set=NAME] [--take-from=SET] FOLDER|PLAN",
         .summary = "Make the cluster match a folder of unit files",
         .description = "Creates, changes and starts what differs from the unit files in\n"
                        "FOLDER; 'fleetctl plan FOLDER' shows beforehand what that is. PLAN is\n"

@@ -28,10 +28,10 @@ typedef struct BringUp {
 #define SIGN_FLAG \
         { .name = "sign", FLAG_SETS(sign) }
 
-static const char block_help[] = "Wait at most N times 2 seconds; 0 waits forever, even if no "
-                                 "machine fits yet";
-static const char replace_help[] = "Replace units whose local file differs; running ones are "
-                                   "stopped first, and stay on their machines";
+static const char block_help[] =
+        "Wait at most N times 2 seconds; 0 waits forever, even if no machine fits yet";
+static const char replace_help[] =
+        "Replace units whose local file differs; running ones are stopped first, and stay on their machines";
 
 static const Flag submit_rows[] = {
         REPLACE_FLAG("Replace units whose local file differs, if they are inactive"),
@@ -49,12 +49,12 @@ static const Flag start_rows[] = {
         NO_BLOCK_FLAG(NO_BLOCK_HELP),
         BLOCK_ATTEMPTS_FLAG(block_help),
         REPLACE_FLAG(replace_help),
-        PARALLEL_FLAG("1", "With --replace, replace N running instances of a template at a time, "
-                           "and global units on N machines at a time"),
+        PARALLEL_FLAG(
+                "1",
+                "With --replace, replace N running instances of a template at a time, and global units on N machines at a time"),
         HEALTHY_FOR_FLAG(
                 NULL,
-                "A unit that fails within SECONDS after its start has failed to "
-                "start; by default HealthyFor=, or 2 if running units are replaced, otherwise 0"),
+                "A unit that fails within SECONDS after its start has failed to start; by default HealthyFor=, or 2 if running units are replaced, otherwise 0"),
         TRACE_FLAG,
         SIGN_FLAG,
 };
@@ -268,8 +268,8 @@ static int run_start(Cli *cli) {
 
 const Command cmd_start = {
         .name = "start",
-        .usage = "[--no-block] [--block-attempts=N] [--replace] [--parallel=N] "
-                 "[--healthy-for=SECONDS] UNIT...",
+        .usage =
+                "[--no-block] [--block-attempts=N] [--replace] [--parallel=N] [--healthy-for=SECONDS] UNIT...",
         .summary = "Start units, and wait until they run",
         .description =
                 "Units that are not in the cluster yet are submitted first\n"

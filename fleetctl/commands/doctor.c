@@ -77,9 +77,8 @@ static void warn_if_overdue(const Login *used) {
                 return;
         (void)fprintf(
                 stderr,
-                "WARNING: the renewal of your certificate is overdue. If this persists, check "
-                "that %s/" LOGIN_AUTHORITIES " has the address of the authority and that its "
-                "port can be reached from here, or log in with a new invitation\n",
+                "WARNING: the renewal of your certificate is overdue. If this persists, check that %s/" LOGIN_AUTHORITIES
+                " has the address of the authority and that its port can be reached from here, or log in with a new invitation\n",
                 login->directory);
 }
 
@@ -99,8 +98,8 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        OUTPUT_FLAG("table for a line per check with its findings, or "
-                    "json for the reply of the API"),
+        OUTPUT_FLAG(
+                "table for a line per check with its findings, or json for the reply of the API"),
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

@@ -159,11 +159,11 @@ static int read_times(HistoryQuery *query, const Options *options, Diag *diag) {
                 query->until_ms += 999;
         if (query->since_ms <= (options->until ? query->until_ms : date_now_ms()))
                 return 0;
-        return diag_set(diag, -EINVAL,
-                        "--since is %s, which is %s. A time alone means today; last night is "
-                        "\"yesterday 22:00\"",
-                        news_time(query->since_ms, when),
-                        options->until ? "after --until" : "in the future");
+        return diag_set(
+                diag, -EINVAL,
+                "--since is %s, which is %s. A time alone means today; last night is \"yesterday 22:00\"",
+                news_time(query->since_ms, when),
+                options->until ? "after --until" : "in the future");
 }
 
 static int query_init(Printer *printer, const Options *options, Diag *diag) {
@@ -200,10 +200,10 @@ static int printer_init(Printer *printer, const Cli *cli, Diag *diag) {
 
         printer->is_json = options->is_json;
         if (options->after && events_number_parse(options->after, &query.after) < 0)
-                return diag_set(diag, -EINVAL,
-                                "invalid value \"%.100s\" for flag --after: expected a revision, "
-                                "as in the first column",
-                                options->after);
+                return diag_set(
+                        diag, -EINVAL,
+                        "invalid value \"%.100s\" for flag --after: expected a revision, as in the first column",
+                        options->after);
 
         printer->has_history = options->since || options->until || options->machine || options->by;
         /* Without -n, scripts get the API's lines as they always did. */
@@ -413,8 +413,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_events = {
         .name = "events",
-        .usage = "[--since=TIME] [--until=TIME] [--machine=LIST] [--by=LIST] [-f] "
-                 "[-n N | --after=REVISION] [-o json] [UNIT...]",
+        .usage =
+                "[--since=TIME] [--until=TIME] [--machine=LIST] [--by=LIST] [-f] [-n N | --after=REVISION] [-o json] [UNIT...]",
         .summary = "Show what happens in the cluster",
         .description = "Prints requests, placements and their reasons, starts and failures,\n"
                        "and machines that come and go; with names or patterns, only the\n"

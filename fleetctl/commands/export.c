@@ -153,11 +153,11 @@ static void note_scaled(Run *run, const Unit *template) {
                         n_left += !export_set_of(&run->cluster, unit);
                 }
         if (n_left > 0)
-                xstrlist_addf(&run->export.notes,
-                              "%zu of the %zu numbered instances of %s belong%s to no set and %s "
-                              "left to scale; in another cluster, run: fleetctl scale %s=%zu",
-                              n_left, n_all, template->name, n_left == 1 ? "s" : "",
-                              n_left == 1 ? "is" : "are", template->name, n_all);
+                xstrlist_addf(
+                        &run->export.notes,
+                        "%zu of the %zu numbered instances of %s belong%s to no set and %s left to scale; in another cluster, run: fleetctl scale %s=%zu",
+                        n_left, n_all, template->name, n_left == 1 ? "s" : "",
+                        n_left == 1 ? "is" : "are", template->name, n_all);
 }
 
 /* With --set, too: the store does not know the set of a unit that it lacks. */
@@ -172,12 +172,12 @@ static void note_lacking(Run *run) {
                 if (!state->name || !state->is_differing || streq_optional(last, state->name))
                         continue;
                 last = state->name;
-                xstrlist_addf(&run->export.notes,
-                              "%s runs, but the restored store %s; to keep what runs, start it "
-                              "from its file, and export again",
-                              state->name,
-                              unit ? "has an earlier content or state of it"
-                                   : "lacks it, so it is not exported");
+                xstrlist_addf(
+                        &run->export.notes,
+                        "%s runs, but the restored store %s; to keep what runs, start it from its file, and export again",
+                        state->name,
+                        unit ? "has an earlier content or state of it"
+                             : "lacks it, so it is not exported");
         }
 }
 
@@ -200,14 +200,14 @@ static void add_notes(Run *run, const char *only) {
                 }
         }
         for (size_t i = 0; i < secrets.n_items; i++)
-                xstrlist_addf(&run->export.notes,
-                              "the value of the secret %s is not exported; in another cluster, "
-                              "run: fleetctl secret set %s",
-                              secrets.items[i], secrets.items[i]);
+                xstrlist_addf(
+                        &run->export.notes,
+                        "the value of the secret %s is not exported; in another cluster, run: fleetctl secret set %s",
+                        secrets.items[i], secrets.items[i]);
         if (run->export.has_files)
-                xstrlist_add(&run->export.notes,
-                             "attached files are written as they are: look for passwords in "
-                             "them before you commit the folder");
+                xstrlist_add(
+                        &run->export.notes,
+                        "attached files are written as they are: look for passwords in them before you commit the folder");
 }
 
 /* Compares as plan does. Returns 0, a negative errno, or a positive value if plan would refuse. */
@@ -234,8 +234,7 @@ static int show_plan(const Run *run, const char *set, const char *path, Diag *di
 
         show_changes(&changes, &(ShowOptions){ .folder = path, .set = set, .runs_jobs = true },
                      &text);
-        (void)printf("A folder cannot say all about these units, and apply would act on "
-                     "them:\n%s",
+        (void)printf("A folder cannot say all about these units, and apply would act on them:\n%s",
                      text.data);
         return 0;
 }
@@ -271,8 +270,8 @@ static int report(const Run *run) {
         for (size_t i = 0; i < export->losses.n_items; i++)
                 code = cli_fail("%s", export->losses.items[i]);
         if (export->losses.n_items > 0)
-                (void)cli_fail("The folder has all other units. 'fleetctl cat UNIT' prints one "
-                               "that is left out.");
+                (void)cli_fail(
+                        "The folder has all other units. 'fleetctl cat UNIT' prints one that is left out.");
         return code;
 }
 

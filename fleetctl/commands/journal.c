@@ -65,8 +65,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_journal = {
         .name = "journal",
-        .usage = "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] "
-                 "[--previous] [--local] [--ssh-port=PORT] UNIT...",
+        .usage =
+                "[-n N] [--since=TIME] [-f] [-o MODE] [--sudo] [--machine=MACHINE] [--previous] [--local] [--ssh-port=PORT] UNIT...",
         .summary = "Show the journal of a unit, wherever it runs",
         .description = "Runs 'journalctl' on the machine of the unit: through that\n"
                        "machine's API if it has api_listen and you have a certificate, and\n"

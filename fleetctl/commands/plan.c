@@ -61,8 +61,8 @@ static int run(Cli *cli) {
 
 const Command cmd_plan = {
         .name = "plan",
-        .usage = "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] "
-                 "[--take-from=SET] FOLDER",
+        .usage =
+                "[--prune] [--show-values] [-o json] [--exit-code] [--out=FILE] [--set=NAME] [--take-from=SET] FOLDER",
         .summary = "Show what apply would change",
         .description = "Compares the unit files in FOLDER with the cluster. Shows a line for\n"
                        "each unit that is new (+), changes (~) or is destroyed (-), what the\n"

@@ -191,8 +191,8 @@ static int run(Cli *cli) {
 
 const Command cmd_restart = {
         .name = "restart",
-        .usage = "[--parallel=N] [--machine=LIST] [--healthy-for=SECONDS] [--no-block] "
-                 "[--block-attempts=N] UNIT...",
+        .usage =
+                "[--parallel=N] [--machine=LIST] [--healthy-for=SECONDS] [--no-block] [--block-attempts=N] UNIT...",
         .summary = "Restart units, one after the other",
         .description = "Each unit is stopped completely and started again on its machine;\n"
                        "one that is only loaded, or has died, is started. The next unit\n"

@@ -19,13 +19,11 @@
 static const Flag rows[] = {
         { .name = "to",
           .metavar = "N",
-          .help = "Return to this version of 'fleetctl history UNIT', with its secrets, even if it "
-                  "has failed",
+          .help = "Return to this version of 'fleetctl history UNIT', with its secrets, even if it has failed",
           FLAG_SETS(to) },
         { .name = "set",
           .metavar = "NAME",
-          .help = "Instead of naming units: return this set to the newest complete release before "
-                  "its last one",
+          .help = "Instead of naming units: return this set to the newest complete release before its last one",
           FLAG_SETS(set) },
         { .name = "release",
           .metavar = "N",
@@ -44,8 +42,7 @@ static int check_flags(const Cli *cli, Diag *diag) {
         if (options->set && (cli->args.n_items > 0 || options->to.is_given))
                 return diag_set(
                         diag, -EINVAL,
-                        "--set already determines which units return to which version: leave "
-                        "out --to and the units");
+                        "--set already determines which units return to which version: leave out --to and the units");
         if (options->release.is_given && !options->set)
                 return diag_set(diag, -EINVAL, "--release needs --set=NAME; units have --to=N");
         if (options->set && set_name_check(options->set, diag) < 0)
@@ -134,9 +131,9 @@ static int fail_unknown(const Cli *cli) {
         const char *word = cli->args.items[0];
 
         if (unit_set_is_valid(word) && sets_get(cli->client, word, &record, &(Diag){ 0 }) == 0)
-                return cli_fail("The cluster has no such unit; for the set, run: fleetctl rollback "
-                                "--set=%s",
-                                word);
+                return cli_fail(
+                        "The cluster has no such unit; for the set, run: fleetctl rollback --set=%s",
+                        word);
         return cli_fail("The cluster has no such unit");
 }
 
@@ -148,8 +145,8 @@ static int run(Cli *cli) {
         int r;
 
         if (!cli->options.set && cli->args.n_items == 0)
-                return cli_fail("No units given: name the units to roll back, or their set with "
-                                "--set=NAME");
+                return cli_fail(
+                        "No units given: name the units to roll back, or their set with --set=NAME");
         r = check_flags(cli, &diag);
         if (r < 0)
                 return cli_fail_usage(cli, r, &diag);
@@ -170,8 +167,8 @@ static int run(Cli *cli) {
 
 const Command cmd_rollback = {
         .name = "rollback",
-        .usage = "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] "
-                 "[--no-revert] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N]",
+        .usage =
+                "[--dry-run] [--parallel=N] [--healthy-for=SECONDS] [--block-attempts=N] [--no-revert] [--by=WHO] [--to=N] UNIT...|--set=NAME [--release=N]",
         .summary = "Return units, or a set, to an earlier version",
         .description = "With --set, returns all units of a set to the newest complete release\n"
                        "before the last one. If they are there already, as after an apply that\n"

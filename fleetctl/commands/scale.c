@@ -155,9 +155,9 @@ static void note_update(Client *client, const Unit *template) {
 
         if (template->set && releases_get(client, template->set, 0, &record, &(Diag){ 0 }) == 0 &&
             record.outcome == RELEASE_IN_PROGRESS && strlist_has(&record.services, template->name))
-                (void)cli_fail("Note: %s is being updated, and new instances get the former "
-                               "version. Repeat that update when it has ended.",
-                               template->name);
+                (void)cli_fail(
+                        "Note: %s is being updated, and new instances get the former version. Repeat that update when it has ended.",
+                        template->name);
 }
 
 static int scale_carry_out(const Cli *cli, const Scale *scale) {

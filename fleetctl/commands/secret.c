@@ -91,10 +91,10 @@ static int read_value(const char *name, const char *path, Buf *value, Diag *diag
         int r;
 
         if (fd < 0)
-                return diag_set(diag, -EINVAL,
-                                "cannot open the file: %s. The value itself is never an argument; "
-                                "give it on standard input",
-                                strerror(errno));
+                return diag_set(
+                        diag, -EINVAL,
+                        "cannot open the file: %s. The value itself is never an argument; give it on standard input",
+                        strerror(errno));
         r = isatty(fd) ? read_terminal(fd, name, value, diag) : read_bytes(fd, false, value);
         if (!is_stdin)
                 (void)close(fd);
@@ -106,9 +106,9 @@ static int read_value(const char *name, const char *path, Buf *value, Diag *diag
         if (value->n_bytes > SECRET_VALUE_MAX_BYTES)
                 return diag_set(diag, -EFBIG, "it has more than %d bytes", SECRET_VALUE_MAX_BYTES);
         if (memchr(value->data, '\n', value->n_bytes) == value->data + value->n_bytes - 1)
-                (void)fputs("Note: the newline at the end is part of the value. To leave it out, "
-                            "use printf %s instead of echo.\n",
-                            stderr);
+                (void)fputs(
+                        "Note: the newline at the end is part of the value. To leave it out, use printf %s instead of echo.\n",
+                        stderr);
         return 0;
 }
 
@@ -121,8 +121,7 @@ static int run_set(Cli *cli, const char *name) {
         /* The server refuses that, too, but only after the value has crossed the network. */
         if (cli->options.endpoint && strcasestr(cli->options.endpoint, "http://"))
                 return cli_fail(
-                        "A secret is not sent over plain HTTP: use the socket, on a machine "
-                        "or with --tunnel, or an https:// endpoint");
+                        "A secret is not sent over plain HTTP: use the socket, on a machine or with --tunnel, or an https:// endpoint");
 
         (void)prctl(PR_SET_DUMPABLE, 0);
         r = read_value(name, cli->args.n_items > 2 ? cli->args.items[2] : NULL, &value, &diag);
@@ -217,10 +216,10 @@ static int run_list(Cli *cli, const char *name) {
 
         (void)fflush(stdout);
         if (behind.n_items > 0)
-                (void)fprintf(stderr,
-                              "Note: %s%s. Set the secret again, or apply the folder, to finish "
-                              "the update.\n",
-                              behind.items[0], behind.n_items > 1 ? ", as do other units" : "");
+                (void)fprintf(
+                        stderr,
+                        "Note: %s%s. Set the secret again, or apply the folder, to finish the update.\n",
+                        behind.items[0], behind.n_items > 1 ? ", as do other units" : "");
         return EXIT_OK;
 }
 
@@ -260,8 +259,8 @@ static int run_reencrypt(Cli *cli, const char *name) {
 
 /* --- the command --- */
 
-static const char usage_message[] = "Use: fleetctl secret set NAME [FILE], list, remove NAME, or "
-                                    "reencrypt. A value is never an argument";
+static const char usage_message[] =
+        "Use: fleetctl secret set NAME [FILE], list, remove NAME, or reencrypt. A value is never an argument";
 
 static int run(Cli *cli) {
         static const struct {

@@ -144,8 +144,7 @@ static int run_round(Round *round, const char *subcommand) {
 
 static int fail_for_machines(const Round *round, const char *outcome) {
         return cli_fail(
-                "%zu of %zu machines failed; %s. Each needs fleet 2.1.0, and a login by SSH "
-                "as root, or with sudo without a password. Then run this again.",
+                "%zu of %zu machines failed; %s. Each needs fleet 2.1.0, and a login by SSH as root, or with sudo without a password. Then run this again.",
                 round->n_failed, round->fan.n_jobs, outcome);
 }
 
@@ -185,9 +184,9 @@ static int check_unused(const Round *round) {
         for (size_t i = 0; i < list.keys.n_items; i++)
                 if (!streq(list.keys.items[i], round->keyring.keys->id) &&
                     keyring_find(&round->keyring, list.keys.items[i]))
-                        return cli_fail("Secrets are still encrypted with the former key %s. First "
-                                        "run: fleetctl secret reencrypt",
-                                        list.keys.items[i]);
+                        return cli_fail(
+                                "Secrets are still encrypted with the former key %s. First run: fleetctl secret reencrypt",
+                                list.keys.items[i]);
         return EXIT_OK;
 }
 
@@ -212,8 +211,8 @@ static int run(Cli *cli) {
         if (places_read(cli, &round.places) < 0)
                 return EXIT_FAILED;
         if (!cli->options.strict_host_key_checking)
-                return cli_fail("The secrets key is sent only to machines whose SSH host keys are "
-                                "checked. Leave out --strict-host-key-checking=false.");
+                return cli_fail(
+                        "The secrets key is sent only to machines whose SSH host keys are checked. Leave out --strict-host-key-checking=false.");
         if (round.places.machines.n_machines == 0)
                 return cli_fail("The cluster has no machines.");
 
@@ -221,9 +220,9 @@ static int run(Cli *cli) {
         if (code == EXIT_OK)
                 code = run_round(&round, "import");
         if (code == EXIT_OK && round.n_failed > 0)
-                return cli_fail("The key %s is missing on %zu of %zu machines. When they can be "
-                                "reached, run: fleetctl secrets-key install",
-                                round.keyring.keys->id, round.n_failed, round.fan.n_jobs);
+                return cli_fail(
+                        "The key %s is missing on %zu of %zu machines. When they can be reached, run: fleetctl secrets-key install",
+                        round.keyring.keys->id, round.n_failed, round.fan.n_jobs);
         if (code == EXIT_OK && streq(verb, "prune"))
                 code = prune(&round);
         if (code != EXIT_OK)
@@ -235,8 +234,7 @@ static int run(Cli *cli) {
         if (streq(verb, "replace"))
                 (void)puts(
                         "/var/lib/fleet/secrets.key has changed; " KEYRING_COPY_ADVICE
-                        ".\nTo retire the former keys, run 'fleetctl secret reencrypt', and then "
-                        "'fleetctl secrets-key prune'.");
+                        ".\nTo retire the former keys, run 'fleetctl secret reencrypt', and then 'fleetctl secrets-key prune'.");
         return EXIT_OK;
 }
 

@@ -215,8 +215,7 @@ static int choose_either(Cli *cli, const char *word, const Unit *unit, Places *p
 
         if (unit->name && begins_an_id(places, word))
                 return fail_to_proceed(
-                        "ambiguous argument, both machine and unit found; say which with --machine "
-                        "or --unit");
+                        "ambiguous argument, both machine and unit found; say which with --machine or --unit");
         if (r == -ENOTUNIQ)
                 return fail_to_proceed("found more than one machine");
         if (r == 0)

@@ -123,8 +123,8 @@ static int run(Cli *cli) {
         static const LogsRequest logs = { .kind = LOGS_STATUS };
 
         if (cli->args.n_items == 0)
-                (void)cli_fail("No units given. For an overview, run 'fleetctl list-services' or "
-                               "'fleetctl doctor'.");
+                (void)cli_fail(
+                        "No units given. For an overview, run 'fleetctl list-services' or 'fleetctl doctor'.");
         return cli->options.is_json ? status_print_json(cli) : remote_run_all(cli, &logs);
 }
 
@@ -132,8 +132,8 @@ static const Flag rows[] = {
         MACHINE_FLAG("MACHINE", "For global units, only this machine"),
         LOCAL_FLAG,
         SSH_PORT_FLAG,
-        OUTPUT_FLAG("table for systemctl's own, or json for what the "
-                    "cluster knows, without asking systemctl"),
+        OUTPUT_FLAG(
+                "table for systemctl's own, or json for what the cluster knows, without asking systemctl"),
 };
 static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 

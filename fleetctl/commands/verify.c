@@ -329,11 +329,11 @@ static int run(Cli *cli) {
                 return cli_fail_because("Error verifying units", r, &diag);
 
         if (outcome.report.lacks_generator)
-                (void)cli_fail("podman's generator is not installed here: podman's options in "
-                               "Quadlet files were not checked");
+                (void)cli_fail(
+                        "podman's generator is not installed here: podman's options in Quadlet files were not checked");
         if (outcome.report.lacks_systemd)
-                (void)cli_fail("systemd-analyze is not installed here: what systemd would say of "
-                               "these files was not checked");
+                (void)cli_fail(
+                        "systemd-analyze is not installed here: what systemd would say of these files was not checked");
         return outcome.has_findings ? EXIT_FAILED : EXIT_OK;
 }
 

@@ -155,8 +155,9 @@ static int write_states(const Writer *writer) {
                 if (!is_member(writer, unit) || unit_desired(unit) == folder.units[i].desired)
                         continue;
                 if (text.n_bytes == 0)
-                        r = buf_append_string(&text, "# The states in which apply keeps these "
-                                                     "units. Remove a line to end that.\n");
+                        r = buf_append_string(
+                                &text,
+                                "# The states in which apply keeps these units. Remove a line to end that.\n");
                 if (r == 0)
                         r = buf_printf(&text, "%s %s\n", unit->name,
                                        job_state_to_string(unit_desired(unit)));

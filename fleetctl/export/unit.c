@@ -160,10 +160,10 @@ int export_unit(Export *export, const Unit *unit, size_t n_instances, const char
 
         r = write_checked(folder, unit, wanted, n_instances, wanted, diag);
         if (r == 0 && subfolder)
-                xstrlist_addf(&export->notes,
-                              "%s has the hashes of its attached files instead of the files, so "
-                              "only this cluster can run it: %s",
-                              unit->name, why_hashes.message);
+                xstrlist_addf(
+                        &export->notes,
+                        "%s has the hashes of its attached files instead of the files, so only this cluster can run it: %s",
+                        unit->name, why_hashes.message);
         if (r != 0)
                 return r;
         *ret_subfolder = xstrdup(folder);

@@ -59,9 +59,9 @@ static Link link_of(const char *path, const char *text, size_t n_bytes) {
 }
 
 static int refuse_link(Diag *diag) {
-        return diag_set(diag, -EBADMSG,
-                        "it is a link that was checked out as text: check it out with git's "
-                        "core.symlinks=true, or end it with a newline if it is no link");
+        return diag_set(
+                diag, -EBADMSG,
+                "it is a link that was checked out as text: check it out with git's core.symlinks=true, or end it with a newline if it is no link");
 }
 
 int checkout_check_file(const char *path, const char *text, size_t n_bytes, Diag *diag) {
@@ -143,9 +143,9 @@ int checkout_check_empty(const char *path, Diag *diag) {
                 r = file_read(modules, MODULES_MAX_BYTES, &text, NULL);
                 check_oom(r);
                 if (r == 0 && lists_module(text, slash + 1))
-                        return diag_set(diag, -EBADMSG,
-                                        "it is a submodule that is not checked out: run 'git "
-                                        "submodule update --init --recursive'");
+                        return diag_set(
+                                diag, -EBADMSG,
+                                "it is a submodule that is not checked out: run 'git submodule update --init --recursive'");
         }
         return 0;
 }
@@ -170,8 +170,7 @@ static bool is_in_checkout(const char *folder) {
  * the checkout, are not fleet's to print. */
 char *checkout_commit(const char *folder) {
         static const char script[] =
-                "exec git -C \"$1\" --no-optional-locks -c core.fsmonitor= status "
-                "--porcelain=v2 --branch --no-ahead-behind -- . 2>/dev/null";
+                "exec git -C \"$1\" --no-optional-locks -c core.fsmonitor= status --porcelain=v2 --branch --no-ahead-behind -- . 2>/dev/null";
         const char *const words[] = { "sh", "-c", script, "sh", folder, NULL };
         _cleanup_(buf_done) Buf out = buf_make(STATUS_MAX_BYTES);
         const char *line;

@@ -127,10 +127,10 @@ static int warn_missed(Builder *builder, const char *name, StrList *owners) {
                 return r;
         drop_ins_missed(&builder->tree.drop_ins, owners, n_own, &paths);
         for (size_t i = 0; i < paths.n_items; i++)
-                faults_add(&builder->tree.warnings, paths.items[i],
-                           "it does not reach the service of %s: move or copy it into %s.d/, or "
-                           "into %s.d/ for all such files",
-                           name, name, owners->items[n_own - 1]);
+                faults_add(
+                        &builder->tree.warnings, paths.items[i],
+                        "it does not reach the service of %s: move or copy it into %s.d/, or into %s.d/ for all such files",
+                        name, name, owners->items[n_own - 1]);
         return 0;
 }
 

@@ -62,10 +62,10 @@ static int add_count(const char *template, const char *count, StrList *ret_names
         unsigned long n = strtoul(count, NULL, 10);
 
         if (n > INSTANCES_MAX)
-                return diag_set(diag, -EINVAL,
-                                "%s=: the maximum is %d. For one instance of that name, add "
-                                "a link to the template",
-                                instances_option, INSTANCES_MAX);
+                return diag_set(
+                        diag, -EINVAL,
+                        "%s=: the maximum is %d. For one instance of that name, add a link to the template",
+                        instances_option, INSTANCES_MAX);
 
         return instances_up_to(template, n, ret_names, diag);
 }

@@ -73,10 +73,10 @@ static int refuse_stray_text(const char *path, const Buf *text, unsigned line, D
         int r = checkout_check_file(path, text->data, text->n_bytes, diag);
 
         return r < 0 ? r
-                     : diag_set(diag, -EBADMSG,
-                                "line %u: the file has text but no section: add one, or if it is a "
-                                "link, check it out with git's core.symlinks=true",
-                                line);
+                     : diag_set(
+                               diag, -EBADMSG,
+                               "line %u: the file has text but no section: add one, or if it is a link, check it out with git's core.symlinks=true",
+                               line);
 }
 
 static int read_file(const char *path, QuadletKind kind, UnitFile **ret_file, Diag *diag) {

@@ -113,10 +113,10 @@ static void check_links(Tree *tree, StrList *faults) {
 
                 if (!target || target == tree_find_template(tree, file->name))
                         continue;
-                faults_add(faults, file->path,
-                           "this link gives %s a second name: write Alias=%s in its [Install] "
-                           "section instead",
-                           target->name, file->name);
+                faults_add(
+                        faults, file->path,
+                        "this link gives %s a second name: write Alias=%s in its [Install] section instead",
+                        target->name, file->name);
                 file->file = unit_file_free(file->file);
         }
 }

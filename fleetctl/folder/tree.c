@@ -92,8 +92,7 @@ static void read_set(Walk *walk, const char *path, const struct stat *status, co
 
         if (level->outer) {
                 faults_add(walk->faults, path,
-                           "all units here are one set: its name belongs in the outermost "
-                           "folder");
+                           "all units here are one set: its name belongs in the outermost folder");
                 return;
         }
 
@@ -209,9 +208,9 @@ static int read_entry(Walk *walk, const char *name, const Level *level) {
         case ENTRY_DROP_INS:
                 return read_drop_ins(walk, path, name, level);
         case ENTRY_LINKS:
-                faults_add(walk->faults, path,
-                           "such folders have no effect in a cluster: use Wants=, Requires= "
-                           "or, in [Install], WantedBy=");
+                faults_add(
+                        walk->faults, path,
+                        "such folders have no effect in a cluster: use Wants=, Requires= or, in [Install], WantedBy=");
                 return 0;
         case ENTRY_SET:
                 read_set(walk, path, &status, level);

@@ -136,9 +136,9 @@ static int feed_ask(Feed *feed, Client *client) {
         feed->is_restored = false;
         r = feed_read(feed, client, &diag);
         if (feed->is_restored)
-                r = diag_set(&diag, -ESTALE,
-                             "the store was restored or replaced: its history is not the one that "
-                             "was shown");
+                r = diag_set(
+                        &diag, -ESTALE,
+                        "the store was restored or replaced: its history is not the one that was shown");
         if (r == 0 && (feed->query.follows || feed->state != FEED_CURRENT))
                 r = diag_set(&diag, -EHOSTUNREACH,
                              "fleetd has ended its reply; it may have lost its store");

@@ -209,9 +209,9 @@ static void find_alarm(const Live *live, Diag *alarm) {
                                news_time(live->feed.heard_ms, since),
                                live->is_silent ? "fleetd is silent" : live->feed.trouble.message);
         else if (live->feed.is_store_full)
-                (void)diag_set(alarm, 0,
-                               "The store is full, so nothing is placed or reported. See: fleetctl "
-                               "doctor");
+                (void)diag_set(
+                        alarm, 0,
+                        "The store is full, so nothing is placed or reported. See: fleetctl doctor");
         else if (retained)
                 (void)diag_set(alarm, 0,
                                "Too many machines vanished at once, so the units of %" PRIu64

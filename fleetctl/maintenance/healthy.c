@@ -75,10 +75,10 @@ static int check_units(Maintenance *maintenance, const char *machine, const StrL
                 const Unit *unit = &page.units[i];
 
                 if (unit->name && strlist_has(&missing, unit->name) && is_meant_for(unit, machine))
-                        r = diag_set(&maintenance->diag, 1,
-                                     "it is back, but %s does not run there as before; see: "
-                                     "fleetctl status %s",
-                                     unit->name, unit->name);
+                        r = diag_set(
+                                &maintenance->diag, 1,
+                                "it is back, but %s does not run there as before; see: fleetctl status %s",
+                                unit->name, unit->name);
         }
         return r;
 }

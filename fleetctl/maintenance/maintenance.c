@@ -126,9 +126,9 @@ static void probe_store(Maintenance *maintenance) {
         (void)client_read_events(maintenance->operations.client, &(EventsQuery){ 0 },
                                  &probe.listener, &(Diag){ 0 });
         if (probe.is_store_full && !maintenance->is_store_full)
-                text_print_line(stderr,
-                                "Waiting: the store is full, so nothing is moved or reported; "
-                                "see: fleetctl doctor");
+                text_print_line(
+                        stderr,
+                        "Waiting: the store is full, so nothing is moved or reported; see: fleetctl doctor");
         maintenance->is_store_full = probe.is_store_full;
         maintenance->next_probe = deadline_begin(PROBE_MS);
 }
@@ -140,11 +140,11 @@ bool maintenance_pause(Maintenance *maintenance, const Deadline *deadline) {
 }
 
 int maintenance_unanswered(Maintenance *maintenance, const char *guess) {
-        return diag_set(&maintenance->diag, -ENOMSG, "%s",
-                        maintenance->is_store_full
-                                ? "the request cannot be answered, because the store is "
-                                  "full; see: fleetctl doctor"
-                                : guess);
+        return diag_set(
+                &maintenance->diag, -ENOMSG, "%s",
+                maintenance->is_store_full
+                        ? "the request cannot be answered, because the store is full; see: fleetctl doctor"
+                        : guess);
 }
 
 int maintenance_fail(const Maintenance *maintenance, const char *doing, const char *id, int error) {

@@ -73,8 +73,8 @@ int quorum_await_caught_up(Maintenance *maintenance, const char *id) {
                                         maintenance_name(maintenance, id).text);
                 has_told = true;
         } while (pause_until(maintenance, &deadline));
-        return diag_set(&maintenance->diag, -ETIMEDOUT,
-                        "it is back, but its member of the store has not caught up within %g s "
-                        "(--timeout); see journalctl -u fleet-etcd there",
-                        (double)deadline.span_ms / 1000);
+        return diag_set(
+                &maintenance->diag, -ETIMEDOUT,
+                "it is back, but its member of the store has not caught up within %g s (--timeout); see journalctl -u fleet-etcd there",
+                (double)deadline.span_ms / 1000);
 }

@@ -90,8 +90,7 @@ static const char *why_left_out(const Maintenance *maintenance, const RebootTurn
         if (maintenance->options->only_if_needed && !turn->record.is_needed)
                 return "it needs no reboot";
         if (turn->record.has_store && !strlist_has(&maintenance->named, turn->id))
-                return "it has the store, and Exclusive units stop everywhere while it is away. To "
-                       "reboot it, name it";
+                return "it has the store, and Exclusive units stop everywhere while it is away. To reboot it, name it";
         return NULL;
 }
 
@@ -134,8 +133,7 @@ static void print_due(const RebootTurn *turn) {
                 text_print_line(
                         stdout, "Machine %s reboots%s", turn->name.text,
                         turn->is_here
-                                ? ", and this command ends with it. Run it again afterwards: until "
-                                  "then the machine stays drained"
+                                ? ", and this command ends with it. Run it again afterwards: until then the machine stays drained"
                                 : "");
 }
 

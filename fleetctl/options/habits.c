@@ -20,8 +20,7 @@ static const Habit habits[] = {
           "Use 'fleetctl list-services', 'fleetctl list-units' or 'fleetctl list-machines'." },
         { NULL, "node nodes machines hosts", "Use 'fleetctl list-machines'." },
         { NULL, "describe inspect show",
-          "'fleetctl why UNIT' explains a unit or a machine, and 'fleetctl cat UNIT' shows its "
-          "file." },
+          "'fleetctl why UNIT' explains a unit or a machine, and 'fleetctl cat UNIT' shows its file." },
         { NULL, "is-active is-failed", "'fleetctl status UNIT' exits with 3 unless it is active." },
         { NULL, "log logs tail", "Use 'fleetctl journal UNIT'." },
         { NULL, "exec", "'fleetctl ssh UNIT COMMAND' runs a command on the machine of a unit." },
@@ -29,20 +28,16 @@ static const Habit habits[] = {
         { NULL, "run up create enable",
           "Use 'fleetctl start FILE' or 'fleetctl apply FOLDER'. Started units survive a reboot." },
         { NULL, "edit patch set update deploy daemon-reload",
-          "Change the unit file, and run 'fleetctl apply FOLDER'. 'fleetctl cat UNIT' shows the "
-          "present one." },
+          "Change the unit file, and run 'fleetctl apply FOLDER'. 'fleetctl cat UNIT' shows the present one." },
         { NULL, "reload",
-          "With ReloadOn= in [X-Fleet], 'fleetctl apply FOLDER' reloads a unit whose File= has "
-          "changed.\nBy hand: fleetctl ssh UNIT sudo systemctl reload UNIT" },
+          "With ReloadOn= in [X-Fleet], 'fleetctl apply FOLDER' reloads a unit whose File= has changed.\nBy hand: fleetctl ssh UNIT sudo systemctl reload UNIT" },
         { NULL, "rollout",
           "'fleetctl apply FOLDER' rolls out a change, 'fleetctl list-services' shows its state,\n"
-          "'fleetctl history --set=NAME' lists releases, and 'fleetctl rollback --set=NAME' goes "
-          "back." },
+          "'fleetctl history --set=NAME' lists releases, and 'fleetctl rollback --set=NAME' goes back." },
         { NULL, "rm delete down kill disable",
           "'fleetctl stop UNIT' stops a unit, and 'fleetctl destroy UNIT' also deletes it." },
         { NULL, "cordon",
-          "'fleetctl drain MACHINE' keeps new units off a machine, but also moves away those that "
-          "it has." },
+          "'fleetctl drain MACHINE' keeps new units off a machine, but also moves away those that it has." },
         { NULL, "uncordon", "Use 'fleetctl undrain MACHINE'." },
 
         { "apply", "--dry-run", "'fleetctl plan FOLDER' shows what apply would do." },

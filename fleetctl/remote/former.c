@@ -78,10 +78,10 @@ static int add_former(const Search *search, const char *machine, const Stay *sta
         if (stay->to_ms < search->since_ms)
                 return 0;
         if (search->formers->n_items == FAN_PARALLEL_MAX)
-                return diag_set(search->diag, -E2BIG,
-                                "there are more than %d; name fewer units, a machine with "
-                                "--machine, or a time with --since",
-                                FAN_PARALLEL_MAX);
+                return diag_set(
+                        search->diag, -E2BIG,
+                        "there are more than %d; name fewer units, a machine with --machine, or a time with --since",
+                        FAN_PARALLEL_MAX);
         former = XARRAY_APPEND(search->formers->items, search->formers->n_items);
         *former = (Former){ xstrdup(search->events->unit), xstrdup(machine),
                             stay->from_ms > search->since_ms ? stay->from_ms : search->since_ms,

@@ -250,9 +250,9 @@ int journals_print(Cli *cli, const LogsRequest *logs, const Unit *units, size_t 
         int r;
 
         if (!journals.format)
-                return cli_fail("Several journals can be followed only as %s; name one unit and "
-                                "one machine for other formats.",
-                                entry_format_names);
+                return cli_fail(
+                        "Several journals can be followed only as %s; name one unit and one machine for other formats.",
+                        entry_format_names);
 
         r = add_units(&journals, units, n_units, places, &diag);
         if (r == 0)

@@ -95,9 +95,7 @@ int place_check(const Place *place, Diag *diag) {
                 return 0;
         return diag_set(
                 diag, -EHOSTUNREACH,
-                "the machine %s has the address %s, and so has %s: there is no telling which "
-                "of them SSH would reach. Set public_ip in /etc/fleet/fleet.conf of each to "
-                "an address of its own; 'fleetctl doctor' names them",
+                "the machine %s has the address %s, and so has %s: there is no telling which of them SSH would reach. Set public_ip in /etc/fleet/fleet.conf of each to an address of its own; 'fleetctl doctor' names them",
                 place->label.text, place->address,
                 place->n_others == 1 ? "another one" : "more than one other");
 }

@@ -231,10 +231,10 @@ bool tail_print_failure(const Cli *cli, const char *unit, const char *machine_id
                 ssh_free(quiet.ssh);
         place = places_get(&tail.places, machine_id);
         if (r < 0 && place.api && !way_is_api(cli, &place))
-                text_print_line(stderr,
-                                "To see the last lines of %s here, you need SSH to %s, or a login: "
-                                "fleetctl invite",
-                                unit, place.label.text);
+                text_print_line(
+                        stderr,
+                        "To see the last lines of %s here, you need SSH to %s, or a login: fleetctl invite",
+                        unit, place.label.text);
         if (r < 0 || text.n_bytes == 0)
                 return r == 0;
 

@@ -96,11 +96,11 @@ static void describe_reverted(const Step *step, bool is_one, Buf *out) {
                             change->becomes, is_one ? "has" : "have", UNIT_HASH_SHORT,
                             step->former_hash);
         else
-                xbuf_printf(out,
-                            "failed with the new version %.*s, and run%s in the former version "
-                            "%.*s again",
-                            UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
-                            step->former_hash);
+                xbuf_printf(
+                        out,
+                        "failed with the new version %.*s, and run%s in the former version %.*s again",
+                        UNIT_HASH_SHORT, change->becomes, is_one ? "s" : "", UNIT_HASH_SHORT,
+                        step->former_hash);
 }
 
 static void describe_global(const Step *step, Buf *out) {
@@ -111,10 +111,10 @@ static void describe_global(const Step *step, Buf *out) {
                             "has the new version %.*s, and still fails where it had failed before",
                             UNIT_HASH_SHORT, hash);
         else if (step->state == STEP_FAILED || step->state == STEP_REVERTED)
-                xbuf_printf(out,
-                            "failed with the new version %.*s on a machine; above is which "
-                            "version runs where",
-                            UNIT_HASH_SHORT, hash);
+                xbuf_printf(
+                        out,
+                        "failed with the new version %.*s on a machine; above is which version runs where",
+                        UNIT_HASH_SHORT, hash);
         else
                 xbuf_printf(out, "may have the new version %.*s on some machines", UNIT_HASH_SHORT,
                             hash);

@@ -303,9 +303,9 @@ static int send_trace(const Buf *body, Diag *diag) {
         int r;
 
         if (streq_optional(SETTING("PROTOCOL"), "grpc"))
-                return diag_set(diag, -EINVAL,
-                                "fleetctl speaks OTLP over HTTP only; set "
-                                "OTEL_EXPORTER_OTLP_PROTOCOL=http/json, and the endpoint for it");
+                return diag_set(
+                        diag, -EINVAL,
+                        "fleetctl speaks OTLP over HTTP only; set OTEL_EXPORTER_OTLP_PROTOCOL=http/json, and the endpoint for it");
         for (char *key, *value; next_pair(&list, &key, &value); free(key), free(value))
                 xstrlist_addf(&headers, "%s: %s", key, value);
         r = post_json(&post, diag);

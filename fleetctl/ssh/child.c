@@ -27,8 +27,7 @@ enum {
 /* Tells the user how to get a missing program. */
 static const char *program_remedy(const char *program) {
         if (streq(program, "ssh"))
-                return "install OpenSSH's client, version 8.4 or later (Debian and Ubuntu: apt-get "
-                       "install openssh-client; Fedora: dnf install openssh-clients)";
+                return "install OpenSSH's client, version 8.4 or later (Debian and Ubuntu: apt-get install openssh-client; Fedora: dnf install openssh-clients)";
         return "install it, or check PATH";
 }
 

@@ -192,10 +192,10 @@ Ssh *ssh_free(Ssh *ssh) {
 /* --- the tunnel */
 
 static int no_connection(const char *host, Diag *diag) {
-        return diag_set(diag, -EHOSTUNREACH,
-                        "no SSH connection to %s; ssh has printed the cause above, and 'ssh -v %s' "
-                        "shows more",
-                        host, host);
+        return diag_set(
+                diag, -EHOSTUNREACH,
+                "no SSH connection to %s; ssh has printed the cause above, and 'ssh -v %s' shows more",
+                host, host);
 }
 
 int ssh_open_tunnel(Ssh *ssh, Diag *diag) {
@@ -311,13 +311,12 @@ static int explain(HttpTunnel *relay, const Endpoint *endpoint, const char *caus
         if (ssh->channel_code == SHELL_NOT_FOUND && endpoint->socket_path)
                 return diag_set(
                         diag, -ENOENT,
-                        "unable to talk to fleet at %s on %s: fleetctl was not found there; "
-                        "install it on %s, or name a TCP endpoint with --endpoint",
+                        "unable to talk to fleet at %s on %s: fleetctl was not found there; install it on %s, or name a TCP endpoint with --endpoint",
                         endpoint->text, host, host);
-        return diag_set(diag, -EHOSTUNREACH,
-                        "unable to talk to fleet at %s through %s: %s; check that fleetd listens "
-                        "there, and that the SSH user may connect to it",
-                        endpoint->text, host, cause);
+        return diag_set(
+                diag, -EHOSTUNREACH,
+                "unable to talk to fleet at %s through %s: %s; check that fleetd listens there, and that the SSH user may connect to it",
+                endpoint->text, host, cause);
 }
 
 HttpTunnel *ssh_relay(Ssh *ssh) {

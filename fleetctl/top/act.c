@@ -126,9 +126,9 @@ static int ask_restart(const Acting *acting, Question *question) {
         if (target->kind == TARGET_MACHINE)
                 return diag_set(acting->notice, -EINVAL, "Select a unit to restart it.");
         if (target->kind == TARGET_GROUP)
-                return diag_set(acting->notice, -EINVAL,
-                                "Open the group with Enter, and select one. For all, use fleetctl "
-                                "restart.");
+                return diag_set(
+                        acting->notice, -EINVAL,
+                        "Open the group with Enter, and select one. For all, use fleetctl restart.");
         if (!request || !streq(request->desired, "launched"))
                 return diag_set(acting->notice, -EINVAL,
                                 "%s is not launched. Start it with fleetctl start.", target->unit);

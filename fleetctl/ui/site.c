@@ -172,9 +172,7 @@ static const Route *route_find(const char *path) {
 static void reply(HttpExchange *exchange, int status, const char *type, const Buf *body) {
         static const char *const headers[][2] = {
                 { "Content-Security-Policy",
-                  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
-                  "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-                  "require-trusted-types-for 'script'" },
+                  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'" },
                 { "Cross-Origin-Opener-Policy", "same-origin" },
                 { "Cross-Origin-Resource-Policy", "same-origin" },
                 { "X-Content-Type-Options", "nosniff" },
@@ -227,8 +225,7 @@ static void on_request(HttpExchange *exchange, void *userdata) {
         else if (route->get &&
                  !gate_is_token(http_exchange_header(exchange, "Fleet-Token"), site->token))
                 refuse(exchange, 403,
-                       "Open the whole address that fleetctl ui has printed, with the part after "
-                       "#.");
+                       "Open the whole address that fleetctl ui has printed, with the part after #.");
         else
                 answer(site, exchange, route);
 }

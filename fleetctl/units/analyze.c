@@ -169,10 +169,10 @@ static int append_line(const char *line, bool *in_value, Buf *out) {
 
         if (command && (!message || command < message)) {
                 *in_value = false;
-                return buf_printf(out,
-                                  "%.*s: a program that it runs is not executable: it is missing "
-                                  "here, or lacks the permission\n",
-                                  (int)(command - line), line);
+                return buf_printf(
+                        out,
+                        "%.*s: a program that it runs is not executable: it is missing here, or lacks the permission\n",
+                        (int)(command - line), line);
         }
         if (message && !quotes_no_value(message)) {
                 *in_value = true;

@@ -201,10 +201,10 @@ static void check_origin(const UnitOption *option, StrList *ret_warnings) {
 
         if (!sign || streq(option->section, fleet_section) || streq(option->name, "Description"))
                 return;
-        (void)diag_set(&warning, 0,
-                       "%.100s= looks written for rootless podman, but fleet runs podman as root, "
-                       "where %s",
-                       option->name, sign);
+        (void)diag_set(
+                &warning, 0,
+                "%.100s= looks written for rootless podman, but fleet runs podman as root, where %s",
+                option->name, sign);
         add(ret_warnings, &warning);
 }
 
@@ -233,11 +233,11 @@ static void check_relative(const UnitFile *file, const char *key, const char *pa
                                "rename it to letters, digits and \"-_.+@\", and name it with File= "
                                "in [X-Fleet]");
         else
-                (void)diag_set(&warning, 0, "add File=%s to [X-Fleet]%s", path,
-                               streq(key, "EnvironmentFile")
-                                       ? ""
-                                       : "; for data that it writes, use a .volume or an absolute "
-                                         "path instead");
+                (void)diag_set(
+                        &warning, 0, "add File=%s to [X-Fleet]%s", path,
+                        streq(key, "EnvironmentFile")
+                                ? ""
+                                : "; for data that it writes, use a .volume or an absolute path instead");
         (void)diag_wrap(&warning, 0, "%s= names %s%.150s, which its machine will not have", key,
                         *name && !begins_with(path, "../") ? "./" : "", path);
         add(ret_warnings, &warning);
@@ -285,10 +285,10 @@ static void check_secrets(const UnitFile *file, StrList *ret_warnings) {
         for (size_t i = 0; i < names.n_items; i++) {
                 if (secret_pinned(file, names.items[i]) > 0)
                         continue;
-                (void)diag_set(&warning, 0,
-                               "Secret=%s must exist: use 'fleetctl secret set', or run 'podman "
-                               "secret create' as root on every machine that may get the unit",
-                               names.items[i]);
+                (void)diag_set(
+                        &warning, 0,
+                        "Secret=%s must exist: use 'fleetctl secret set', or run 'podman secret create' as root on every machine that may get the unit",
+                        names.items[i]);
                 add(ret_warnings, &warning);
                 return;
         }
@@ -304,10 +304,10 @@ static void check_dependencies(const UnitFile *file, StrList *ret_warnings) {
                 _cleanup_(strlist_done) StrList words = { 0 };
                 Diag warning = { 0 };
 
-                (void)diag_set(&warning, 0,
-                               "%s= has a name without a type, which systemd ignores: add .service "
-                               "or the like",
-                               keys[k]);
+                (void)diag_set(
+                        &warning, 0,
+                        "%s= has a name without a type, which systemd ignores: add .service or the like",
+                        keys[k]);
                 must(unit_read_words(file, "Unit", keys[k], NULL, &words));
                 for (size_t i = 0; i < words.n_items; i++)
                         if (!strpbrk(words.items[i], ".%\\"))
@@ -326,10 +326,10 @@ static void check_labels(const char *name, const UnitFile *file, StrList *ret_wa
         if (strncasecmp(labels.name, parts.prefix, parts.prefix_bytes) != 0)
                 xstrlist_addf(ret_warnings, "its name in DNS is %s." ENDPOINT_DOMAIN, labels.name);
         if (parts.instance_bytes > 0 && !*labels.instance)
-                xstrlist_addf(ret_warnings,
-                              "its instance makes no DNS label, so it is found only with the "
-                              "others, as %s." ENDPOINT_DOMAIN,
-                              labels.name);
+                xstrlist_addf(
+                        ret_warnings,
+                        "its instance makes no DNS label, so it is found only with the others, as %s." ENDPOINT_DOMAIN,
+                        labels.name);
 }
 
 /* Only root can enter the folder of attached files. The prefixes + and ! run a command as root. */
@@ -348,8 +348,7 @@ static void check_file_access(const UnitFile *file, StrList *ret_warnings) {
                         continue;
                 (void)diag_set(
                         &warning, 0,
-                        "%.100s= names a file in /run/fleet/files, which only root can read: add "
-                        "LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
+                        "%.100s= names a file in /run/fleet/files, which only root can read: add LoadCredential=NAME:/run/fleet/files/%%n/NAME, and write %%d/NAME",
                         option->name);
                 add(ret_warnings, &warning);
                 return;
@@ -436,9 +435,9 @@ static int find_fault(const UnitOption *option, const Requirements *requirements
         if (r == 0)
                 r = find_bad_glob(&requirements->replaces, finding);
         if (r == 0 && strstr(option->name, "Metadata") && requirements->n_metadata == 0)
-                r = diag_set(finding, -EINVAL,
-                             "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= "
-                             "and <=");
+                r = diag_set(
+                        finding, -EINVAL,
+                        "it is not KEY=VALUE, and ignored; the other comparisons are !=, >= and <=");
         return r;
 }
 

@@ -70,11 +70,11 @@ void offer_print_kept(const Plan *plan) {
         if (plan->n_instances == 0)
                 return;
 
-        (void)fprintf(stderr,
-                      "%zu instance%s of what was replaced still ha%s the old content. To replace "
-                      "%s, too:\n",
-                      plan->n_instances, plan->n_instances == 1 ? "" : "s",
-                      plan->n_instances == 1 ? "s" : "ve", plan->n_instances == 1 ? "it" : "them");
+        (void)fprintf(
+                stderr,
+                "%zu instance%s of what was replaced still ha%s the old content. To replace %s, too:\n",
+                plan->n_instances, plan->n_instances == 1 ? "" : "s",
+                plan->n_instances == 1 ? "s" : "ve", plan->n_instances == 1 ? "it" : "them");
         print_command(plan, job_state_to_string(JOB_STATE_LAUNCHED), "start");
         print_command(plan, job_state_to_string(JOB_STATE_LOADED), "load");
         print_command(plan, job_state_to_string(JOB_STATE_INACTIVE), "submit");

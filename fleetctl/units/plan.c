@@ -78,10 +78,10 @@ void plan_done(Plan *plan) {
 static int check_count(size_t n_units, Diag *diag) {
         if (n_units <= PLAN_MAX_UNITS)
                 return 0;
-        return diag_set(diag, -E2BIG,
-                        "%zu units are more than one request can hold, which is %d, and they are "
-                        "changed in one, all or none: name fewer at a time",
-                        n_units, PLAN_MAX_UNITS);
+        return diag_set(
+                diag, -E2BIG,
+                "%zu units are more than one request can hold, which is %d, and they are changed in one, all or none: name fewer at a time",
+                n_units, PLAN_MAX_UNITS);
 }
 
 /* With skip_templates, a pattern does not select templates; only a template's own name does. */
@@ -243,16 +243,15 @@ static const UnitFile *template_in_cluster(const Plan *plan, const char *templat
 static int no_template(const PlanEntry *entry, const char *template, Diag *diag) {
         return diag_set(
                 diag, -ENOENT,
-                "failed getting Unit(%s) from template: unable to find template Unit(%s) in "
-                "Registry or on filesystem",
+                "failed getting Unit(%s) from template: unable to find template Unit(%s) in Registry or on filesystem",
                 entry->path, template);
 }
 
 static void warn_template_differs(Plan *plan, const PlanEntry *entry, const char *template) {
-        xstrlist_addf(&plan->warnings,
-                      "WARNING: Unit %s in registry differs from local template unit file %s. Add "
-                      "--replace to override.",
-                      template, entry->local_path);
+        xstrlist_addf(
+                &plan->warnings,
+                "WARNING: Unit %s in registry differs from local template unit file %s. Add --replace to override.",
+                template, entry->local_path);
 }
 
 /* Adds the instance's own drop-ins to its template's content, if there are any. */
@@ -311,8 +310,7 @@ static int find_source(Plan *plan, PlanEntry *entry, bool replace, const UnitFil
                                 entry->name);
         return diag_set(
                 diag, -ENOENT,
-                "error Unit %s does not seem to be a template unit: --replace needs its file, "
-                "and there is none at %s",
+                "error Unit %s does not seem to be a template unit: --replace needs its file, and there is none at %s",
                 entry->name, entry->path);
 }
 
@@ -326,8 +324,7 @@ static int decide_keep_drop_ins(Plan *plan, const PlanEntry *entry, Diag *diag) 
                 return r;
         xstrlist_addf(
                 &plan->warnings,
-                "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace "
-                "to override.",
+                "WARNING: Unit %s in registry lacks what the drop-ins in %s.d say. Add --replace to override.",
                 entry->name, entry->path);
         return 0;
 }
@@ -342,8 +339,7 @@ static int decide_keep(Plan *plan, const PlanEntry *entry, Diag *diag) {
 
         xstrlist_addf(
                 &plan->warnings,
-                "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to "
-                "override.",
+                "WARNING: Unit %s in registry differs from local %sunit file %s. Add --replace to override.",
                 entry->name, entry->is_local_template ? "template " : "", entry->local_path);
         return 0;
 }
@@ -365,10 +361,10 @@ static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *optio
                 return r;
 
         if (options->only_inactive && may_run_unseen(entry))
-                return diag_set(diag, -ENODATA,
-                                "%s is damaged in the store, and submit would stop it if it runs: "
-                                "use start --replace, or destroy it first",
-                                entry->name);
+                return diag_set(
+                        diag, -ENODATA,
+                        "%s is damaged in the store, and submit would stop it if it runs: use start --replace, or destroy it first",
+                        entry->name);
         /* A global unit with a former content has this one on some machines only. */
         if (entry->current.options && unit_file_equals(source, entry->current.options) &&
             (options->only_inactive || !entry->current.former)) {
@@ -379,8 +375,7 @@ static int decide_replace(Plan *plan, PlanEntry *entry, const PlanOptions *optio
         if (options->only_inactive && state > JOB_STATE_INACTIVE) {
                 xstrlist_addf(
                         &plan->warnings,
-                        "Warning: can not replace Unit(%s) in state '%s', use the appropriate "
-                        "command: fleetctl %s --replace",
+                        "Warning: can not replace Unit(%s) in state '%s', use the appropriate command: fleetctl %s --replace",
                         entry->name, desired, state == JOB_STATE_LAUNCHED ? "start" : "load");
                 return 0;
         }
@@ -510,10 +505,10 @@ static void note_needed(Plan *plan, const PlanEntry *entry) {
         for (size_t i = 0; i < names.n_items; i++)
                 if (!hash_map_get(&plan->by_name, names.items[i]) &&
                     !template_in_cluster(plan, names.items[i]))
-                        xstrlist_addf(&plan->warnings,
-                                      "WARNING: Unit %s needs the template %s beside it, which the "
-                                      "cluster does not have: submit that, too.",
-                                      entry->name, names.items[i]);
+                        xstrlist_addf(
+                                &plan->warnings,
+                                "WARNING: Unit %s needs the template %s beside it, which the cluster does not have: submit that, too.",
+                                entry->name, names.items[i]);
 }
 
 static int check(Plan *plan, PlanEntry *entry, Diag *diag) {

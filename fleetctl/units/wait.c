@@ -386,11 +386,10 @@ static void wait_on_break(ClientWaiter *waiter, const Diag *cause, uint64_t resu
         Wait *wait = container_of(waiter, Wait, waiter);
 
         progress_clear(&wait->progress);
-        (void)fprintf(stderr,
-                      "The reply from fleet broke off: %s\nThe units are not affected; waiting at "
-                      "most %g s "
-                      "for fleet to answer again\n",
-                      cause->message, (double)resume_ms / 1000);
+        (void)fprintf(
+                stderr,
+                "The reply from fleet broke off: %s\nThe units are not affected; waiting at most %g s for fleet to answer again\n",
+                cause->message, (double)resume_ms / 1000);
 }
 
 /* --- the wait --- */
@@ -475,14 +474,12 @@ int wait_tally_summarise(const WaitTally *tally, const char *state, Diag *diag) 
                 return 0;
 
         if (tally->n_unplaced > 0)
-                (void)fputs("The request stands: fleet keeps looking for a machine. "
-                            "--block-attempts=0 waits for "
-                            "that, 'fleetctl unload' takes it back.\n",
-                            stderr);
+                (void)fputs(
+                        "The request stands: fleet keeps looking for a machine. --block-attempts=0 waits for that, 'fleetctl unload' takes it back.\n",
+                        stderr);
         if (tally->n_waiting > 0)
                 (void)fputs(
-                        "The request stands: a unit starts once those of its WaitFor= are ready. "
-                        "--block-attempts=0 waits for that, 'fleetctl stop' takes it back.\n",
+                        "The request stands: a unit starts once those of its WaitFor= are ready. --block-attempts=0 waits for that, 'fleetctl stop' takes it back.\n",
                         stderr);
         if (tally->n_units == 1)
                 return diag_set(diag, WAIT_E_UNITS, "unit %s did not reach state %s", tally->missed,

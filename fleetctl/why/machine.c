@@ -59,9 +59,9 @@ static void add_present(Lines *lines, const Machine *machine) {
         if (cause)
                 lines_add(lines, "Cause", "%s", cause);
         if (machine && machine->missing_since_s > 0)
-                lines_add(lines, "Waits",
-                          "for its return or its eviction: too many machines vanished at once, so "
-                          "its units stay");
+                lines_add(
+                        lines, "Waits",
+                        "for its return or its eviction: too many machines vanished at once, so its units stay");
 }
 
 static void add_drain(Lines *lines) {

@@ -197,8 +197,7 @@ void daemon_report_access(Daemon *daemon, ReportRecord *report) {
                 report->access_fault = daemon->access.fault.message;
         else if (admits_nobody(daemon))
                 report->access_fault =
-                        "api_listen admits nobody, since there is no access.conf, and "
-                        "nobody has a role in the cluster";
+                        "api_listen admits nobody, since there is no access.conf, and nobody has a role in the cluster";
         else
                 report->access_fault = daemon_keys_fault(daemon);
         for (size_t i = 0; i < n; i++) {

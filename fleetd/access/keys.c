@@ -119,10 +119,10 @@ static void load(KeyTable *table) {
                 return;
         key_table_parse(table, text ?: "", n_bytes);
         if (table->is_incomplete)
-                log_line(LOG_ERR,
-                         "Cannot read the file keys in the state directory: %s; no certificate is "
-                         "admitted until the store has been read",
-                         r < 0 ? strerror(-r) : "it is damaged");
+                log_line(
+                        LOG_ERR,
+                        "Cannot read the file keys in the state directory: %s; no certificate is admitted until the store has been read",
+                        r < 0 ? strerror(-r) : "it is damaged");
 }
 
 /* Revocations that the store lacks. The watch reports the write, which leads to the next one. */
@@ -241,8 +241,7 @@ static void on_key(KeyWatch *watch, const Record *record) {
 
         if (r < 0 && !daemon->access.keys.is_incomplete)
                 log_line(LOG_ERR,
-                         "Cannot keep all roles and revoked keys: %s; no certificate is "
-                         "admitted",
+                         "Cannot keep all roles and revoked keys: %s; no certificate is admitted",
                          r == -ENOBUFS ? "the store has too many" : strerror(-r));
         if (r < 0) {
                 daemon->access.keys.is_incomplete = true;
@@ -341,11 +340,9 @@ void daemon_free_keys(Daemon *daemon) {
 
 const char *daemon_keys_fault(const Daemon *daemon) {
         if (daemon->access.keys.is_incomplete)
-                return "it does not know all revoked keys, so it admits no certificate; its log "
-                       "says why";
+                return "it does not know all revoked keys, so it admits no certificate; its log says why";
         if (daemon->access.key_watch && daemon->access.key_watch->save_error < 0)
-                return "it cannot save the roles and revoked keys in its state directory; its log "
-                       "says why";
+                return "it cannot save the roles and revoked keys in its state directory; its log says why";
         return NULL;
 }
 

@@ -25,6 +25,7 @@ void daemon_start_renewal(Daemon *daemon) {
         else if (daemon->renewal)
                 renewal_retry(daemon->renewal);
         else if (renewal_new(&daemon->renewal, daemon->loop, FLEET_ADMIN) < 0)
-                log_line(LOG_ERR, "Out of memory: the certificate of this machine is not renewed "
-                                  "until fleet is reloaded");
+                log_line(
+                        LOG_ERR,
+                        "Out of memory: the certificate of this machine is not renewed until fleet is reloaded");
 }

@@ -61,8 +61,9 @@ static void on_end(Periodic *periodic, const PeriodicResult *result) {
                 periodic_run_in(periodic, pause_us(daemon, ++search->n_tries));
                 return;
         }
-        log_line(LOG_NOTICE, "The store has moved, and is replicated now. Restarting to use it; "
-                             "units keep running");
+        log_line(
+                LOG_NOTICE,
+                "The store has moved, and is replicated now. Restarting to use it; units keep running");
         daemon->backend.is_cluster_current = false; /* or the new copy might be overwritten */
         daemon_stop_search(daemon);
         if (daemon->leave.stage == LEAVE_NOT)

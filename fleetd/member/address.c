@@ -156,10 +156,10 @@ void daemon_start_address(Daemon *daemon) {
             loop_io_watch(daemon->loop, &daemon->address.netlink, fd, LOOP_READ) == 0)
                 return;
 
-        log_line(LOG_WARNING,
-                 "Cannot watch this machine's addresses; a change may take a minute to be noticed: "
-                 "%s",
-                 strerror(errno));
+        log_line(
+                LOG_WARNING,
+                "Cannot watch this machine's addresses; a change may take a minute to be noticed: %s",
+                strerror(errno));
         if (fd >= 0)
                 (void)close(fd);
 }

@@ -113,10 +113,10 @@ static void watch_takeover(Daemon *daemon) {
                              on_takeover_changed, daemon);
 
         if (r < 0)
-                log_line(LOG_WARNING,
-                         "Cannot watch other machines take over: %s; the store may end before "
-                         "they have",
-                         strerror(-r));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot watch other machines take over: %s; the store may end before they have",
+                        strerror(-r));
 }
 
 /* Ends a stage that has taken too long. */
@@ -133,8 +133,7 @@ static void leave_check(Daemon *daemon) {
         if (now_us - daemon->leave.member_us >= LEAVE_STORE_US) {
                 log_line(
                         LOG_WARNING,
-                        "Cannot leave the cluster without %s; units keep running, and others start "
-                        "them when the lease has ended",
+                        "Cannot leave the cluster without %s; units keep running, and others start them when the lease has ended",
                         daemon->backend.name);
                 end_as_it_is(daemon);
         } else if ((daemon->leave.stage == LEAVE_HANDS_OVER ||

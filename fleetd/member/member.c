@@ -91,10 +91,10 @@ static void check_health(Daemon *daemon) {
         const char *why = host_health_to_string(host_health(daemon->host));
 
         if (has_changed && why)
-                log_line(LOG_WARNING,
-                         "This machine is unhealthy: %s. Its units keep running, and new ones go "
-                         "to other machines",
-                         why);
+                log_line(
+                        LOG_WARNING,
+                        "This machine is unhealthy: %s. Its units keep running, and new ones go to other machines",
+                        why);
         else if (has_changed)
                 log_line(LOG_NOTICE, "This machine is healthy again");
         daemon->health.fn = on_health;
@@ -176,9 +176,9 @@ static int become_member(Daemon *daemon) {
 
         (void)daemon_find_address(daemon);
         if (!daemon_address(daemon))
-                log_line(LOG_WARNING, "This machine knows no address by which others could reach "
-                                      "it, neither towards the store nor on its default route, so "
-                                      "fleetctl ssh cannot connect to it. Set public_ip");
+                log_line(
+                        LOG_WARNING,
+                        "This machine knows no address by which others could reach it, neither towards the store nor on its default route, so fleetctl ssh cannot connect to it. Set public_ip");
         record = machine_record(daemon, url);
         agent_set_address(daemon->agent, record.address, record.hostname);
         options.record = &record;

@@ -18,8 +18,7 @@ static const char *certificate_remedy(Daemon *daemon) {
                 if (streq(certificates[i].path, daemon->config->etcd_certfile) &&
                     certificates[i].expires_s <= now_s &&
                     !daemon_renews(daemon, certificates[i].path))
-                        return "its certificate has expired: renew it, and replace the file of "
-                               "etcd_certfile";
+                        return "its certificate has expired: renew it, and replace the file of etcd_certfile";
         return NULL;
 }
 
@@ -42,23 +41,23 @@ ApiObstacle daemon_obstacle(void *userdata) {
                                membership_id_conflict(daemon->membership));
                 return (ApiObstacle){
                         daemon->status.why_out,
-                        "it joins when the other one is gone. If both were made from one image, "
-                        "give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                        "it joins when the other one is gone. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
                 };
         case PHASE_FULL:
                 return (ApiObstacle){
                         "the store is full",
-                        "make room on the disk of the built-in store; or compact and defragment "
-                        "etcd, "
-                        "and run 'etcdctl alarm disarm'. This machine then joins by itself"
+                        "make room on the disk of the built-in store; or compact and defragment etcd, and run 'etcdctl alarm disarm'. This machine then joins by itself"
                 };
         case PHASE_JOINING:
                 if (*daemon->connection.trouble)
-                        return (ApiObstacle){ daemon->connection.trouble,
-                                              "check this machine's etcd user, and its permissions "
-                                              "for etcd_key_prefix" };
-                return (ApiObstacle){ .remedy = "wait a few seconds; if it still has not joined, "
-                                                "see journalctl -u fleet" };
+                        return (ApiObstacle){
+                                daemon->connection.trouble,
+                                "check this machine's etcd user, and its permissions for etcd_key_prefix"
+                        };
+                return (ApiObstacle){
+                        .remedy =
+                                "wait a few seconds; if it still has not joined, see journalctl -u fleet"
+                };
         default:
                 return (ApiObstacle){ 0 };
         }

@@ -25,8 +25,7 @@ static int append_leadership(const EngineStats *stats, Buf *out) {
                 { "fleet_engine_leading", "", "gauge", "1 while this machine leads the cluster.",
                   stats->is_leader },
                 { "fleet_engine_leader_start_time", "", "gauge",
-                  "When this machine was elected, in seconds since the epoch; 0 while it does not "
-                  "lead.",
+                  "When this machine was elected, in seconds since the epoch; 0 while it does not lead.",
                   seconds(stats->leader_since_us) },
                 { "fleet_engine_elections_total", "", "counter", "Elections won.",
                   (double)stats->n_elections },
@@ -64,9 +63,7 @@ static int append_engine(const Engine *engine, Buf *out) {
                   (double)stats.n_plans },
                 { "fleet_engine_reconcile_failure_count_total", "{type=\"machine_away\"}",
                   "counter",
-                  "Machines that disappeared, rounds that failed, and units for which no machine "
-                  "was "
-                  "found.",
+                  "Machines that disappeared, rounds that failed, and units for which no machine was found.",
                   (double)stats.n_machines_lost },
                 { "fleet_engine_reconcile_failure_count_total", "{type=\"run\"}", NULL, NULL,
                   (double)(stats.n_plans_failed + stats.n_commits_failed) },
@@ -115,8 +112,7 @@ static int append_agent(const Agent *agent, Buf *out) {
                 { "fleet_agent_held_units", "", "gauge",
                   "Exclusive units that this machine holds, or waits for.", (double)stats.n_locks },
                 { "fleet_agent_exclusive_expiries_total", "", "counter",
-                  "Times that the Exclusive units here were stopped because the lease might have "
-                  "expired.",
+                  "Times that the Exclusive units here were stopped because the lease might have expired.",
                   (double)stats.n_expired },
         };
 

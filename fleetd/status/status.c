@@ -35,26 +35,21 @@ static void phase_text(const Daemon *daemon, DaemonPhase phase, char text[PHASE_
                 const char *before, *after;
         } texts[] = {
                 [PHASE_WAITING] = { "Waiting for ", "; units run, the API answers 503" },
-                [PHASE_FROM_DISK] = { "Waiting for ", "; units were started from the schedule on "
-                                                      "disk, the API answers 503" },
+                [PHASE_FROM_DISK] = { "Waiting for ",
+                                      "; units were started from the schedule on disk, the API answers 503" },
                 [PHASE_JOINING] = { "Connected to ", ", joining the cluster" },
                 [PHASE_MEMBER] = { "Member of the cluster", NULL },
                 [PHASE_LEADER] = { "Member of the cluster, leading it", NULL },
                 [PHASE_KEPT_OUT] = { "Not in the cluster; units run, the API answers 503", NULL },
-                [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's "
-                                        "ID. See "
-                                        "fleetctl doctor",
+                [PHASE_ID_CONFLICT] = { "Not in the cluster: another machine has this machine's ID. See fleetctl doctor",
                                         NULL },
-                [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, "
-                                   "the "
-                                   "API answers 503",
+                [PHASE_CLOSED] = { "The store is closed, its records are being moved; units run, the API answers 503",
                                    NULL },
-                [PHASE_FULL] = { "The store is full: units run, but nothing is placed or reported. "
-                                 "See fleetctl doctor",
+                [PHASE_FULL] = { "The store is full: units run, but nothing is placed or reported. See fleetctl doctor",
                                  NULL },
                 [PHASE_LEAVING] = { "Leaving the cluster", NULL },
-                [PHASE_CUT_OFF] = { "Lost ", ", trying to reach it again; units run, the API "
-                                             "answers 503" },
+                [PHASE_CUT_OFF] = { "Lost ",
+                                    ", trying to reach it again; units run, the API answers 503" },
         };
         const char *after = texts[phase].after;
 

@@ -55,10 +55,10 @@ static void daemon_remember_store(const StoreChoice *choice) {
         int r = state_write_lines(STATE_STORE_CHOICE, &(StrList){ &name, 1 }, &diag);
 
         if (r < 0)
-                log_line(LOG_WARNING,
-                         "Cannot record which store this machine uses; it will be chosen again at "
-                         "the next start: %s",
-                         diag.message[0] ? diag.message : strerror(-r));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot record which store this machine uses; it will be chosen again at the next start: %s",
+                        diag.message[0] ? diag.message : strerror(-r));
 }
 
 /* ---- etcd */
@@ -131,12 +131,11 @@ static void warn_of(const char *text, const Config *config) {
         if (*config->store_cafile || serve_address_parse(text, &address, NULL) < 0 ||
             address.is_loopback)
                 return;
-        log_line(LOG_WARNING,
-                 "store_listen=%s has no %s: whoever reaches this address can read and change "
-                 "every record of the cluster, and so run anything as root on each of its "
-                 "machines; it must be one that only these machines reach%s",
-                 text, *config->store_certfile ? "store_cafile" : "TLS and no passwords",
-                 *config->store_certfile ? "" : ", or have store_certfile and store_cafile");
+        log_line(
+                LOG_WARNING,
+                "store_listen=%s has no %s: whoever reaches this address can read and change every record of the cluster, and so run anything as root on each of its machines; it must be one that only these machines reach%s",
+                text, *config->store_certfile ? "store_cafile" : "TLS and no passwords",
+                *config->store_certfile ? "" : ", or have store_certfile and store_cafile");
 }
 
 static void log_served(const Config *config) {
@@ -150,9 +149,9 @@ static void log_served(const Config *config) {
                 warn_of(config->store_listen.items[i], config);
         }
         if (config->store_admit_plain && *config->store_certfile)
-                log_line(LOG_WARNING, "store_admit_plain is set: the store also admits anybody "
-                                      "without TLS, who can run anything as root on each machine. "
-                                      "'fleetd init' says which members have yet to join");
+                log_line(
+                        LOG_WARNING,
+                        "store_admit_plain is set: the store also admits anybody without TLS, who can run anything as root on each machine. 'fleetd init' says which members have yet to join");
 }
 
 static int serve_builtin(Daemon *daemon) {
@@ -244,8 +243,9 @@ int daemon_configure_store(Daemon *daemon, const Config *next, Diag *diag) {
         if (!daemon->sqlite)
                 return configure_etcd(daemon, next, diag);
         if (next->etcd_servers.n_items > 0 && next->store == STORE_MODE_AUTO)
-                log_line(LOG_WARNING, "etcd_servers is configured now; this machine uses it, and "
-                                      "leaves its built-in store, when fleet is restarted");
+                log_line(
+                        LOG_WARNING,
+                        "etcd_servers is configured now; this machine uses it, and leaves its built-in store, when fleet is restarted");
         return 0;
 }
 

@@ -90,7 +90,7 @@ int backup_from_pages(const BackupSource *source, const char *path, bool replace
                 if (r != -ESTALE)
                         return r;
         }
-        return diag_set(diag, -ESTALE,
-                        "the store compacts its history before all records are read: try again "
-                        "when less is changing");
+        return diag_set(
+                diag, -ESTALE,
+                "the store compacts its history before all records are read: try again when less is changing");
 }

@@ -76,14 +76,12 @@ static bool has_second_assignment(const char *value, bool has_pairs) {
 
 const char *config_text_warning(const ConfigAssignment *assignment, bool has_pairs) {
         if (find_comment(assignment, '#') || find_comment(assignment, ';'))
-                return "what looks like a comment is part of the value: give it a line of its "
-                       "own, or quote the value if it is meant";
+                return "what looks like a comment is part of the value: give it a line of its own, or quote the value if it is meant";
         if (assignment->is_quoted || !has_second_assignment(assignment->value, has_pairs))
                 return NULL;
-        return has_pairs ? "what looks like another KEY=VALUE is part of the value before it: "
-                           "separate pairs with commas, or quote the list if it is meant"
-                         : "what looks like a second KEY=VALUE is part of the value: give it a "
-                           "line of its own, or quote the value if it is meant";
+        return has_pairs
+                       ? "what looks like another KEY=VALUE is part of the value before it: separate pairs with commas, or quote the list if it is meant"
+                       : "what looks like a second KEY=VALUE is part of the value: give it a line of its own, or quote the value if it is meant";
 }
 
 /* The receiver of the assignments. */
@@ -113,10 +111,10 @@ static int parse_assignment(char *line, unsigned number, void *userdata, Diag *d
 
         value = text_trim(equals + 1);
         if (unquote(value, &assignment.value) < 0)
-                return diag_set(diag, -EINVAL,
-                                "%s: the quote that the value begins with must close at its end, "
-                                "and only there",
-                                key);
+                return diag_set(
+                        diag, -EINVAL,
+                        "%s: the quote that the value begins with must close at its end, and only there",
+                        key);
         assignment.key = key;
         assignment.is_quoted = assignment.value != value;
         assignment.follows_blank = value > equals + 1;

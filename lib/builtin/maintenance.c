@@ -111,10 +111,10 @@ int builtin_file_restore(const char *module, const char *path, const char *from,
         if (r < 0)
                 return r;
         if (r == 0)
-                return diag_set(diag, -EUCLEAN,
-                                "%s is not sound, nothing was changed: %s. For an automatic "
-                                "backup, or one of 'fleetctl backup', use 'fleetd restore'",
-                                from, first.message);
+                return diag_set(
+                        diag, -EUCLEAN,
+                        "%s is not sound, nothing was changed: %s. For an automatic backup, or one of 'fleetctl backup', use 'fleetd restore'",
+                        from, first.message);
         return engine->restore(path, from, seen, waits, ret_restored, diag);
 }
 

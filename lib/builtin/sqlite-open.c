@@ -131,8 +131,7 @@ static int sqlite_lock(SqliteFile *file, bool waits, Diag *diag) {
 static int sqlite_refuse_aside(const SqliteFile *file, Diag *diag) {
         return diag_set(
                 diag, -EUCLEAN,
-                "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place by "
-                "itself: run 'fleetd restore', or 'fleetd store restore' with a copy of the file",
+                "%s was found corrupt and is kept as %s.corrupt. Nothing takes its place by itself: run 'fleetd restore', or 'fleetd store restore' with a copy of the file",
                 file->path, file->path);
 }
 
@@ -142,10 +141,10 @@ int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
 
         for (int n = 2; sqlite_path_exists(file->path, name); n++) {
                 if (n > ASIDE_MAX)
-                        return diag_set(diag, -EUCLEAN,
-                                        "%s is corrupt, and too many corrupt ones are beside it "
-                                        "already: it stays where it is",
-                                        file->path);
+                        return diag_set(
+                                diag, -EUCLEAN,
+                                "%s is corrupt, and too many corrupt ones are beside it already: it stays where it is",
+                                file->path);
                 (void)snprintf(name, sizeof(name), ".corrupt%d", n);
         }
 
@@ -158,10 +157,10 @@ int sqlite_move_aside(const SqliteFile *file, Diag *diag) {
                 if (rename(from, to) < 0 && errno != ENOENT)
                         return sqlite_system_error(errno, "move aside the corrupt", from, diag);
         }
-        return diag_wrap(diag, -EUCLEAN,
-                         "%s is corrupt and was moved aside as %s%s; run 'fleetd restore', or "
-                         "'fleetd store restore' with a copy of the file. What is wrong",
-                         file->path, file->path, name);
+        return diag_wrap(
+                diag, -EUCLEAN,
+                "%s is corrupt and was moved aside as %s%s; run 'fleetd restore', or 'fleetd store restore' with a copy of the file. What is wrong",
+                file->path, file->path, name);
 }
 
 /* ---- identifying and checking the file */
@@ -206,10 +205,10 @@ int sqlite_recognize(SqliteFile *file, Diag *diag) {
                                 "%s is a database of another program; it was left as it is",
                                 file->path);
         if (version < 1 || version > FILE_VERSION)
-                return diag_set(diag, -EPROTO,
-                                "%s has version %lld, and this fleetd knows version %d: install "
-                                "the newer fleet again; the file was left as it is",
-                                file->path, (long long)version, FILE_VERSION);
+                return diag_set(
+                        diag, -EPROTO,
+                        "%s has version %lld, and this fleetd knows version %d: install the newer fleet again; the file was left as it is",
+                        file->path, (long long)version, FILE_VERSION);
         file->version = (int)version;
         return 1;
 }

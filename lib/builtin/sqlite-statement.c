@@ -71,8 +71,8 @@ static const char *const texts[_STATEMENT_MAX] = {
         [STATEMENT_ADD_CHANGE] =
                 "INSERT INTO change (id, key, value, created, lease, version, previous) "
                 "VALUES (?1, ?2, ?3, ?4, ?5, ?6, (SELECT change FROM live WHERE key = ?2))",
-        [STATEMENT_SET_LIVE] = "REPLACE INTO live (key, change, created, lease, version) "
-                               "VALUES (?2, ?1, ?4, ?5, ?6)",
+        [STATEMENT_SET_LIVE] =
+                "REPLACE INTO live (key, change, created, lease, version) VALUES (?2, ?1, ?4, ?5, ?6)",
         [STATEMENT_DROP_LIVE] = "DELETE FROM live WHERE key = ?2",
         [STATEMENT_LEASES] = "SELECT id, ttl_s, left_us FROM lease",
         [STATEMENT_HAS_LEASE] = "SELECT 1 FROM lease WHERE id = ?1",

@@ -181,8 +181,7 @@ static void listener_serve(GrpcListener *listener, int fd) {
 
         if (server->n_connections + server->n_silent >= GRPC_SERVER_CONNECTIONS_MAX) {
                 grpc_server_report(server, NULL,
-                                   "%u clients are connected, the maximum: another one "
-                                   "was refused",
+                                   "%u clients are connected, the maximum: another one was refused",
                                    server->n_connections + server->n_silent);
                 refuse(fd);
                 return;

@@ -89,10 +89,10 @@ static void on_child_end(size_t n_bytes, void *userdata) {
         const int code = child_exit_code(call->child);
 
         if (code != 0 || n_bytes < offsetof(CipherResult, data))
-                call->result->status = diag_set(&call->result->why, -EIO,
-                                                "the process that encrypts and decrypts secrets "
-                                                "ended with status %d",
-                                                code);
+                call->result->status = diag_set(
+                        &call->result->why, -EIO,
+                        "the process that encrypts and decrypts secrets ended with status %d",
+                        code);
         call_end(call, call->result);
 }
 

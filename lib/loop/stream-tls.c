@@ -102,8 +102,7 @@ static void tls_on_timer(LoopTimer *timer) {
                         &tls->explanation, 0,
                         tls->is_server
                                 ? "it connected, but did not complete the TLS handshake in time"
-                                : "it accepts the connection, but does not complete the TLS "
-                                  "handshake in time");
+                                : "it accepts the connection, but does not complete the TLS handshake in time");
         stream_end(&tls->head, -ETIMEDOUT);
 }
 
@@ -195,9 +194,9 @@ static void tls_on_received(TlsStream *tls) {
 static const char *explain_early_end(const TlsStream *tls) {
         if (tls->has_heard)
                 return "it ended the connection during the TLS handshake";
-        return tls->is_server ? "it ended the connection before it said anything"
-                              : "it ended the connection when TLS was to begin; is it http:// in "
-                                "place of https://?";
+        return tls->is_server
+                       ? "it ended the connection before it said anything"
+                       : "it ended the connection when TLS was to begin; is it http:// in place of https://?";
 }
 
 /* The socket has closed. */
@@ -208,9 +207,9 @@ static void tls_on_closed(TlsStream *tls) {
                 (void)diag_set(&tls->explanation, 0, "%s", explain_early_end(tls));
                 error = error < 0 ? error : -EPROTO;
         } else if (tls->head.state == STREAM_OPEN && !tls->has_read && !tls->is_server) {
-                (void)diag_set(&tls->explanation, 0,
-                               "it ended the connection right after the TLS handshake; it may "
-                               "want another client certificate");
+                (void)diag_set(
+                        &tls->explanation, 0,
+                        "it ended the connection right after the TLS handshake; it may want another client certificate");
         }
         stream_end(&tls->head, error);
 }

@@ -22,8 +22,10 @@ static HealthVerdict judge_inactive(Expectation expectation) {
         case EXPECT_FINISH:
                 return (HealthVerdict){ HEALTH_FINISHED };
         case EXPECT_RUNNING:
-                return (HealthVerdict){ HEALTH_FAILED, "it must keep running, but it has ended, or "
-                                                       "a Condition...= does not hold there" };
+                return (HealthVerdict){
+                        HEALTH_FAILED,
+                        "it must keep running, but it has ended, or a Condition...= does not hold there"
+                };
         default:
                 return (HealthVerdict){ HEALTH_ENDED,
                                         "it ended by itself, or somebody stopped it there" };

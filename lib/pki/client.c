@@ -222,8 +222,7 @@ static int read_reply(const Client *client, const Server *server, PkiGrant *gran
         if (now_s + PKI_BACKDATE_S < then_s || now_s >= grant->issued.expires_s)
                 return diag_set(
                         diag, -ETIME,
-                        "the clock here is %llu minutes %s that of the authority at %s, so "
-                        "its certificates are not valid here: set the clocks, and try again",
+                        "the clock here is %llu minutes %s that of the authority at %s, so its certificates are not valid here: set the clocks, and try again",
                         (unsigned long long)(now_s < then_s ? then_s - now_s : now_s - then_s) / 60,
                         now_s < then_s ? "behind" : "ahead of", server->text);
         return 0;
@@ -236,14 +235,14 @@ static int explain(const Client *client, const Server *server, int error, Diag *
                 return diag_set(diag, -EAGAIN, "cannot reach the authority at %s (port %u): %s",
                                 server->host, server->port, strerror(-error));
         if (!client->request->token)
-                return diag_set(diag, -ENOKEY,
-                                "%s is not the authority of this cluster; if the authorities were "
-                                "replaced, a new token is needed",
-                                server->text);
-        return diag_set(diag, -ENOKEY,
-                        "%s is not the authority that the token names: check the address, and that "
-                        "the token is of this cluster",
+                return diag_set(
+                        diag, -ENOKEY,
+                        "%s is not the authority of this cluster; if the authorities were replaced, a new token is needed",
                         server->text);
+        return diag_set(
+                diag, -ENOKEY,
+                "%s is not the authority that the token names: check the address, and that the token is of this cluster",
+                server->text);
 }
 
 /* May another address do better? */

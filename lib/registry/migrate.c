@@ -111,11 +111,10 @@ static int refuse_full(const BlockingStore *to, Diag *diag) {
         if (to->closed_at == 0)
                 return diag_set(diag, -EEXIST,
                                 "%s has records already; --replace removes them first", to->name);
-        return diag_set(diag, -EEXIST,
-                        "%s is closed (%s): a copy into it was interrupted, or its records were "
-                        "moved away; "
-                        "--replace removes what is there and starts over",
-                        to->name, to->why_closed);
+        return diag_set(
+                diag, -EEXIST,
+                "%s is closed (%s): a copy into it was interrupted, or its records were moved away; --replace removes what is there and starts over",
+                to->name, to->why_closed);
 }
 
 /* Checks that the target may be written to. */
@@ -136,10 +135,10 @@ static int check_target(Migration *copy, Diag *diag) {
                 if (r == 0)
                         r = blocking_has(to, &key, &end, &has, diag);
                 if (r == 0 && has)
-                        r = diag_set(diag, -EBUSY,
-                                     "machines are members of the cluster whose records are in %s: "
-                                     "nothing is removed there while they are",
-                                     to->name);
+                        r = diag_set(
+                                diag, -EBUSY,
+                                "machines are members of the cluster whose records are in %s: nothing is removed there while they are",
+                                to->name);
         }
         return r;
 }

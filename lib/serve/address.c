@@ -53,10 +53,10 @@ int serve_address_parse(const char *text, ServeAddress *ret_address, Diag *diag)
         if (n_host < sizeof(address.host))
                 (void)snprintf(address.host, sizeof(address.host), "%.*s", (int)n_host, host);
         if (address.port == 0 || !is_address(address.host, is_bracketed))
-                return diag_set(diag, -EINVAL,
-                                "\"%s\" is not an address to listen on; write ADDRESS:PORT with a "
-                                "numeric address, or a port alone for the loopback",
-                                text);
+                return diag_set(
+                        diag, -EINVAL,
+                        "\"%s\" is not an address to listen on; write ADDRESS:PORT with a numeric address, or a port alone for the loopback",
+                        text);
 
         address.is_loopback = is_loopback(address.host);
         *ret_address = address;

@@ -57,16 +57,16 @@ static int decrypt(const CipherJob *job, const Keyring *keyring, const char *pat
             !keyring_hex_decode(job->input, n_bytes, message->bytes))
                 return diag_set(why, -EKEYREJECTED, "its record in the store is damaged");
         if (!key)
-                return diag_set(why, -ENOKEY,
-                                "it is encrypted with the key %s, which is not in %s on this "
-                                "machine; run: fleetctl secrets-key install",
-                                job->key, path);
+                return diag_set(
+                        why, -ENOKEY,
+                        "it is encrypted with the key %s, which is not in %s on this machine; run: fleetctl secrets-key install",
+                        job->key, path);
         message->n_value_bytes = n_bytes - FRAME_BYTES;
         if (!transform(job, key, false, message))
-                return diag_set(why, -EKEYREJECTED,
-                                "the key %s in %s on this machine does not decrypt it: the key is "
-                                "wrong, or the record in the store was changed",
-                                job->key, path);
+                return diag_set(
+                        why, -EKEYREJECTED,
+                        "the key %s in %s on this machine does not decrypt it: the key is wrong, or the record in the store was changed",
+                        job->key, path);
         return 0;
 }
 
@@ -116,10 +116,10 @@ static int run(const CipherJob *job, const char *path, CipherResult *result) {
         int r = keyring_read(path, &keyring, &result->why);
 
         if (r == -ENOENT)
-                return diag_set(&result->why, -ENOKEY,
-                                "this machine has no secrets key (%s); run: fleetctl secrets-key "
-                                "install",
-                                path);
+                return diag_set(
+                        &result->why, -ENOKEY,
+                        "this machine has no secrets key (%s); run: fleetctl secrets-key install",
+                        path);
         if (r < 0)
                 return -ENOKEY;
 

@@ -99,10 +99,10 @@ static void explain_wrong_name(const X509 *certificate, const TlsSubject *subjec
                 (void)diag_set(diag, 0, "its certificate is for %s, not for %s", names,
                                subject->name);
         else
-                (void)diag_set(diag, 0,
-                               "its certificate names no host or address as a subject alternative "
-                               "name; it must name %s",
-                               subject->name);
+                (void)diag_set(
+                        diag, 0,
+                        "its certificate names no host or address as a subject alternative name; it must name %s",
+                        subject->name);
 }
 
 static void explain_unknown_authority(const X509 *certificate, const TlsSubject *subject,
@@ -188,10 +188,10 @@ void tls_explain_expired_crl(const X509_CRL *crl, const char *ca_path, Diag *dia
         Cut out = { issuer, sizeof(issuer) };
 
         print_issuer(X509_CRL_get_issuer(crl), &out);
-        (void)diag_set(diag, 0,
-                       "The CRL of \"%s\" in the CA file %s expired on %s. It still applies; "
-                       "replace it with a current one",
-                       issuer, ca_path, print_date(X509_CRL_get0_nextUpdate(crl), date));
+        (void)diag_set(
+                diag, 0,
+                "The CRL of \"%s\" in the CA file %s expired on %s. It still applies; replace it with a current one",
+                issuer, ca_path, print_date(X509_CRL_get0_nextUpdate(crl), date));
 }
 
 /* The peer refuses our certificate, or wants one that we lack. Programs in Go say "bad certificate" for
@@ -210,11 +210,11 @@ static void explain_own_refused(const TlsSubject *subject, const char *why, Diag
                                whose, subject->cert_path,
                                print_date(X509_get0_notAfter(subject->certificate), date));
         else if (X509_cmp_current_time(X509_get0_notBefore(subject->certificate)) > 0)
-                (void)diag_set(diag, 0,
-                               "it refuses %s certificate %s, which is valid only from %s; is the "
-                               "clock right?",
-                               whose, subject->cert_path,
-                               print_date(X509_get0_notBefore(subject->certificate), date));
+                (void)diag_set(
+                        diag, 0,
+                        "it refuses %s certificate %s, which is valid only from %s; is the clock right?",
+                        whose, subject->cert_path,
+                        print_date(X509_get0_notBefore(subject->certificate), date));
         else
                 (void)diag_set(diag, 0, "it refuses %s certificate %s%s", whose, subject->cert_path,
                                why);
@@ -254,8 +254,7 @@ static const Meaning of_servers[] = {
 
 static const Meaning of_clients[] = {
         { SSL_R_SSLV3_ALERT_BAD_CERTIFICATE, true,
-          ": is it from the CA that the client trusts, and for the name or address that it asks "
-          "for?" },
+          ": is it from the CA that the client trusts, and for the name or address that it asks for?" },
         { SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE, true, ": is it for servers?" },
         { SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED, true, ": it is revoked" },
         { SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED, true, ": it has expired by the client's clock" },

@@ -52,10 +52,10 @@ static void close_fdp(int *fd) {
 static int refuse(Diag *diag, int error, const char *what, const char *path) {
         /* A service of systemd may run as root without the capability to override permissions. */
         if (error == EACCES && geteuid() == 0)
-                return diag_set(diag, -EACCES,
-                                "cannot read the %s %s: %s, since this process may not override "
-                                "permissions: let root own it",
-                                what, path, strerror(EACCES));
+                return diag_set(
+                        diag, -EACCES,
+                        "cannot read the %s %s: %s, since this process may not override permissions: let root own it",
+                        what, path, strerror(EACCES));
         return diag_set(diag, -error, "cannot read the %s %s: %s", what, path, strerror(error));
 }
 
@@ -250,19 +250,19 @@ static int use_key(SSL *ssl, const char *path, Diag *diag) {
         key = PEM_read_bio_PrivateKey(bio, NULL, refuse_passphrase, &was_asked);
         /* OpenSSL does not get as far as asking if the library context lacks the file's cipher. */
         if (was_asked || (!key && strstr(file.text, "ENCRYPTED")))
-                return diag_set(diag, -EINVAL,
-                                "the %s %s is protected by a passphrase, which cannot be asked "
-                                "for: remove it (openssl pkey -in OLD -out NEW)",
-                                what, path);
+                return diag_set(
+                        diag, -EINVAL,
+                        "the %s %s is protected by a passphrase, which cannot be asked for: remove it (openssl pkey -in OLD -out NEW)",
+                        what, path);
         if (!key)
                 return refuse_pem(diag, !strstr(file.text, "PRIVATE KEY-----"), what, path,
                                   "private key");
 
         if (X509_check_private_key(SSL_get_certificate(ssl), key) != 1)
-                return diag_set(diag, -EINVAL,
-                                "the key in %s does not belong to the certificate: the two files "
-                                "are not a pair",
-                                path);
+                return diag_set(
+                        diag, -EINVAL,
+                        "the key in %s does not belong to the certificate: the two files are not a pair",
+                        path);
         return SSL_use_PrivateKey(ssl, key) == 1 ? 0 : -ENOMEM;
 }
 

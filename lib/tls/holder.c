@@ -34,10 +34,10 @@ static int read_names(const X509_NAME *subject, int nid, StrList *names, Diag *d
                 if (name_is_valid(utf8, n_bytes))
                         r = strlist_add_bytes(names, (const char *)utf8, (size_t)n_bytes);
                 else
-                        r = diag_set(diag, -EPROTO,
-                                     "a name in its certificate is empty, has control characters, "
-                                     "or is longer than %d bytes",
-                                     TLS_NAME_MAX_BYTES);
+                        r = diag_set(
+                                diag, -EPROTO,
+                                "a name in its certificate is empty, has control characters, or is longer than %d bytes",
+                                TLS_NAME_MAX_BYTES);
                 OPENSSL_free(utf8);
         }
         return r;

@@ -34,8 +34,8 @@ static const char ciphers[] =
 static const char derivations[] = "TLS1 HKDF: ";
 static const char macs[] = "HMAC ";
 static const char generators[] = "HASH-DRBG SEED-SRC ";
-static const char unused[] = "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 "
-                             "CMAC SCRYPT HKDF TLS1-PRF ";
+static const char unused[] =
+        "BLAKE KECCAK SM2 SM3 RIPEMD MD5 NULL SHA2-512/ DHX SIPHASH POLY1305 CMAC SCRYPT HKDF TLS1-PRF ";
 /* Keys that cannot sign, and so are in no certificate or key file of TLS. */
 static const char agreements[] = "DH: X25519 X448 ";
 

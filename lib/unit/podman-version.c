@@ -27,11 +27,9 @@ static const struct {
         { "5.5", "Pod", "HostName=" },
         { "5.4", "Pod", "ShmSize=" },
         { "5.3", "Container",
-          "AddHost= CgroupsMode= HealthLogDestination= HealthMaxLogCount= HealthMaxLogSize= "
-          "StartWithPod= Network=*.container Network=*@*.network Pod=*@*.pod Volume=*@*.volume:*" },
+          "AddHost= CgroupsMode= HealthLogDestination= HealthMaxLogCount= HealthMaxLogSize= StartWithPod= Network=*.container Network=*@*.network Pod=*@*.pod Volume=*@*.volume:*" },
         { "5.3", "Pod",
-          "AddHost= DNS= DNSOption= DNSSearch= GIDMap= IP= IP6= RemapGid= RemapUid= RemapUidSize= "
-          "RemapUsers= SubGIDMap= SubUIDMap= UIDMap= UserNS=" },
+          "AddHost= DNS= DNSOption= DNSSearch= GIDMap= IP= IP6= RemapGid= RemapUid= RemapUidSize= RemapUsers= SubGIDMap= SubUIDMap= UIDMap= UserNS=" },
         { "5.3", "Quadlet", "DefaultDependencies=" },
         { "5.2", "Container", "LogOpt= NetworkAlias= StopSignal=" },
         { "5.2", "Pod", "NetworkAlias=" },

@@ -408,10 +408,10 @@ int quadlet_check(const UnitFile *file, const char *name, Diag *diag) {
         if (quadlet_kind(name) == QUADLET_NONE)
                 return 0;
         if (strlen(name) > QUADLET_NAME_MAX_BYTES || *name == '.')
-                return diag_set(diag, -EINVAL,
-                                "the name of a Quadlet file can have %d bytes, and cannot begin "
-                                "with a dot",
-                                QUADLET_NAME_MAX_BYTES);
+                return diag_set(
+                        diag, -EINVAL,
+                        "the name of a Quadlet file can have %d bytes, and cannot begin with a dot",
+                        QUADLET_NAME_MAX_BYTES);
 
         r = quadlet_named(file, name, &named);
         if (r == -E2BIG)

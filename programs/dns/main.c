@@ -94,9 +94,9 @@ int main(int argc, char *argv[]) {
         else if (argc == 3 && streq(argv[1], "record-port-owner"))
                 r = port_record_owner(argv[2]);
         else
-                (void)fprintf(stderr,
-                              "usage: %s serve ASKED ANSWERS RESOLV_CONF | add-route ADDRESS | "
-                              "remove-route ADDRESS | record-port-owner FILE\n",
-                              argv[0]);
+                (void)fprintf(
+                        stderr,
+                        "usage: %s serve ASKED ANSWERS RESOLV_CONF | add-route ADDRESS | remove-route ADDRESS | record-port-owner FILE\n",
+                        argv[0]);
         return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -126,12 +126,12 @@ static void warn_no_room(Table *table, const char *key) {
         if (table->warned_us > 0 && now_us - table->warned_us < WARNING_INTERVAL_US)
                 return;
         table->warned_us = now_us;
-        log_line(LOG_WARNING,
-                 "No room for %s." ENDPOINT_DOMAIN
-                 ": this machine follows %zu names, of at most %d, "
-                 "or %d without endpoints. Look in %s for names that a program asks for by mistake",
-                 key, table->names.n_nodes, ANSWER_NAMES_MAX, TABLE_EMPTY_MAX,
-                 table->asked_directory);
+        log_line(
+                LOG_WARNING,
+                "No room for %s." ENDPOINT_DOMAIN
+                ": this machine follows %zu names, of at most %d, or %d without endpoints. Look in %s for names that a program asks for by mistake",
+                key, table->names.n_nodes, ANSWER_NAMES_MAX, TABLE_EMPTY_MAX,
+                table->asked_directory);
 }
 
 TableName *table_use(Table *table, const char *key) {

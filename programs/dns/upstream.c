@@ -108,10 +108,10 @@ UpstreamServers upstream_servers(Upstream *upstream) {
         free(upstream->search);
         upstream->search = search ? strdup(search) : NULL;
         if (upstream->servers.n_items == 0)
-                log_line(LOG_WARNING,
-                         "%s names no server but this resolver, so only names under fleet.internal "
-                         "resolve. Add another nameserver line",
-                         upstream->path);
+                log_line(
+                        LOG_WARNING,
+                        "%s names no server but this resolver, so only names under fleet.internal resolve. Add another nameserver line",
+                        upstream->path);
         return upstream->servers;
 }
 

@@ -64,10 +64,10 @@ int main(int argc, char *argv[]) {
 
         r = guard_read(argv[1], &until_us);
         if (r < 0 || env_now_us(env_system()) >= until_us) {
-                (void)fprintf(stderr,
-                              "Exclusive units cannot run here: this machine is not, or may not "
-                              "be, a member of the cluster%s%s\n",
-                              r < 0 ? ": " : "", r < 0 ? strerror(-r) : "");
+                (void)fprintf(
+                        stderr,
+                        "Exclusive units cannot run here: this machine is not, or may not be, a member of the cluster%s%s\n",
+                        r < 0 ? ": " : "", r < 0 ? strerror(-r) : "");
                 return EXIT_FAILURE;
         }
 
@@ -77,8 +77,8 @@ int main(int argc, char *argv[]) {
         stand_guard(argv[1], until_us);
 
         end_in(END_US);
-        (void)fprintf(stderr,
-                      "fleetd has not renewed the time of this machine: its Exclusive units "
-                      "are stopped, since others may start them soon\n");
+        (void)fprintf(
+                stderr,
+                "fleetd has not renewed the time of this machine: its Exclusive units are stopped, since others may start them soon\n");
         return EXIT_FAILURE;
 }

@@ -179,10 +179,10 @@ int main(int argc, char *argv[]) {
         /* Without the watch, a request waits for the next probe. */
         if (r >= 0 &&
             directory_watch_start(&checker.results, checker.loop, checker.directory, on_result) < 0)
-                log_line(LOG_WARNING,
-                         "Cannot watch %s, so updates take longer; raise "
-                         "fs.inotify.max_user_instances",
-                         checker.directory);
+                log_line(
+                        LOG_WARNING,
+                        "Cannot watch %s, so updates take longer; raise fs.inotify.max_user_instances",
+                        checker.directory);
         if (r >= 0)
                 r = connect_systemd(&checker, argv[1]);
         if (r >= 0)

@@ -110,8 +110,7 @@ static void on_connected(Checked *unit) {
 
         if (probe->step != PROBE_CONNECTING && unit->spec.check.place == HEALTH_CHECK_ANNOUNCED)
                 end(unit, PROBE_FAILED,
-                    "it answers on the loopback, but not at this address, which is the one that is "
-                    "announced; let it listen here");
+                    "it answers on the loopback, but not at this address, which is the one that is announced; let it listen here");
         else if (unit->spec.check.kind == HEALTH_CHECK_HTTP)
                 send_request(unit);
         else if (is_stopped(unit))

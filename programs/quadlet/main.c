@@ -122,9 +122,9 @@ int main(int argc, char **argv) {
         if (argc != 8 ||
             !(streq(argv[1], "prepare") || streq(argv[1], "explain") || streq(argv[1], "remove")) ||
             unit_name_check(argv[2], NULL) < 0) {
-                (void)fputs("Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT "
-                            "--system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
-                            stderr);
+                (void)fputs(
+                        "Usage, by fleetd: fleet-quadlet prepare|explain|remove UNIT --system|--user QUADLET-DIR UNITS-DIR LINK-DIR FILES-DIR\n",
+                        stderr);
                 return 2;
         }
 

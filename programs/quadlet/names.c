@@ -147,8 +147,8 @@ static int inspect(const char *kind, const char *name, const char *format, Buf *
 }
 
 int address_record(const char *path, const char *kind, const char *name, const char *network) {
-        static const char format[] = "{{range $name, $n := .NetworkSettings.Networks}}{{$name}} "
-                                     "{{$n.IPAddress}} {{$n.GlobalIPv6Address}}{{println}}{{end}}";
+        static const char format[] =
+                "{{range $name, $n := .NetworkSettings.Networks}}{{$name}} {{$n.IPAddress}} {{$n.GlobalIPv6Address}}{{println}}{{end}}";
         _cleanup_(buf_done) Buf infra = buf_make(PODMAN_OUTPUT_MAX_BYTES),
                                 lines = buf_make(PODMAN_OUTPUT_MAX_BYTES);
         char text[PATH_MAX];

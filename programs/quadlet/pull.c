@@ -200,8 +200,7 @@ const char *pull_advice(const Source *source) {
         if (!unit_file_get(source->file, "Service", "EnvironmentFile") &&
             !unit_file_get(source->file, "Service", "ExecStartPre"))
                 return "";
-        return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; "
-               "if the pull needs them, see Images in fleet.unit(5))";
+        return " (fleet pulls before the service's EnvironmentFile= and ExecStartPre= take effect; if the pull needs them, see Images in fleet.unit(5))";
 }
 
 /* Returns as podman_run(). */

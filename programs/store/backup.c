@@ -43,8 +43,8 @@ static int run_backup(const StoreArguments *arguments, Diag *diag) {
 const StoreSubcommand store_subcommand_backup = {
         .name = "backup",
         .operands = "FILE",
-        .summary = "Copy the file of the built-in store, as it is at one moment, to FILE; fleetd "
-                   "may run.",
+        .summary =
+                "Copy the file of the built-in store, as it is at one moment, to FILE; fleetd may run.",
         .options = backup_options,
         .n_options = ELEMENTSOF(backup_options),
         .run = run_backup,
@@ -67,15 +67,14 @@ static void print_restored(const char *path, const char *from, const SqliteResto
                      "\n",
                      path, from, restored->from_revision, restored->revision);
         if (restored->is_guess)
-                (void)printf("(The old file's revision could not be read; numbering continues well "
-                             "above it.)\n");
+                (void)printf(
+                        "(The old file's revision could not be read; numbering continues well above it.)\n");
         if (restored->aside)
                 (void)printf("What was there is kept as %s\n", restored->aside);
-        (void)printf("Once fleetd uses this file, units added since the backup stop and units "
-                     "removed since return.\nRun `systemctl restart fleet` on every other machine "
-                     "that uses this store: it touches no unit, and makes\nthem report again.\n");
-        (void)printf("Units that have been changed since keep running, and `fleetctl doctor` names "
-                     "them.\n");
+        (void)printf(
+                "Once fleetd uses this file, units added since the backup stop and units removed since return.\nRun `systemctl restart fleet` on every other machine that uses this store: it touches no unit, and makes\nthem report again.\n");
+        (void)printf(
+                "Units that have been changed since keep running, and `fleetctl doctor` names them.\n");
 }
 
 /* The machines would refuse a copy from before `fleetd restore` or a move, so it gets the epoch and the origin
@@ -111,9 +110,9 @@ static int restore_file(const char *path, const char *from, bool waits,
         if (!copy)
                 return -ENOMEM;
         if (is_own && !from && state_has(STATE_AUTHORITY))
-                return diag_set(diag, -EPERM,
-                                "an empty store would admit the keys that were revoked. If the "
-                                "store is lost, 'fleetd init --force' begins a new cluster");
+                return diag_set(
+                        diag, -EPERM,
+                        "an empty store would admit the keys that were revoked. If the store is lost, 'fleetd init --force' begins a new cluster");
         if (is_own) {
                 (void)cluster_record_load(&cluster, NULL);
                 (void)witness_read(&witness);
@@ -139,8 +138,9 @@ static int run_restore(const StoreArguments *arguments, Diag *diag) {
         if (r < 0) {
                 (void)store_command_fail(&store_subcommand_restore, diag);
                 if (r == -EBUSY)
-                        (void)fprintf(stderr, "With --wait, it waits until fleetd releases the "
-                                              "file, as it does on `systemctl restart fleet`.\n");
+                        (void)fprintf(
+                                stderr,
+                                "With --wait, it waits until fleetd releases the file, as it does on `systemctl restart fleet`.\n");
                 return EXIT_FAILURE;
         }
 
@@ -156,8 +156,8 @@ static int run_restore(const StoreArguments *arguments, Diag *diag) {
 const StoreSubcommand store_subcommand_restore = {
         .name = "restore",
         .operands = "FILE",
-        .summary = "Go back to a backup. Only while no fleetd uses the file; what was in use is "
-                   "kept aside.",
+        .summary =
+                "Go back to a backup. Only while no fleetd uses the file; what was in use is kept aside.",
         .options = restore_options,
         .n_options = ELEMENTSOF(restore_options),
         .run = run_restore,

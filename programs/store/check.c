@@ -43,15 +43,15 @@ static int run(const StoreArguments *arguments, Diag *diag) {
         if (r == 1)
                 print_result(path, &summary);
         else
-                (void)printf("What to do: keep a copy of it with its -wal, and go back to a backup "
-                             "with\n`fleetd store restore FILE`. No unit is stopped by waiting.\n");
+                (void)printf(
+                        "What to do: keep a copy of it with its -wal, and go back to a backup with\n`fleetd store restore FILE`. No unit is stopped by waiting.\n");
         return r == 1 ? EXIT_SUCCESS : EXIT_UNSOUND;
 }
 
 const StoreSubcommand store_subcommand_check = {
         .name = "check",
-        .summary = "Check the file of the built-in store; fleetd may run. 0 = sound, 3 = not, and "
-                   "why.",
+        .summary =
+                "Check the file of the built-in store; fleetd may run. 0 = sound, 3 = not, and why.",
         .options = options,
         .n_options = ELEMENTSOF(options),
         .run = run,

@@ -40,8 +40,7 @@ static void print_help(FILE *file) {
                 print_subcommand(file, subcommands[i]);
         }
         (void)fputs(
-                "\nA store is: builtin, the file of this machine; the path of such a file; or the "
-                "URLs of etcd, or of a\nmachine that serves its file, separated by commas.\n",
+                "\nA store is: builtin, the file of this machine; the path of such a file; or the URLs of etcd, or of a\nmachine that serves its file, separated by commas.\n",
                 file);
 }
 

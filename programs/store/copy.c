@@ -68,14 +68,14 @@ static void print_result(const StoreArguments *arguments, const StorePlace *from
                      report->revision, to->blocking.name);
         if (!arguments->moves)
                 return;
-        (void)printf("%s is closed: the daemons that use it wait, and nothing is changed there any "
-                     "more.\n",
-                     from->blocking.name);
+        (void)printf(
+                "%s is closed: the daemons that use it wait, and nothing is changed there any more.\n",
+                from->blocking.name);
         if (to->sqlite)
-                (void)printf("Have this machine use %s now (store=builtin), and serve it\n"
-                             "(store_listen) to the others, which name its address "
-                             "(etcd_servers); each by its configuration",
-                             to->blocking.name);
+                (void)printf(
+                        "Have this machine use %s now (store=builtin), and serve it\n"
+                        "(store_listen) to the others, which name its address (etcd_servers); each by its configuration",
+                        to->blocking.name);
         else
                 (void)printf("Have every machine use %s now, by its configuration",
                              to->blocking.name);
@@ -122,8 +122,8 @@ static int run_copy(const StoreArguments *arguments, Diag *diag) {
 
 const StoreSubcommand store_subcommand_copy = {
         .name = "copy",
-        .summary = "Copy a cluster's records to another store, and say whether they have changed "
-                   "meanwhile.",
+        .summary =
+                "Copy a cluster's records to another store, and say whether they have changed meanwhile.",
         .options = copy_options,
         .n_options = ELEMENTSOF(copy_options),
         .run = run_copy,
@@ -150,8 +150,7 @@ const StoreSubcommand store_subcommand_open = {
         .name = "open",
         .operands = "STORE",
         .summary =
-                "Open a store that a move has closed, to stay with it. Never while a cluster uses "
-                "the copy.",
+                "Open a store that a move has closed, to stay with it. Never while a cluster uses the copy.",
         .options = open_options,
         .n_options = ELEMENTSOF(open_options),
         .run = run_open,

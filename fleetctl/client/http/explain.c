@@ -51,24 +51,21 @@ typedef struct Explanation {
 static const char check_there[] =
         "check --endpoint or FLEETCTL_ENDPOINT, and that fleetd listens there";
 static const char look_there[] =
-        "fleetd there may be waiting for its store: check with 'systemctl status fleet', or "
-        "wait longer with --request-timeout";
+        "fleetd there may be waiting for its store: check with 'systemctl status fleet', or wait longer with --request-timeout";
 static const char check_api[] =
         "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd";
 static const char check_running[] =
         "fleetd there may have stopped or restarted: check with 'systemctl status fleet'";
 static const char start_here[] =
-        "start it with 'systemctl start fleet.socket', or name the API of another machine with "
-        "--endpoint or FLEETCTL_ENDPOINT";
+        "start it with 'systemctl start fleet.socket', or name the API of another machine with --endpoint or FLEETCTL_ENDPOINT";
 static const char name_authority[] =
         "give the certificate of its authority with --ca-file or FLEETCTL_CA_FILE";
 static const char check_pair[] = "check --cert-file and --key-file";
 static const char give_accepted[] =
         "give a certificate that it accepts with --cert-file and --key-file";
 /* If a server rejects our certificate and closes the connection, its reason may be lost. */
-static const char give_if_wanted[] = "check that --endpoint or FLEETCTL_ENDPOINT names the API of "
-                                     "fleetd, and give a certificate "
-                                     "with --cert-file and --key-file if it wants one";
+static const char give_if_wanted[] =
+        "check that --endpoint or FLEETCTL_ENDPOINT names the API of fleetd, and give a certificate with --cert-file and --key-file if it wants one";
 
 static const Explanation explanations[] = {
         /* Connecting. */
@@ -180,8 +177,8 @@ static const Explanation explanations[] = {
         { .code = CURLE_SSL_CONNECT_ERROR,
           .words = "wrong version number",
           .cause = "it does not speak TLS",
-          .remedy = "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of "
-                    "api_listen or of a TLS proxy" },
+          .remedy =
+                  "write http:// in --endpoint or FLEETCTL_ENDPOINT, or name the port of api_listen or of a TLS proxy" },
         { .code = CURLE_SSL_CONNECT_ERROR,
           .remedy = "check that --endpoint or FLEETCTL_ENDPOINT names api_listen or a TLS proxy" },
 
@@ -193,8 +190,8 @@ static const Explanation explanations[] = {
         { .code = CURLE_UNSUPPORTED_PROTOCOL,
           .words = "HTTP/0.9",
           .cause = "it does not answer in HTTP",
-          .remedy = "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check "
-                    "that it is the API of fleetd" },
+          .remedy =
+                  "write https:// in --endpoint or FLEETCTL_ENDPOINT if it speaks TLS, and check that it is the API of fleetd" },
         { .code = CURLE_RECV_ERROR,
           .kind = KIND_TLS,
           .is_transient = true,
@@ -246,8 +243,7 @@ bool http_failure_is_transient(const HttpFailure *failure) {
 }
 
 const char http_in_doubt[] =
-        "the change may have been made: check with 'fleetctl list-unit-files' before trying "
-        "again";
+        "the change may have been made: check with 'fleetctl list-unit-files' before trying again";
 
 static const char *silence_cause(const HttpFailure *failure) {
         if (failure->is_streaming)
@@ -343,9 +339,9 @@ int http_check_sender(const HttpRequest *request, const Endpoint *endpoint, Diag
                 return 0;
 
         append_gist(&gist, body);
-        return diag_set(diag, is_temporary ? -EHOSTUNREACH : -EPROTO,
-                        "a proxy or another server answered at %s instead of fleet, with HTTP "
-                        "%ld%s; check --endpoint, and that the proxy reaches fleetd%s%s",
-                        endpoint->text, request->status, gist.data ? gist.data : "",
-                        is_in_doubt ? "; " : "", is_in_doubt ? http_in_doubt : "");
+        return diag_set(
+                diag, is_temporary ? -EHOSTUNREACH : -EPROTO,
+                "a proxy or another server answered at %s instead of fleet, with HTTP %ld%s; check --endpoint, and that the proxy reaches fleetd%s%s",
+                endpoint->text, request->status, gist.data ? gist.data : "",
+                is_in_doubt ? "; " : "", is_in_doubt ? http_in_doubt : "");
 }

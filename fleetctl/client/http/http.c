@@ -475,10 +475,10 @@ static int slot_check_timers(Slot *slot) {
         } else if (silence_us > slot->http->timeout_us && !slot->stream &&
                    !slot->batch->has_reported) {
                 slot->batch->has_reported = true;
-                (void)fprintf(stderr,
-                              "fleet at %s has the request and does not answer yet; waiting for "
-                              "at most %d s\n",
-                              slot->http->endpoint.text, HTTP_CHANGE_S);
+                (void)fprintf(
+                        stderr,
+                        "fleet at %s has the request and does not answer yet; waiting for at most %d s\n",
+                        slot->http->endpoint.text, HTTP_CHANGE_S);
         }
         return 0;
 }

@@ -65,10 +65,10 @@ static int check_file(const Options *options, const TlsFile *file, Diag *diag) {
                 return diag_set(diag, -EINVAL, "%s holds no %s in PEM form; check %s or %s", path,
                                 file->content, file->flag, file->variable);
         if (memmem(text.data, text.n_bytes, "ENCRYPTED", strlen("ENCRYPTED")))
-                return diag_set(diag, -EINVAL,
-                                "%s has a pass phrase, which fleetctl does not ask for; check %s "
-                                "or %s",
-                                path, file->flag, file->variable);
+                return diag_set(
+                        diag, -EINVAL,
+                        "%s has a pass phrase, which fleetctl does not ask for; check %s or %s",
+                        path, file->flag, file->variable);
         return 0;
 }
 
@@ -79,10 +79,10 @@ int http_tls_check(const Options *options, const Endpoint *endpoint, Diag *diag)
                 if (!endpoint->socket_path &&
                     (is_given(options->ca_file) || is_given(options->cert_file) ||
                      is_given(options->key_file)))
-                        log_line(LOG_WARNING,
-                                 "%s is not encrypted: --ca-file, --cert-file and --key-file count "
-                                 "for https:// only",
-                                 endpoint->text);
+                        log_line(
+                                LOG_WARNING,
+                                "%s is not encrypted: --ca-file, --cert-file and --key-file count for https:// only",
+                                endpoint->text);
                 return 0;
         }
 
@@ -109,21 +109,20 @@ int http_tls_read_crls(const Options *options, Crls *crls, Diag *diag) {
         if (r == 0)
                 r = crls_parse(text, crls);
         if (r < 0)
-                return diag_set(diag, -EINVAL,
-                                "unable to read the CRLs in %s: %s; check --ca-file or "
-                                "FLEETCTL_CA_FILE",
-                                options->ca_file,
-                                r == -EBADMSG ? "the file is damaged" : strerror(-r));
+                return diag_set(
+                        diag, -EINVAL,
+                        "unable to read the CRLs in %s: %s; check --ca-file or FLEETCTL_CA_FILE",
+                        options->ca_file, r == -EBADMSG ? "the file is damaged" : strerror(-r));
 
         if (has_warned || crls->until_s >= (int64_t)(env_wall_us(env_system()) / US_PER_S))
                 return 0;
         has_warned = true;
         if (gmtime_r(&(time_t){ (time_t)crls->until_s }, &utc))
                 (void)strftime(date, sizeof(date), "%F", &utc);
-        log_line(LOG_WARNING,
-                 "A CRL in the CA file %s expired on %s. It still applies; replace it with a "
-                 "current one",
-                 options->ca_file, date);
+        log_line(
+                LOG_WARNING,
+                "A CRL in the CA file %s expired on %s. It still applies; replace it with a current one",
+                options->ca_file, date);
         return 0;
 }
 

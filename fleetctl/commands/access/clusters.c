@@ -88,8 +88,8 @@ static int run_use(Cli *cli) {
                 return access_fail("Cannot choose the cluster", r, &diag);
         (void)printf("The default is %s\n", name ?: "the socket of this machine");
         if (cli_has_own_target(cli) || cli->options.cluster)
-                (void)puts("But your fleetctl.conf or environment sets a cluster, an endpoint, a "
-                           "tunnel or TLS files, which take precedence");
+                (void)puts(
+                        "But your fleetctl.conf or environment sets a cluster, an endpoint, a tunnel or TLS files, which take precedence");
         return EXIT_OK;
 }
 

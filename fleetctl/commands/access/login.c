@@ -66,9 +66,9 @@ static int read_token(const Cli *cli, PkiToken *ret_token, Diag *diag) {
         if (isatty(STDIN_FILENO))
                 (void)fputs("Token: ", stderr);
         if (!fgets(line, sizeof(line), stdin))
-                return diag_set(diag, -EINVAL,
-                                "give the token after the address, with --token-file, or on "
-                                "standard input");
+                return diag_set(
+                        diag, -EINVAL,
+                        "give the token after the address, with --token-file, or on standard input");
         return pki_token_parse(line, ret_token, diag);
 }
 
@@ -109,12 +109,11 @@ static int take_given_name(Attempt *attempt, const Options *options) {
 
         if (!options->force && login_load(options->cluster, &login, NULL) == 0 &&
             !is_same(login, attempt))
-                return diag_set(&attempt->diag, -EEXIST,
-                                "%s is the login of %s%s; repeat the command with another "
-                                "--cluster, or with --force to replace it",
-                                login->name, login->certificate.name,
-                                streq(login->pin, attempt->token.pin) ? ""
-                                                                      : " under another authority");
+                return diag_set(
+                        &attempt->diag, -EEXIST,
+                        "%s is the login of %s%s; repeat the command with another --cluster, or with --force to replace it",
+                        login->name, login->certificate.name,
+                        streq(login->pin, attempt->token.pin) ? "" : " under another authority");
         attempt->name = xstrdup(options->cluster);
         return 0;
 }
@@ -240,9 +239,9 @@ static int conclude(Attempt *attempt, const Cli *cli) {
         (void)printf("Logged in to the cluster %s as %s, with the role %s\n", name,
                      attempt->grant.issued.name, attempt->grant.role ?: "none");
         if (cli_has_own_target(cli))
-                (void)printf("Your fleetctl.conf or environment sets an endpoint, a tunnel or TLS "
-                             "files, so this login needs --cluster=%s\n",
-                             name);
+                (void)printf(
+                        "Your fleetctl.conf or environment sets an endpoint, a tunnel or TLS files, so this login needs --cluster=%s\n",
+                        name);
         else if (!is_default)
                 (void)printf("To use it, add --cluster=%s, or run: fleetctl use-cluster %s\n", name,
                              name);

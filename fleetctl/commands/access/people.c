@@ -193,10 +193,10 @@ static int read_fingerprint(const char *path, char ret_fingerprint[static FINGER
         int r = file_read(path, FILE_MAX_BYTES, &text, NULL);
 
         if (r < 0)
-                return diag_set(diag, r,
-                                "--key takes at least %d digits of a fingerprint, or the file of a "
-                                "certificate; %s: %s",
-                                KEY_PREFIX_MIN, path, strerror(-r));
+                return diag_set(
+                        diag, r,
+                        "--key takes at least %d digits of a fingerprint, or the file of a certificate; %s: %s",
+                        KEY_PREFIX_MIN, path, strerror(-r));
         if (pki_certificate_read(text, &certificate) < 0)
                 return diag_set(diag, -EBADMSG,
                                 "%s holds no certificate with a P-256 key: give the fingerprint",
@@ -233,8 +233,7 @@ static int find_key(const Cli *cli, char ret_fingerprint[static FINGERPRINT_BYTE
         if (found && found->key.kind == HOLDER_MACHINE && !cli->options.force)
                 return diag_set(
                         diag, -EPERM,
-                        "it is the key of machine %s: use fleetctl remove, which moves its "
-                        "units first, or --force",
+                        "it is the key of machine %s: use fleetctl remove, which moves its units first, or --force",
                         machine_name(found->key.name ?: "-", found->key.hostname, false).text);
         if (found)
                 (void)snprintf(ret_fingerprint, FINGERPRINT_BYTES, "%s", found->fingerprint);
@@ -267,10 +266,10 @@ static int run_revoke(Cli *cli) {
         if (r == 0)
                 r = client_revoke(cli->client, &request, &keys, &diag);
         if (r == -ENOENT && request.person)
-                (void)diag_set(&diag, r,
-                               "nobody called %s has been invited; see: fleetctl list-users. For a "
-                               "certificate of fleet-certs, use --key=FILE",
-                               request.person);
+                (void)diag_set(
+                        &diag, r,
+                        "nobody called %s has been invited; see: fleetctl list-users. For a certificate of fleet-certs, use --key=FILE",
+                        request.person);
         if (r < 0)
                 return access_fail("Cannot revoke", r, &diag);
 

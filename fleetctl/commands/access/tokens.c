@@ -37,9 +37,9 @@ static int create(Client *client, TokenRequest request, PkiToken *ret_token, Tok
         if (!ret_entry->pin || !fingerprint_is_valid(ret_entry->pin) ||
             ret_entry->authorities.n_items == 0) {
                 (void)client_revoke_token(client, ret_token->id, &(Diag){ 0 });
-                return diag_set(diag, -EOPNOTSUPP,
-                                "the machine that was asked knows no authority: tokens need a "
-                                "cluster that 'fleetd init' has secured");
+                return diag_set(
+                        diag, -EOPNOTSUPP,
+                        "the machine that was asked knows no authority: tokens need a cluster that 'fleetd init' has secured");
         }
         memcpy(ret_token->pin, ret_entry->pin, sizeof(ret_token->pin));
         return 0;
@@ -76,16 +76,16 @@ static int create_and_print(Cli *cli, TokenRequest request) {
                              request.token.name, role_to_string(request.token.role), date, address,
                              text);
         else if (request.token.is_for_store)
-                (void)printf("The token works for any number of machines, until %s. Whoever has it "
-                             "is root on the cluster, and can get the authorities' keys.\n"
-                             "To add a member of the store, run there:\n"
-                             "    fleetd join --store %s %s\n",
-                             date, address, text);
+                (void)printf(
+                        "The token works for any number of machines, until %s. Whoever has it is root on the cluster, and can get the authorities' keys.\n"
+                        "To add a member of the store, run there:\n"
+                        "    fleetd join --store %s %s\n",
+                        date, address, text);
         else
-                (void)printf("The token works for any number of machines, until %s. Whoever has it "
-                             "is root on the cluster.\n"
-                             "To add a machine, run there:\n    fleetd join %s %s\n",
-                             date, address, text);
+                (void)printf(
+                        "The token works for any number of machines, until %s. Whoever has it is root on the cluster.\n"
+                        "To add a machine, run there:\n    fleetd join %s %s\n",
+                        date, address, text);
         return EXIT_OK;
 }
 

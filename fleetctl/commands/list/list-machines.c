@@ -159,8 +159,9 @@ static void print_retained(Cli *cli) {
         (void)fwrite(text.data, 1, text.n_bytes, stderr);
         if (retained.n_more > 0)
                 (void)fprintf(stderr, "... and %" PRIu64 " more\n", retained.n_more);
-        (void)fprintf(stderr, "Their units resume when they are back. To move the units of one "
-                              "that will not come back: fleetctl evict MACHINE\n");
+        (void)fprintf(
+                stderr,
+                "Their units resume when they are back. To move the units of one that will not come back: fleetctl evict MACHINE\n");
 }
 
 static void append_name(MachineNames *names, const Machine *machine, bool full, Buf *out) {
@@ -238,9 +239,9 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("machine,ip,metadata",
-                            "api, facts, hostname, ip, machine, memory, metadata, reserved, "
-                            "state, store, units, used, version"),
+        LISTING_FIELDS_FLAG(
+                "machine,ip,metadata",
+                "api, facts, hostname, ip, machine, memory, metadata, reserved, state, store, units, used, version"),
         LISTING_FULL_FLAG("Do not shorten machine IDs"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "metadata",
@@ -253,8 +254,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_machines = {
         .name = "list-machines",
-        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--metadata=KEY=VALUE,...] "
-                 "[MACHINE...]",
+        .usage =
+                "[--fields=LIST] [-l] [--no-legend] [-o json] [--metadata=KEY=VALUE,...] [MACHINE...]",
         .summary = "List the machines of the cluster",
         .description = "Shows a row for each machine whose fleetd is alive, with its\n"
                        "address and metadata. MACHINE is a host name, address or ID, and\n"

@@ -182,9 +182,9 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("unit,hostname,next,last,result,duration",
-                            "active, duration, ended, exit, hostname, last, machine, next, result, "
-                            "sub, unit, why"),
+        LISTING_FIELDS_FLAG(
+                "unit,hostname,next,last,result,duration",
+                "active, duration, ended, exit, hostname, last, machine, next, result, sub, unit, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs"),
         LISTING_NO_LEGEND_FLAG,
         LISTING_MACHINE_FLAG,

@@ -90,10 +90,10 @@ static void warn_deprecated(const char *fields) {
 static int check_states(const StrList *states, Diag *diag) {
         for (size_t i = 0; i < states->n_items; i++)
                 if (job_state_from_string(states->items[i]) < 0)
-                        return diag_set(diag, -EINVAL,
-                                        "%.100s is not a unit state: expected inactive, loaded "
-                                        "or launched",
-                                        states->items[i]);
+                        return diag_set(
+                                diag, -EINVAL,
+                                "%.100s is not a unit state: expected inactive, loaded or launched",
+                                states->items[i]);
         return 0;
 }
 
@@ -161,15 +161,14 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("unit,hash,dstate,state,target",
-                            "active, desc, dstate, ended, exit, global, hash, reserved, restarts, "
-                            "result, set, since, state, target, unit, used, why"),
+        LISTING_FIELDS_FLAG(
+                "unit,hash,dstate,state,target",
+                "active, desc, dstate, ended, exit, global, hash, reserved, restarts, result, set, since, state, target, unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "state",
           .metavar = "LIST",
-          .help = "Only units whose current state is one of these: inactive, loaded, "
-                  "launched; never global units",
+          .help = "Only units whose current state is one of these: inactive, loaded, launched; never global units",
           FLAG_SETS(state) },
         { .name = "dstate",
           .metavar = "LIST",
@@ -182,8 +181,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_unit_files = {
         .name = "list-unit-files",
-        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--dstate=LIST] "
-                 "[--machine=LIST] [UNIT...]",
+        .usage =
+                "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--dstate=LIST] [--machine=LIST] [UNIT...]",
         .summary = "List the units of the cluster",
         .description = "Shows a row for each unit: its desired state (DSTATE), its current\n"
                        "state (STATE), and its machine (TARGET).\n"

@@ -36,8 +36,8 @@ static const char *reason(const void *row, const char **ret_name) {
 static int report_error(int error, const Diag *diag) {
         (void)listing_report_units_error(error, diag);
         if (client_may_lack_store(error, diag))
-                (void)cli_fail("Without the store, 'fleetctl list-units --local' shows the units "
-                               "of one machine.");
+                (void)cli_fail(
+                        "Without the store, 'fleetctl list-units --local' shows the units of one machine.");
         return EXIT_FAILED;
 }
 
@@ -55,15 +55,14 @@ static int run(Cli *cli) {
 }
 
 static const Flag rows[] = {
-        LISTING_FIELDS_FLAG("unit,machine,active,sub",
-                            "active, ended, exit, hash, hostname, load, machine, reserved, "
-                            "restarts, result, since, sub, unit, used, why"),
+        LISTING_FIELDS_FLAG(
+                "unit,machine,active,sub",
+                "active, ended, exit, hash, hostname, load, machine, reserved, restarts, result, since, sub, unit, used, why"),
         LISTING_FULL_FLAG("Do not shorten machine IDs and hashes"),
         LISTING_NO_LEGEND_FLAG,
         { .name = "state",
           .metavar = "LIST",
-          .help = "Only units whose load, active or sub state is one of these, as in "
-                  "failed,activating",
+          .help = "Only units whose load, active or sub state is one of these, as in failed,activating",
           FLAG_SETS(state) },
         { .name = "failed", .help = "The same as --state=failed", FLAG_SETS(failed) },
         LISTING_MACHINE_FLAG,
@@ -74,8 +73,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_list_units = {
         .name = "list-units",
-        .usage = "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--failed] "
-                 "[--machine=LIST] [--local] [UNIT...]",
+        .usage =
+                "[--fields=LIST] [-l] [--no-legend] [-o json] [--state=LIST] [--failed] [--machine=LIST] [--local] [UNIT...]",
         .summary = "List the units that are on machines, with their states",
         .description = "Shows a row for each unit on each machine, with the state that\n"
                        "systemd reports there. Units that are on no machine are shown by\n"

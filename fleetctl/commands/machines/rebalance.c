@@ -71,8 +71,7 @@ static const Flag rows[] = {
         { .name = "dry-run", .help = "Only show what would move", FLAG_SETS(dry_run) },
         { .name = "auto",
           .metavar = "SETTING",
-          .help = "on: the cluster rebalances by itself after a machine has joined or returned; "
-                  "off: it does not",
+          .help = "on: the cluster rebalances by itself after a machine has joined or returned; off: it does not",
           FLAG_SETS(automatic) },
         MAINTENANCE_PARALLEL_FLAG,
 };

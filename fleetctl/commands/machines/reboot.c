@@ -55,8 +55,8 @@ static int take_turns(Maintenance *maintenance, RebootTurn *turns, size_t n_turn
 
                 if (r < 0) {
                         (void)maintenance_fail(maintenance, "rebooting", turns[i].id, r);
-                        return cli_fail("Run the same command again to continue, or with --cancel "
-                                        "to give up and undrain the machine");
+                        return cli_fail(
+                                "Run the same command again to continue, or with --cancel to give up and undrain the machine");
                 }
         }
         return EXIT_OK;
@@ -128,8 +128,8 @@ static const FlagTable flags = { rows, ELEMENTSOF(rows) };
 
 const Command cmd_reboot = {
         .name = "reboot",
-        .usage = "[--only-if-needed] [--force] [--timeout=SECONDS] [--healthy-for=SECONDS] "
-                 "[--parallel=N] [--cancel] MACHINE...",
+        .usage =
+                "[--only-if-needed] [--force] [--timeout=SECONDS] [--healthy-for=SECONDS] [--parallel=N] [--cancel] MACHINE...",
         .summary = "Reboot machines one after the other, each drained first",
         .description = "Drains a machine, reboots it, waits until it is back and the units\n"
                        "that stayed on it run again, undrains it, and takes the next.\n"

@@ -84,10 +84,10 @@ static int find_among_known(Remove *self, const char *word) {
                                         diag);
 
         if (r == -ENXIO && machine_word_id_bytes(word) != ID_BYTES)
-                return diag_set(diag, r,
-                                "no machine is called %.100s; if it has left the cluster, give its "
-                                "whole ID",
-                                word);
+                return diag_set(
+                        diag, r,
+                        "no machine is called %.100s; if it has left the cluster, give its whole ID",
+                        word);
         if (r < 0 && r != -ENXIO)
                 return r;
         self->id = r == 0 ? xstrdup(machine->id) : xstrndup(word, ID_BYTES);
@@ -165,9 +165,9 @@ static int ask_another_machine(Remove *self) {
         for (int i = 0; r == 0 && self->removal.is_server && loses_store(self); i++)
                 r = i < LOGIN_ENDPOINTS_MAX && http_next_endpoint(self->client->http)
                             ? look(self)
-                            : diag_set(&self->maintenance.diag, -EPERM,
-                                       "it is the machine that fleetctl talks to: run the command "
-                                       "on another one, or name that with --endpoint");
+                            : diag_set(
+                                      &self->maintenance.diag, -EPERM,
+                                      "it is the machine that fleetctl talks to: run the command on another one, or name that with --endpoint");
         return r;
 }
 
@@ -177,11 +177,11 @@ static int refuse_for_data(Remove *self) {
 
         for (size_t i = 0; i < removal->data.n_items; i++)
                 xbuf_printf(&names, "%s%s", i > 0 ? ", " : "", removal->data.items[i]);
-        return diag_set(&self->maintenance.diag, -EBUSY,
-                        "it has the local data of %" PRIu64 " unit%s, which can run nowhere else: "
-                        "%.300s. Move the data and the units, or destroy them; --force removes it "
-                        "anyway",
-                        removal->n_data, removal->n_data == 1 ? "" : "s", names.data ?: "");
+        return diag_set(
+                &self->maintenance.diag, -EBUSY,
+                "it has the local data of %" PRIu64
+                " unit%s, which can run nowhere else: %.300s. Move the data and the units, or destroy them; --force removes it anyway",
+                removal->n_data, removal->n_data == 1 ? "" : "s", names.data ?: "");
 }
 
 static int check(Remove *self) {
@@ -190,15 +190,15 @@ static int check(Remove *self) {
         Diag *diag = &self->maintenance.diag;
 
         if (removal->has_store)
-                return diag_set(diag, -EPERM,
-                                "it is the last machine with the store, without which there is no "
-                                "cluster; move the store first");
+                return diag_set(
+                        diag, -EPERM,
+                        "it is the last machine with the store, without which there is no cluster; move the store first");
         if (self->maintenance.options->force || was_forced)
                 return 0;
         if (removal->has_authority && !removal->is_store_replicated)
-                return diag_set(diag, -EPERM,
-                                "it has the keys of the authorities, without which nobody joins, "
-                                "logs in or renews a certificate; --force removes it anyway");
+                return diag_set(
+                        diag, -EPERM,
+                        "it has the keys of the authorities, without which nobody joins, logs in or renews a certificate; --force removes it anyway");
         return removal->n_data > 0 ? refuse_for_data(self) : 0;
 }
 
@@ -237,10 +237,10 @@ static int await_take_out(Remove *self) {
                 if (r < 0 ? !is_transient(r) : !cluster_record_member(&cluster, self->id))
                         return r;
         } while (maintenance_pause(maintenance, &deadline));
-        return diag_set(&maintenance->diag, -ETIMEDOUT,
-                        "the other members have not taken it out of the store within %g s "
-                        "(--timeout), and keep trying; see journalctl -u fleet-members there",
-                        (double)deadline.span_ms / 1000);
+        return diag_set(
+                &maintenance->diag, -ETIMEDOUT,
+                "the other members have not taken it out of the store within %g s (--timeout), and keep trying; see journalctl -u fleet-members there",
+                (double)deadline.span_ms / 1000);
 }
 
 static int take_out_of_store(Remove *self) {
@@ -292,9 +292,9 @@ static int drain(Remove *self) {
         r = r ?: look(self) ?: check(self);
         if (r == 0 && moves.n_troubled > 0 && self->removal.is_member &&
             !maintenance->options->force)
-                return diag_set(&maintenance->diag, -EBUSY,
-                                "not all of its units run elsewhere, so it stays, drained; --force "
-                                "removes it anyway");
+                return diag_set(
+                        &maintenance->diag, -EBUSY,
+                        "not all of its units run elsewhere, so it stays, drained; --force removes it anyway");
         self->keeps_units = moves.n_troubled > 0;
         return r;
 }
@@ -349,10 +349,10 @@ static int await_departure(Remove *self) {
                 if (!is_member)
                         return look(self);
         } while (maintenance_pause(maintenance, &deadline));
-        return diag_set(&maintenance->diag, -ETIMEDOUT,
-                        "it is still a member after %g s (--timeout), so it reaches the store "
-                        "without that key; stop fleet there, and repeat the command",
-                        (double)deadline.span_ms / 1000);
+        return diag_set(
+                &maintenance->diag, -ETIMEDOUT,
+                "it is still a member after %g s (--timeout), so it reaches the store without that key; stop fleet there, and repeat the command",
+                (double)deadline.span_ms / 1000);
 }
 
 static int evict_and_forget(Remove *self) {
@@ -393,28 +393,26 @@ static int await_units(Remove *self) {
 
 static void report_access(const Remove *self) {
         if (self->n_keys == 0)
-                text_print_line(stdout,
-                                "The cluster has issued no key to it, so nothing keeps it from "
-                                "joining again. If it has a certificate of fleet-certs, run: "
-                                "fleetctl revoke --key=host.pem");
+                text_print_line(
+                        stdout,
+                        "The cluster has issued no key to it, so nothing keeps it from joining again. If it has a certificate of fleet-certs, run: fleetctl revoke --key=host.pem");
         if (self->was_in_store)
-                text_print_line(stdout,
-                                "It deletes the keys of the authorities as soon as it reaches a "
-                                "member. If it is in the wrong hands, replace the authorities");
+                text_print_line(
+                        stdout,
+                        "It deletes the keys of the authorities as soon as it reaches a member. If it is in the wrong hands, replace the authorities");
         if (!is_store_ours(self))
-                text_print_line(stdout,
-                                "fleet cannot close your etcd to it. As long as etcd admits it, "
-                                "it can be a member, and is root on the cluster: revoke its "
-                                "certificate or password there");
+                text_print_line(
+                        stdout,
+                        "fleet cannot close your etcd to it. As long as etcd admits it, it can be a member, and is root on the cluster: revoke its certificate or password there");
 }
 
 /* Nothing but stopping its daemon takes it out. */
 static int report_member(Remove *self) {
         report_access(self);
-        text_print_line(stdout,
-                        "Machine %s is drained, but still a member, and runs its global and "
-                        "pinned units. Run there: systemctl disable --now fleet",
-                        self->name);
+        text_print_line(
+                stdout,
+                "Machine %s is drained, but still a member, and runs its global and pinned units. Run there: systemctl disable --now fleet",
+                self->name);
         text_print_line(stdout, "Then repeat this command, which deletes its drain and metadata");
         return self->n_keys > 0 ? 0
                                 : diag_set(&self->maintenance.diag, -EBUSY,
@@ -427,16 +425,12 @@ static void report_removed(const Remove *self) {
         text_print_line(
                 stdout, "%s",
                 self->has_left
-                        ? "It stops its units and disables fleet by itself, unless it was cut off "
-                          "just now"
-                        : "The cluster cannot reach it, so it may keep running units, except "
-                          "Exclusive ones; and those, too, if it had the store before a restore. "
-                          "Switch it off, or run 'systemctl disable fleet' there "
-                          "and "
-                          "reboot it");
+                        ? "It stops its units and disables fleet by itself, unless it was cut off just now"
+                        : "The cluster cannot reach it, so it may keep running units, except Exclusive ones; and those, too, if it had the store before a restore. Switch it off, or run 'systemctl disable fleet' there and reboot it");
         if (self->removal.n_data > 0)
-                text_print_line(stdout, "Units whose data is there run nowhere until you destroy "
-                                        "them and start them again, without the data");
+                text_print_line(
+                        stdout,
+                        "Units whose data is there run nowhere until you destroy them and start them again, without the data");
         report_access(self);
 }
 
@@ -463,8 +457,9 @@ static int carry_out(Remove *self) {
         if (self->removal.n_awaited == 0)
                 return await_units(self);
         /* The wait would keep the admin from the command that ends it. */
-        text_print_line(stdout, "Exclusive units still wait for other machines to follow the "
-                                "restore, or to be removed. 'fleetctl doctor' names them");
+        text_print_line(
+                stdout,
+                "Exclusive units still wait for other machines to follow the restore, or to be removed. 'fleetctl doctor' names them");
         return 0;
 }
 

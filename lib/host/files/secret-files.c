@@ -96,10 +96,10 @@ static int make_folder(const char *files_directory, const char *service, Diag *d
                 return diag_set(diag, -errno, "cannot create %s: %s", path, strerror(errno));
         if (system.f_type != TMPFS_MAGIC && (uint32_t)system.f_type != RAMFS_MAGIC) {
                 (void)rmdir(path);
-                return diag_set(diag, -EMEDIUMTYPE,
-                                "%s is not in memory, and secrets are never written to a disk; "
-                                "mount a tmpfs there",
-                                top_path(files_directory, path));
+                return diag_set(
+                        diag, -EMEDIUMTYPE,
+                        "%s is not in memory, and secrets are never written to a disk; mount a tmpfs there",
+                        top_path(files_directory, path));
         }
         (void)!symlink(service, descend(path, owner_name));
         return 0;
@@ -112,10 +112,10 @@ int secret_files_put(const char *files_directory, const char *service, const Sec
         int r = use->form == SECRET_VARIABLE ? print_variable(use, value, n_bytes, &line) : 0;
 
         if (r == -EILSEQ || (use->form == SECRET_CONTAINER_VARIABLE && memchr(value, 0, n_bytes)))
-                return diag_set(diag, -EILSEQ,
-                                "the variable %s can only hold %s; leave out type=env, or set "
-                                "another value",
-                                use->target, r < 0 ? "UTF-8 without NUL" : "bytes other than NUL");
+                return diag_set(
+                        diag, -EILSEQ,
+                        "the variable %s can only hold %s; leave out type=env, or set another value",
+                        use->target, r < 0 ? "UTF-8 without NUL" : "bytes other than NUL");
         if (r < 0)
                 return diag_set(diag, r, "out of memory");
         r = make_folder(files_directory, service, diag);
@@ -192,8 +192,9 @@ static int print_drop_in(const char *files_directory, const char *service, const
         int r = secret_uses_read(file, &uses, NULL);
 
         if (r == 0)
-                r = buf_append_string(out, "# Written by fleet: the unit has Secret= "
-                                           "(fleet.unit(5)).\n[Service]\n");
+                r = buf_append_string(
+                        out,
+                        "# Written by fleet: the unit has Secret= (fleet.unit(5)).\n[Service]\n");
         for (size_t i = 0; r == 0 && i < uses.n_items; i++) {
                 const SecretUse *use = &uses.items[i];
                 char path[PATH_MAX];

@@ -162,10 +162,10 @@ static void checks_watch(HostSystemd *host) {
         r = directory_watch_start(&host->checks->watch, host->base.loop, host->checks_directory,
                                   on_file);
         if (r < 0)
-                log_line(LOG_WARNING,
-                         "Cannot watch %s: %s; failing health checks are not reported until the "
-                         "next unit with a check is loaded",
-                         host->checks_directory, strerror(-r));
+                log_line(
+                        LOG_WARNING,
+                        "Cannot watch %s: %s; failing health checks are not reported until the next unit with a check is loaded",
+                        host->checks_directory, strerror(-r));
 }
 
 static void on_file(DirectoryWatch *watch, const char *name) {

@@ -38,10 +38,10 @@ static int file_hash(HostSystemd *host, const char *name, char ret_hash[UNIT_HAS
         if (r == -ELOOP || r == -EINVAL) {
                 r = unit_directory_remove(&host->directory, name);
                 if (r == 0)
-                        log_unit(LOG_NOTICE, name,
-                                 "Removed %s%s, which is not a file: only fleet's unit files "
-                                 "belong there",
-                                 host->directory.path, name);
+                        log_unit(
+                                LOG_NOTICE, name,
+                                "Removed %s%s, which is not a file: only fleet's unit files belong there",
+                                host->directory.path, name);
         } else if (r == 0)
                 unit_text_hash(text, n_bytes, ret_hash);
         return r == -ENOMEM ? r : 0;
@@ -214,10 +214,10 @@ static size_t files_restore(HostSystemd *host, bool gives_up) {
                 n_missing++;
                 if (!gives_up)
                         continue;
-                log_unit(LOG_WARNING, unit->base.unit.name,
-                         "Reloading systemd although the file of %s, which was changed or removed "
-                         "by hand, is not back; if the unit misbehaves, run: fleetctl restart %s",
-                         unit->base.unit.name, unit->base.unit.name);
+                log_unit(
+                        LOG_WARNING, unit->base.unit.name,
+                        "Reloading systemd although the file of %s, which was changed or removed by hand, is not back; if the unit misbehaves, run: fleetctl restart %s",
+                        unit->base.unit.name, unit->base.unit.name);
                 free(TAKE(unit->own_hash));
         }
         return n_missing;
@@ -302,9 +302,9 @@ int systemd_files_adopt(HostSystemd *host) {
 
         /* Without a watch, only changes by hand go unnoticed. */
         if (r < 0)
-                log_line(LOG_NOTICE,
-                         "Cannot watch %s: %s; changes by hand are noticed only at the next "
-                         "start of fleet",
-                         host->directory.path, strerror(-r));
+                log_line(
+                        LOG_NOTICE,
+                        "Cannot watch %s: %s; changes by hand are noticed only at the next start of fleet",
+                        host->directory.path, strerror(-r));
         return unit_directory_scan(&host->directory, adopt, host);
 }

@@ -164,10 +164,10 @@ static bool end_by_missing_unit(SystemdOp *op, const char *what, const sd_bus_er
                 return false;
 
         systemd_op_abandon(op);
-        host_op_end(&op->base, HOST_E_LOAD,
-                    "%s: %s If the cluster has it, the two may be apart: add MachineOf=%s to "
-                    "[X-Fleet] (for a Quadlet file or an alias, the name of its file)",
-                    what, error->message, name);
+        host_op_end(
+                &op->base, HOST_E_LOAD,
+                "%s: %s If the cluster has it, the two may be apart: add MachineOf=%s to [X-Fleet] (for a Quadlet file or an alias, the name of its file)",
+                what, error->message, name);
         return true;
 }
 

@@ -33,9 +33,9 @@ bool systemd_names_refuse(SystemdOp *op) {
             unit_file_parse(op->base.text, op->base.n_bytes, &file, NULL) < 0 ||
             names_wish(file) != NAMES_REQUIRED)
                 return false;
-        host_op_end(&op->base, HOST_E_LOAD,
-                    "Names=true needs the system's service manager, and this machine has "
-                    "systemd_user=true");
+        host_op_end(
+                &op->base, HOST_E_LOAD,
+                "Names=true needs the system's service manager, and this machine has systemd_user=true");
         return true;
 }
 
@@ -120,8 +120,10 @@ static int on_resolver_job(sd_bus_message *reply, void *userdata, sd_bus_error *
                 return 0;
         /* Other errors pass, such as a conflict with a stop. */
         if (sd_bus_error_has_name(error, "org.freedesktop.systemd1.UnitMasked"))
-                set_fault(userdata, strdup(NAMES_REASON "it is masked; run 'systemctl unmask "
-                                                        "fleet-dns.socket fleet-dns.service'"));
+                set_fault(
+                        userdata,
+                        strdup(NAMES_REASON
+                               "it is masked; run 'systemctl unmask fleet-dns.socket fleet-dns.service'"));
         start_resolver_later(userdata);
         return 0;
 }
@@ -146,9 +148,10 @@ static char *explain_port(void) {
 
         if (file_read(port_owner_path, OWNER_MAX_BYTES, &owner, NULL) < 0)
                 return NULL;
-        return text_format(NAMES_REASON "%s has port 53; have it listen only on its own addresses "
-                                        "(for dnsmasq, add the line bind-dynamic)",
-                           owner);
+        return text_format(
+                NAMES_REASON
+                "%s has port 53; have it listen only on its own addresses (for dnsmasq, add the line bind-dynamic)",
+                owner);
 }
 
 void systemd_names_on_resolver(HostSystemd *host, const char *active) {
@@ -167,10 +170,11 @@ void systemd_names_on_job(HostSystemd *host, const char *name, const char *resul
                 set_fault(host, NULL);
         else {
                 if (!streq(result, "canceled"))
-                        set_fault(host,
-                                  explain_port()
-                                          ?: strdup(NAMES_REASON "see 'journalctl -u "
-                                                                 "fleet-dns.socket -u fleet-dns'"));
+                        set_fault(
+                                host,
+                                explain_port()
+                                        ?: strdup(NAMES_REASON
+                                                  "see 'journalctl -u fleet-dns.socket -u fleet-dns'"));
                 start_resolver_later(host);
         }
 }

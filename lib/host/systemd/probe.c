@@ -112,10 +112,10 @@ static bool refuse_alias_conflict(SystemdOp *op) {
         int r = 0;
 
         if (name_is_alias(op)) {
-                host_op_end(&op->base, HOST_E_TAKEN,
-                            "another unit has the name %s on this machine, by Alias= or "
-                            "ServiceName=: rename one of them",
-                            name);
+                host_op_end(
+                        &op->base, HOST_E_TAKEN,
+                        "another unit has the name %s on this machine, by Alias= or ServiceName=: rename one of them",
+                        name);
                 return true;
         }
         if (op->has_install)
@@ -129,10 +129,10 @@ static bool refuse_alias_conflict(SystemdOp *op) {
 
         for (size_t i = 0; i < op->aliases.n_items; i++)
                 if (alias_is_taken(op, op->aliases.items[i])) {
-                        host_op_end(&op->base, HOST_E_TAKEN,
-                                    "another unit has the name %s on this machine: choose a "
-                                    "different Alias= or ServiceName=",
-                                    op->aliases.items[i]);
+                        host_op_end(
+                                &op->base, HOST_E_TAKEN,
+                                "another unit has the name %s on this machine: choose a different Alias= or ServiceName=",
+                                op->aliases.items[i]);
                         return true;
                 }
         if (op->aliases.n_items > 0)
@@ -162,17 +162,17 @@ bool systemd_probe_refuses(SystemdOp *op) {
         (void)snprintf(path, sizeof(path), "%s/%s", host->link_directory, name);
         n_target = readlink(path, target, sizeof(target));
         if (n_target < 0 && errno == EINVAL && !host_entry_unit(&host->base, name)) {
-                host_op_end(&op->base, HOST_E_TAKEN,
-                            "this machine has a unit of its own of this name, %s: remove it, or "
-                            "rename the unit",
-                            path);
+                host_op_end(
+                        &op->base, HOST_E_TAKEN,
+                        "this machine has a unit of its own of this name, %s: remove it, or rename the unit",
+                        path);
                 return true;
         }
         if (n_target == sizeof(target) - 1 && memcmp(target, "/dev/null", (size_t)n_target) == 0) {
-                host_op_end(&op->base, HOST_E_LOAD,
-                            "it is masked on this machine; systemctl unmask --runtime %s undoes "
-                            "that",
-                            name);
+                host_op_end(
+                        &op->base, HOST_E_LOAD,
+                        "it is masked on this machine; systemctl unmask --runtime %s undoes that",
+                        name);
                 return true;
         }
         return false;
@@ -209,10 +209,10 @@ static void probe_end(SystemdOp *op) {
 
 static void refuse(SystemdOp *op, const char *where) {
         systemd_op_abandon(op);
-        host_op_end(&op->base, HOST_E_TAKEN,
-                    "this machine runs a unit of its own of this name (%s): rename the unit, or "
-                    "stop and disable the machine's and run 'fleetctl start'",
-                    where);
+        host_op_end(
+                &op->base, HOST_E_TAKEN,
+                "this machine runs a unit of its own of this name (%s): rename the unit, or stop and disable the machine's and run 'fleetctl start'",
+                where);
 }
 
 /* systemd has not said whose unit it is. `error` is NULL if its answer cannot be read. */

@@ -169,12 +169,12 @@ static bool end_by_check(SystemdOp *op) {
             (streq(result, "timeout") || streq(result, "success")))
                 last = systemd_checks_last_failure(op->base.request->host, name);
         if (last)
-                host_op_end(&op->base, HOST_E_JOB,
-                            "the %s job failed: its health check did not pass%s: %s; see: "
-                            "fleetctl journal %s",
-                            systemd_job_verb(op),
-                            streq(result, "timeout") ? " in time (TimeoutStartSec=)" : "", last,
-                            host_op_user_name(&op->base));
+                host_op_end(
+                        &op->base, HOST_E_JOB,
+                        "the %s job failed: its health check did not pass%s: %s; see: fleetctl journal %s",
+                        systemd_job_verb(op),
+                        streq(result, "timeout") ? " in time (TimeoutStartSec=)" : "", last,
+                        host_op_user_name(&op->base));
         return last;
 }
 

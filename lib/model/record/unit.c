@@ -207,10 +207,9 @@ static int restarts_read(const json_t *object, const char *key, void *restarts, 
 
         json_object_foreach (members, machine, value) {
                 if (!json_is_integer(value) || json_integer_value(value) < 0)
-                        return diag_set(diag, -EBADMSG,
-                                        "\"%s\" must be an object of integers that are not "
-                                        "negative",
-                                        key);
+                        return diag_set(
+                                diag, -EBADMSG,
+                                "\"%s\" must be an object of integers that are not negative", key);
                 if (restarts_set(restarts, machine, (uint64_t)json_integer_value(value)) < 0)
                         return -ENOMEM;
         }

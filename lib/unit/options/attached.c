@@ -37,10 +37,10 @@ int attached_read(const UnitOption *option, AttachedFile *ret_file, Diag *diag) 
         size_t n_bytes = blank ? (size_t)(blank - value) : strlen(value);
 
         if (!blank || !unit_hash_is_valid(blank + 1))
-                return diag_set(diag, -EINVAL,
-                                "File=%.200s: the content of the file was not sent; let fleetctl "
-                                "submit the unit",
-                                value);
+                return diag_set(
+                        diag, -EINVAL,
+                        "File=%.200s: the content of the file was not sent; let fleetctl submit the unit",
+                        value);
         if (!attached_name_is_valid(value, n_bytes))
                 return diag_set(diag, -EINVAL,
                                 "File=%.200s: a file's name must have at most %d letters, digits "

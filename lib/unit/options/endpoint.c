@@ -67,20 +67,20 @@ static int parse_port(const char *word, EndpointPort *port, Diag *diag) {
                                 .inner = (uint16_t)number,
                                 .is_udp = streq(rest, "/udp") };
         if (number == 0 || number > UINT16_MAX || (*rest && !port->is_udp && !streq(rest, "/tcp")))
-                return diag_set(diag, -EINVAL,
-                                "Port=%.60s: expected a number from 1 to 65535, as in 8080, "
-                                "http:8080 or dns:53/udp",
-                                word);
+                return diag_set(
+                        diag, -EINVAL,
+                        "Port=%.60s: expected a number from 1 to 65535, as in 8080, http:8080 or dns:53/udp",
+                        word);
         if (colon && strspn(word, "0123456789.") == (size_t)(colon - word))
-                return diag_set(diag, -EINVAL,
-                                "Port=%.60s: only a name can stand before the colon, as in "
-                                "http:8080; to map a container's port, use PublishPort=",
-                                word);
+                return diag_set(
+                        diag, -EINVAL,
+                        "Port=%.60s: only a name can stand before the colon, as in http:8080; to map a container's port, use PublishPort=",
+                        word);
         if (colon && !parse_name(word, (size_t)(colon - word), port))
-                return diag_set(diag, -EINVAL,
-                                "Port=%.60s: a port's name has at most %d letters, digits and "
-                                "inner hyphens",
-                                word, ENDPOINT_PORT_NAME_BYTES - 1);
+                return diag_set(
+                        diag, -EINVAL,
+                        "Port=%.60s: a port's name has at most %d letters, digits and inner hyphens",
+                        word, ENDPOINT_PORT_NAME_BYTES - 1);
         return 0;
 }
 
@@ -144,10 +144,10 @@ static int place_ports(EndpointPorts *ports, const UnitFile *file, const char *n
                 if (r < 0)
                         return r;
                 if (i > 0 && (place != ports->place || !streq(address, ports->address)))
-                        return diag_set(diag, -EINVAL,
-                                        "Port=%u and Port=%u are at different addresses: publish "
-                                        "both in the same way with PublishPort=, or neither",
-                                        ports->items[0].inner, ports->items[i].inner);
+                        return diag_set(
+                                diag, -EINVAL,
+                                "Port=%u and Port=%u are at different addresses: publish both in the same way with PublishPort=, or neither",
+                                ports->items[0].inner, ports->items[i].inner);
                 ports->place = place;
                 memcpy(ports->address, address, sizeof(address));
         }
@@ -205,10 +205,10 @@ static int check_name(const char *name, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "Port=: the name " ENDPOINT_MACHINES "." ENDPOINT_DOMAIN
                                 " is reserved for machines; rename the unit");
-        return diag_set(diag, -EINVAL,
-                        "Port=: \"%.*s\" makes no name in DNS, which has at most %d characters and "
-                        "a letter or digit at each end; rename the unit",
-                        (int)parts.prefix_bytes, parts.prefix, ENDPOINT_LABEL_BYTES - 1);
+        return diag_set(
+                diag, -EINVAL,
+                "Port=: \"%.*s\" makes no name in DNS, which has at most %d characters and a letter or digit at each end; rename the unit",
+                (int)parts.prefix_bytes, parts.prefix, ENDPOINT_LABEL_BYTES - 1);
 }
 
 int endpoint_check(const UnitFile *file, const char *name, Diag *diag) {

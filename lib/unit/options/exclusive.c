@@ -166,10 +166,10 @@ static int read_time(const UnitOption *option, uint64_t *ret_us, Diag *diag) {
         if (r < 0)
                 return diag_set(diag, r, "%s= is not a time span", option->name);
         if (*ret_us == 0 || *ret_us == UINT64_MAX)
-                return diag_set(diag, -EINVAL,
-                                "Exclusive needs a time within which the unit stops, and "
-                                "%s= sets none",
-                                option->name);
+                return diag_set(
+                        diag, -EINVAL,
+                        "Exclusive needs a time within which the unit stops, and %s= sets none",
+                        option->name);
         return 0;
 }
 
@@ -179,10 +179,10 @@ static int check_kill(const UnitOption *option, Diag *diag) {
                        (streq(option->value, "none") || streq(option->value, "process"))) ||
                       (streq(option->name, "SendSIGKILL") && boolean_parse(option->value) == 0);
 
-        return leaves ? diag_set(diag, -EINVAL,
-                                 "Exclusive cannot be used with this %s=, which may leave "
-                                 "processes of the unit running",
-                                 option->name)
+        return leaves ? diag_set(
+                                diag, -EINVAL,
+                                "Exclusive cannot be used with this %s=, which may leave processes of the unit running",
+                                option->name)
                       : 0;
 }
 
@@ -253,10 +253,10 @@ int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag) {
 
         for (size_t i = 0; i < ELEMENTSOF(sections_without); i++)
                 if (unit_file_has_section(file, sections_without[i]))
-                        return diag_set(diag, -EINVAL,
-                                        "Exclusive cannot be used with [%s]: there is no time "
-                                        "within which such a unit surely stops",
-                                        sections_without[i]);
+                        return diag_set(
+                                diag, -EINVAL,
+                                "Exclusive cannot be used with [%s]: there is no time within which such a unit surely stops",
+                                sections_without[i]);
         for (size_t i = 0; i < ELEMENTSOF(types); i++) {
                 Stop stop;
                 int r = 0;
@@ -270,10 +270,10 @@ int exclusive_stop_time(const UnitFile *file, uint32_t *ret_s, Diag *diag) {
                 seconds += stop_seconds(&stop);
         }
         if (seconds > EXCLUSIVE_STOP_MAX_S)
-                return diag_set(diag, -EINVAL,
-                                "Exclusive needs a time within which the unit stops: this one may "
-                                "take %.0f s, more than the maximum of %d",
-                                seconds, EXCLUSIVE_STOP_MAX_S);
+                return diag_set(
+                        diag, -EINVAL,
+                        "Exclusive needs a time within which the unit stops: this one may take %.0f s, more than the maximum of %d",
+                        seconds, EXCLUSIVE_STOP_MAX_S);
 
         *ret_s = (uint32_t)seconds;
         if (*ret_s < seconds || *ret_s == 0)

@@ -115,13 +115,13 @@ static int check_path(const UnitFile *file, const char *path, bool executes, Dia
 
 static int check_unit(const UnitFile *file, const char *name, Diag *diag) {
         if (!is_service_or_container(file, name))
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck= is only for services and containers; put it into the "
-                                "service of a socket or timer, or into a container of a pod");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck= is only for services and containers; put it into the service of a socket or timer, or into a container of a pod");
         if (unit_runs_once(file))
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck= cannot be used with a job (Type=oneshot), whose exit "
-                                "status says whether it has succeeded");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck= cannot be used with a job (Type=oneshot), whose exit status says whether it has succeeded");
         if (name && strlen(name) > HEALTH_CHECK_NAME_MAX_BYTES)
                 return diag_set(diag, -EINVAL,
                                 "the name of a unit with HealthCheck= can have %d bytes",
@@ -137,9 +137,9 @@ static int check_command(const char *command, Diag *diag) {
         char quote = '\0';
 
         if (!isalnum((unsigned char)*command) && *command != '/' && *command != '%')
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck=exec needs a command that begins with the name or "
-                                "path of a program, without quotes or a prefix such as \"+\"");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck=exec needs a command that begins with the name or path of a program, without quotes or a prefix such as \"+\"");
         for (const char *c = command; *c; c++)
                 if (*c == '\\' && c[1])
                         c++;
@@ -148,13 +148,13 @@ static int check_command(const char *command, Diag *diag) {
                 else if (*c == quote)
                         quote = '\0';
                 else if (!quote && *c == ';' && strchr(blanks, c[-1]) && strchr(blanks, c[1]))
-                        return diag_set(diag, -EINVAL,
-                                        "HealthCheck=exec takes one command; for several, use "
-                                        "sh -c '...'");
+                        return diag_set(
+                                diag, -EINVAL,
+                                "HealthCheck=exec takes one command; for several, use sh -c '...'");
         if (quote)
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck=exec: the command ends in a backslash or an open "
-                                "quotation");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck=exec: the command ends in a backslash or an open quotation");
         return 0;
 }
 
@@ -223,13 +223,13 @@ static int read_port(const UnitFile *file, const char *name, const char *word, H
         if (!name && (has_ports_with_specifiers(file) || (word && strchr(word, '%'))))
                 return 0;
         if (!word)
-                return diag_set(diag, -EINVAL,
-                                "HealthCheck= needs a TCP port: add Port=, or name one, as in "
-                                "\"tcp 5432\" or \"http 8080 /healthz\"");
-        return diag_set(diag, -EINVAL,
-                        "HealthCheck=: \"%.40s\" is not a port from 1 to 65535 or the name of a "
-                        "Port=%s",
-                        word, check->argument ? ", and a path begins with \"/\"" : "");
+                return diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck= needs a TCP port: add Port=, or name one, as in \"tcp 5432\" or \"http 8080 /healthz\"");
+        return diag_set(
+                diag, -EINVAL,
+                "HealthCheck=: \"%.40s\" is not a port from 1 to 65535 or the name of a Port=%s",
+                word, check->argument ? ", and a path begins with \"/\"" : "");
 }
 
 static int read_path(const char *path, HealthCheck *check, Diag *diag) {
@@ -264,10 +264,10 @@ static int read_target(const UnitFile *file, const char *name, const char *words
                 word = strtok_r(NULL, blanks, &rest);
         }
         if (r == 0 && word)
-                r = diag_set(diag, -EINVAL,
-                             "HealthCheck=: \"%.40s\" is too much; expected \"tcp [PORT]\" or "
-                             "\"http [PORT] PATH\"",
-                             word);
+                r = diag_set(
+                        diag, -EINVAL,
+                        "HealthCheck=: \"%.40s\" is too much; expected \"tcp [PORT]\" or \"http [PORT] PATH\"",
+                        word);
         return r < 0 ? r : read_port(file, name, port, check, diag);
 }
 
@@ -329,14 +329,14 @@ bool health_check_find_obstacle(const UnitFile *file, const HealthCheck *check, 
         if (check->kind == HEALTH_CHECK_NONE)
                 return false;
         if (own_network)
-                (void)diag_set(ret_hint, 0,
-                               "%s= keeps HealthCheck= from connecting, unless a socket unit "
-                               "listens for the service: use HealthCheck=exec",
-                               own_network);
+                (void)diag_set(
+                        ret_hint, 0,
+                        "%s= keeps HealthCheck= from connecting, unless a socket unit listens for the service: use HealthCheck=exec",
+                        own_network);
         else if (sandbox_denies_network(file))
-                (void)diag_set(ret_hint, 0,
-                               "IPAddressDeny= keeps HealthCheck= from connecting at the machine's "
-                               "address: add that to IPAddressAllow=, or use HealthCheck=exec");
+                (void)diag_set(
+                        ret_hint, 0,
+                        "IPAddressDeny= keeps HealthCheck= from connecting at the machine's address: add that to IPAddressAllow=, or use HealthCheck=exec");
         return own_network || sandbox_denies_network(file);
 }
 

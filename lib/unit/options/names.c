@@ -125,10 +125,10 @@ bool names_are_missed(const UnitFile *file, Diag *ret_hint) {
         if (find_obstacle(file))
                 (void)diag_set(ret_hint, 0, "%s", find_obstacle(file));
         else
-                (void)diag_set(ret_hint, 0,
-                               "add Names=true to [X-Fleet]%s, or Names=false if its machines have "
-                               "host_names=true",
-                               is_in_pod(file) ? " here and in its pod" : "");
+                (void)diag_set(
+                        ret_hint, 0,
+                        "add Names=true to [X-Fleet]%s, or Names=false if its machines have host_names=true",
+                        is_in_pod(file) ? " here and in its pod" : "");
         (void)diag_wrap(ret_hint, 0,
                         "%.100s= has a name in " ENDPOINT_DOMAIN ", which the unit cannot resolve",
                         option->name);
@@ -145,11 +145,10 @@ bool names_hide_credentials(const UnitFile *file, Diag *ret_hint) {
                 if (!mentions(file, "Service", commands[i], "%d/") &&
                     !mentions(file, "Service", commands[i], "CREDENTIALS_DIRECTORY"))
                         continue;
-                (void)diag_set(ret_hint, 0,
-                               "%s= reads a credential, which systemd may hide from that command "
-                               "because the names give the unit a mount namespace; "
-                               "use Secret=NAME,type=env,target=VARIABLE, or Names=false",
-                               commands[i]);
+                (void)diag_set(
+                        ret_hint, 0,
+                        "%s= reads a credential, which systemd may hide from that command because the names give the unit a mount namespace; use Secret=NAME,type=env,target=VARIABLE, or Names=false",
+                        commands[i]);
                 return true;
         }
         return false;

@@ -210,21 +210,23 @@ bool ports_find_unreachable(const UnitFile *file, const char *name, Diag *ret_hi
         for (const EndpointPort *port = declared.items; port < declared.items + declared.n_items;
              port++)
                 if (is_only_on_loopback(&bound, port, declared.place == ENDPOINT_IN_CONTAINER))
-                        return diag_set(ret_hint, -EINVAL,
-                                        "other machines cannot reach Port=%u: take the loopback "
-                                        "address out of %s=",
-                                        port->number,
-                                        declared.place == ENDPOINT_IN_CONTAINER ? "PublishPort"
-                                        : port->is_udp                          ? "ListenDatagram"
-                                                       : "ListenStream") < 0;
+                        return diag_set(
+                                       ret_hint, -EINVAL,
+                                       "other machines cannot reach Port=%u: take the loopback address out of %s=",
+                                       port->number,
+                                       declared.place == ENDPOINT_IN_CONTAINER ? "PublishPort"
+                                       : port->is_udp                          ? "ListenDatagram"
+                                                      : "ListenStream") < 0;
         if (sandbox_own_network(file) && !unit_file_get_last(file, "Service", "Sockets"))
-                return diag_set(ret_hint, -EINVAL,
-                                "other machines cannot reach Port=: remove %s=, or put Port= into "
-                                "a socket unit that listens for the service",
-                                sandbox_own_network(file)) < 0;
-        return sandbox_denies_network(file) && diag_set(ret_hint, -EINVAL,
-                                                        "other machines cannot reach Port=: add "
-                                                        "their addresses to IPAddressAllow=") < 0;
+                return diag_set(
+                               ret_hint, -EINVAL,
+                               "other machines cannot reach Port=: remove %s=, or put Port= into a socket unit that listens for the service",
+                               sandbox_own_network(file)) < 0;
+        return sandbox_denies_network(file) &&
+               diag_set(
+                       ret_hint, -EINVAL,
+                       "other machines cannot reach Port=: add their addresses to IPAddressAllow=") <
+                       0;
 }
 
 /* `ret_inner` = the container's side. */

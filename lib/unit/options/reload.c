@@ -156,8 +156,7 @@ static const char *obstacle_of(Use use) {
         case USE_MOUNT:
                 return "mounts the single file, which keeps its old content; mount its directory";
         default:
-                return "mounts it as an overlay or with another owner; mount its directory as it "
-                       "is";
+                return "mounts it as an overlay or with another owner; mount its directory as it is";
         }
 }
 
@@ -171,10 +170,10 @@ static int check_use(const Check *check, const UnitOption *option, Use use, cons
                             ? streq(name, used)
                             : attached_is_within(&file, used) ||
                                       (use == USE_ENVIRONMENT && unit_glob_matches(used, name)))
-                        return diag_set(check->diag, -EINVAL,
-                                        "ReloadOn=: a reload cannot deliver %s: %.100s= %s, or "
-                                        "remove it from ReloadOn=",
-                                        name, option->name, obstacle_of(use));
+                        return diag_set(
+                                check->diag, -EINVAL,
+                                "ReloadOn=: a reload cannot deliver %s: %.100s= %s, or remove it from ReloadOn=",
+                                name, option->name, obstacle_of(use));
         }
         return 0;
 }
@@ -262,14 +261,14 @@ int reload_on_check(const UnitFile *file, Diag *diag) {
         if (r < 0 || names.n_items == 0)
                 return r;
         if (unit_runs_once(file))
-                return diag_set(diag, -EINVAL,
-                                "ReloadOn=: a job cannot be reloaded, and reads its files at each "
-                                "run; remove ReloadOn=");
+                return diag_set(
+                        diag, -EINVAL,
+                        "ReloadOn=: a job cannot be reloaded, and reads its files at each run; remove ReloadOn=");
         if (!can_reload(file))
-                return diag_set(diag, -EINVAL, "ReloadOn=: the unit has no way to reload; add %s",
-                                unit_file_has_section(file, "Container")
-                                        ? "ExecReload= to [Service], or ReloadCmd= or "
-                                          "ReloadSignal= to [Container]"
-                                        : "ExecReload= or Type=notify-reload to [Service]");
+                return diag_set(
+                        diag, -EINVAL, "ReloadOn=: the unit has no way to reload; add %s",
+                        unit_file_has_section(file, "Container")
+                                ? "ExecReload= to [Service], or ReloadCmd= or ReloadSignal= to [Container]"
+                                : "ExecReload= or Type=notify-reload to [Service]");
         return check_delivery(file, &names, diag);
 }

@@ -453,10 +453,9 @@ static int check_comparisons(const Requirements *requirements, Diag *diag) {
                 const MetadataComparison *wanted = &requirements->metadata[i];
 
                 if (comparison_lacks_number(wanted) && !strchr(wanted->value, '%'))
-                        return diag_set(diag, -EINVAL,
-                                        "MachineMetadata=: only integers and "
-                                        "versions can be compared, as in memory>=8192 or "
-                                        "podman>=5.4");
+                        return diag_set(
+                                diag, -EINVAL,
+                                "MachineMetadata=: only integers and versions can be compared, as in memory>=8192 or podman>=5.4");
         }
         return 0;
 }

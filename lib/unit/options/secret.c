@@ -382,10 +382,10 @@ static int check(const UnitFile *file, bool needs_pins, Diag *diag) {
         r = secret_uses_read(file, &uses, diag);
         for (size_t i = 0; r == 0 && needs_pins && i < uses.n_items; i++)
                 if (uses.items[i].version == 0)
-                        r = diag_set(diag, -EINVAL,
-                                     "Secret=%s has no version; let fleetctl 2.1.0 or later submit "
-                                     "the unit",
-                                     uses.items[i].name);
+                        r = diag_set(
+                                diag, -EINVAL,
+                                "Secret=%s has no version; let fleetctl 2.1.0 or later submit the unit",
+                                uses.items[i].name);
         return r;
 }
 

@@ -55,8 +55,7 @@ static int read_healthy(const UnitFile *file, UpdateOptions *options, Diag *diag
                 return 0;
         if (timespan_parse(value, &us) < 0 || us / US_PER_MS > UPDATE_HEALTHY_MAX_MS)
                 return diag_set(diag, -EINVAL,
-                                "HealthyFor= must be a time span of at most a day, such as "
-                                "30s");
+                                "HealthyFor= must be a time span of at most a day, such as 30s");
         options->healthy_ms = (uint32_t)(us / US_PER_MS);
         options->has_healthy = true;
         return 0;
@@ -70,8 +69,7 @@ static int read_timeout(const UnitFile *file, UpdateOptions *options, Diag *diag
                 return 0;
         if (timespan_parse(value, &us) < 0)
                 return diag_set(diag, -EINVAL,
-                                "UpdateTimeout= must be a time span such as 20min, or "
-                                "infinity");
+                                "UpdateTimeout= must be a time span such as 20min, or infinity");
         options->timeout_ms = us == UINT64_MAX ? 0 : (us + US_PER_MS - 1) / US_PER_MS;
         return 0;
 }

@@ -53,9 +53,9 @@ static int check_name(const char *word, Diag *diag) {
                 return -ENOMEM;
         if (unit_name_check(name, NULL) == 0)
                 return 0;
-        return diag_set(diag, -EINVAL,
-                        "WaitFor= takes whole unit names, separated by blanks, such as db.service, "
-                        "or web@.service for any instance");
+        return diag_set(
+                diag, -EINVAL,
+                "WaitFor= takes whole unit names, separated by blanks, such as db.service, or web@.service for any instance");
 }
 
 int wait_for_check(const UnitFile *file, Diag *diag) {

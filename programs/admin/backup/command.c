@@ -168,9 +168,9 @@ static int make(Run *run, Diag *diag) {
         }
         r = announce(run, NULL, diag);
         if (r == 0 && run->head.n_encrypted == 0)
-                return diag_set(diag, -ENOKEY,
-                                "the backup lacks the keys of the authorities, since this machine "
-                                "had no secrets key to encrypt them with");
+                return diag_set(
+                        diag, -ENOKEY,
+                        "the backup lacks the keys of the authorities, since this machine had no secrets key to encrypt them with");
         return r;
 }
 
@@ -275,9 +275,9 @@ static int make_now(Run *run, PkiCertificate *certificate, Diag *diag) {
         if (r < 0)
                 return r;
         if (state_has(STATE_AUTHORITIES) && !authority_is_here())
-                return diag_set(diag, -EPERM,
-                                "this machine lacks the keys of the authorities: run it on one "
-                                "that has the store, or run 'fleetctl backup FILE'");
+                return diag_set(
+                        diag, -EPERM,
+                        "this machine lacks the keys of the authorities: run it on one that has the store, or run 'fleetctl backup FILE'");
         if (authority_is_here())
                 r = machine_read_certificate(STATE_MACHINE_CERTIFICATE, certificate, NULL, diag);
         run->n_kept = config.backup_generations;

@@ -21,8 +21,7 @@ int configure_check_certificate(const Setup *setup, const char *key, const char 
                 return 0;
         return diag_set(
                 diag, -EALREADY,
-                "TLS was set up by hand here (%s=%s), and keeps working as it is. --force replaces "
-                "it; then %s",
+                "TLS was set up by hand here (%s=%s), and keeps working as it is. --force replaces it; then %s",
                 key, value, effect);
 }
 

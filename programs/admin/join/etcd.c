@@ -98,11 +98,10 @@ int etcd_start_new(Setup *setup, const char *members, bool is_first, Diag *diag)
         r = r ?: service_do("restart", ETCD_UNIT, diag);
         while (r == 0 && !etcd_has_data())
                 if (!retry_pause(&retry))
-                        r = diag_set(diag, -ETIMEDOUT,
-                                     "etcd does not start. Check that its disk has room, and that "
-                                     "no firewall blocks port %d "
-                                     "between the members; see: journalctl -u " ETCD_UNIT,
-                                     ETCD_PEER_PORT);
+                        r = diag_set(
+                                diag, -ETIMEDOUT,
+                                "etcd does not start. Check that its disk has room, and that no firewall blocks port %d between the members; see: journalctl -u " ETCD_UNIT,
+                                ETCD_PEER_PORT);
 
         (void)unlink(FIRST_START_PATH);
         if (r == 0)

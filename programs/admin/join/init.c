@@ -122,9 +122,7 @@ static int choose_replicated(Setup *setup, Init *init, Diag *diag) {
         if (uses_builtin && judge_builtin(&setup->config) != INIT_STORE_OWN)
                 return diag_set(
                         diag, -EOPNOTSUPP,
-                        "the store is open, and only machines that have joined can follow it: "
-                        "run 'fleetd init' without --replicated first, and 'fleetd join' on "
-                        "the others");
+                        "the store is open, and only machines that have joined can follow it: run 'fleetd init' without --replicated first, and 'fleetd join' on the others");
         init->store = INIT_STORE_MOVED;
         return replicate_check(setup, uses_builtin, diag);
 }
@@ -149,11 +147,9 @@ static int choose_store(Setup *setup, Init *init, Diag *diag) {
         if (r < 0)
                 return r;
         if (r > 0 && !setup->options.is_forced)
-                return diag_set(diag, -EALREADY,
-                                "this machine uses the store of another one: run 'fleetd init' "
-                                "there, and 'fleetd "
-                                "join' here. --force leaves that cluster for a new one, and stops "
-                                "the units here");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine uses the store of another one: run 'fleetd init' there, and 'fleetd join' here. --force leaves that cluster for a new one, and stops the units here");
         if (r > 0)
                 configure_no_etcd(setup);
         init->store = r > 0 ? INIT_STORE_OWN : INIT_STORE_ETCD;
@@ -187,9 +183,9 @@ static int choose_address(const Setup *setup, Init *init, Diag *diag) {
         if (r < 0)
                 return r;
         if (all.n_items == 0)
-                return diag_set(diag, -EAGAIN,
-                                "this machine has no address that others could reach: wait for the "
-                                "network, or give --address");
+                return diag_set(
+                        diag, -EAGAIN,
+                        "this machine has no address that others could reach: wait for the network, or give --address");
         (void)snprintf(init->address, sizeof(init->address), "%s", all.items[0]);
         return 0;
 }
@@ -204,13 +200,10 @@ static int check_first(const Setup *setup, Diag *diag) {
         r = service_get("keys", &key_list_schema, &keys, diag);
         for (size_t i = 0; r == 0 && i < keys.n_items; i++)
                 if (keys.items[i].key.kind == HOLDER_MACHINE && keys.items[i].key.revoked_s == 0)
-                        return diag_set(diag, -EALREADY,
-                                        "this cluster has authorities already, but not on this "
-                                        "machine: use 'fleetd "
-                                        "join', or restore %s. If they are lost, --force "
-                                        "makes new ones, "
-                                        "and all machines and people need new tokens",
-                                        state_path(STATE_AUTHORITY).text);
+                        return diag_set(
+                                diag, -EALREADY,
+                                "this cluster has authorities already, but not on this machine: use 'fleetd join', or restore %s. If they are lost, --force makes new ones, and all machines and people need new tokens",
+                                state_path(STATE_AUTHORITY).text);
         return r == -EAGAIN ? 0 : r;
 }
 
@@ -219,10 +212,9 @@ static int check_cluster(Setup *setup, const Init *init, Diag *diag) {
 
         if (!authority_is_here() && state_has(STATE_MACHINE_CERTIFICATE) &&
             !setup->options.is_forced)
-                return diag_set(diag, -EALREADY,
-                                "this machine has joined a cluster: run 'fleetd init' on its first "
-                                "machine. "
-                                "--force makes new authorities here");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine has joined a cluster: run 'fleetd init' on its first machine. --force makes new authorities here");
         if (authority_is_here() || is_replicated(init))
                 return 0;
 
@@ -258,9 +250,9 @@ static int prepare(Setup *setup, Init *init, Diag *diag) {
         int r;
 
         if (secure_is_replacing())
-                return diag_set(diag, -EALREADY,
-                                "the authorities are being replaced: end that first, with 'fleetd "
-                                "replace-authorities --finish'");
+                return diag_set(
+                        diag, -EALREADY,
+                        "the authorities are being replaced: end that first, with 'fleetd replace-authorities --finish'");
         r = configure_check_certificate(
                 setup, "store_certfile", config->store_certfile,
                 "the other machines are cut off until they have run 'fleetd join --force'", diag);
@@ -482,9 +474,8 @@ static int conclude(Setup *setup, const Init *init, Diag *diag) {
                 return r;
 
         if (init->store == INIT_STORE_ETCD)
-                (void)puts("Only the API is secured. etcd is yours: whoever can write to it is "
-                           "root on every "
-                           "machine, so give it TLS and client certificates, or a firewall.");
+                (void)puts(
+                        "Only the API is secured. etcd is yours: whoever can write to it is root on every machine, so give it TLS and client certificates, or a firewall.");
         (void)printf("%s machine is a member, and holds the authorities.\n",
                      setup->has_changed ? "This" : "Unchanged: this");
         if (!setup->options.wants_no_token && setup->options.wants_store)

@@ -109,29 +109,22 @@ static int check_machine(const Setup *setup, const Join *join, Diag *diag) {
         if (setup->options.is_forced)
                 return 0;
         if (peer_is_here() && authority_is_here() && join->credentials == CREDENTIALS_FOREIGN)
-                return diag_set(diag, -EALREADY,
-                                "this machine is a member of the store of another cluster than the "
-                                "token, whose quorum counts on it: first run 'fleetctl remove' for "
-                                "it there. --force joins the token's cluster, and stops the units "
-                                "that it does not have");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine is a member of the store of another cluster than the token, whose quorum counts on it: first run 'fleetctl remove' for it there. --force joins the token's cluster, and stops the units that it does not have");
         if ((authority_is_here() && !join->has_member) ||
             (join->credentials == CREDENTIALS_FOREIGN && join->listed != LISTED_YES))
-                return diag_set(diag, -EALREADY,
-                                "this machine belongs to another cluster than the token, or the "
-                                "authorities were "
-                                "replaced. --force joins the token's cluster, and stops the units "
-                                "that it does not have");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine belongs to another cluster than the token, or the authorities were replaced. --force joins the token's cluster, and stops the units that it does not have");
         if (join->uses_builtin && setup->config.store_listen.n_items > 0)
                 return diag_set(
                         diag, -EALREADY,
-                        "this machine serves the store of a cluster; to secure that, run 'fleetd "
-                        "init'. "
-                        "--force leaves its members without a store, and stops the units here");
+                        "this machine serves the store of a cluster; to secure that, run 'fleetd init'. --force leaves its members without a store, and stops the units here");
         if (join->uses_builtin && has_own_units())
-                return diag_set(diag, -EALREADY,
-                                "this machine has units in a store of its own, which would stop. "
-                                "Destroy them, or "
-                                "give --force; either way, submit them to the cluster afterwards");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine has units in a store of its own, which would stop. Destroy them, or give --force; either way, submit them to the cluster afterwards");
         return configure_check_certificate(setup, "api_certfile", setup->config.api_certfile,
                                            "people need an invitation", diag);
 }
@@ -177,9 +170,7 @@ static int check_store(const Setup *setup, const Join *join, Diag *diag) {
                 return r;
         return diag_set(
                 diag, -EALREADY,
-                "this machine uses the store of another cluster than the token, as far as can be "
-                "seen. "
-                "--force joins the token's cluster, and stops the units that it does not have");
+                "this machine uses the store of another cluster than the token, as far as can be seen. --force joins the token's cluster, and stops the units that it does not have");
 }
 
 /* ---- the authority */
@@ -216,10 +207,11 @@ static int ask(const Setup *setup, Join *join, PkiRequest request, Diag *diag) {
         (void)fprintf(stderr, "Waiting: %s\n", diag->message);
         request.retry_for_us = setup->options.timeout_us;
         r = send_request(&request, join, diag);
-        return r == -EAGAIN ? diag_wrap(diag, r,
-                                        "check that 'fleetd init' has run there, and that no "
-                                        "firewall blocks the port")
-                            : r;
+        return r == -EAGAIN
+                       ? diag_wrap(
+                                 diag, r,
+                                 "check that 'fleetd init' has run there, and that no firewall blocks the port")
+                       : r;
 }
 
 static int need_new_key(Diag *diag) {
@@ -257,9 +249,9 @@ static int redeem(const Setup *setup, Join *join, Diag *diag) {
         if (r < 0)
                 return r;
         if (!join->grant.settings)
-                return diag_set(diag, -EBADMSG,
-                                "the authority has no settings for the cluster: run 'fleetd init' "
-                                "on its machine");
+                return diag_set(
+                        diag, -EBADMSG,
+                        "the authority has no settings for the cluster: run 'fleetd init' on its machine");
         edit_done(&join->settings);
         join->settings.text = strdup(join->grant.settings);
         if (!join->settings.text)
@@ -321,9 +313,9 @@ static int edit_config(Setup *setup, const Join *join, Diag *diag) {
                               *prefix = edit_get(join->settings.text, "etcd_key_prefix");
 
         if (!host || !prefix)
-                return diag_set(diag, -EBADMSG,
-                                "the settings of the cluster are damaged: give --force, with a "
-                                "valid token");
+                return diag_set(
+                        diag, -EBADMSG,
+                        "the settings of the cluster are damaged: give --force, with a valid token");
 
         /* Later the admin may have moved the cluster to another store, or have put back a former fleet.conf. */
         if (join->has_new_settings || join->uses_builtin ||
@@ -401,14 +393,13 @@ static int check_key(const Setup *setup, const Join *join, Diag *diag) {
                         continue;
                 if (keys.items[i].key.revoked_s == 0)
                         return 0;
-                return diag_set(diag, -EALREADY,
-                                "this machine was removed from the cluster, and needs --force to "
-                                "join with a new key");
+                return diag_set(
+                        diag, -EALREADY,
+                        "this machine was removed from the cluster, and needs --force to join with a new key");
         }
         return diag_set(
                 diag, -EIO,
-                "the store that this machine uses does not know its key: check etcd_servers and "
-                "etcd_key_prefix in " CONFIG_DEFAULT_PATH
+                "the store that this machine uses does not know its key: check etcd_servers and etcd_key_prefix in " CONFIG_DEFAULT_PATH
                 ". After a restore of the store, give --force");
 }
 
@@ -507,9 +498,9 @@ static int join_store(Setup *setup, const Join *join, Diag *diag) {
         int r = service_each_machine(note_address, &own, diag);
 
         if (r == 0 && !address_is_reachable(own.text))
-                r = diag_set(diag, -EINVAL,
-                             "this machine knows no address by which the other members could reach "
-                             "it: give --address");
+                r = diag_set(
+                        diag, -EINVAL,
+                        "this machine knows no address by which the other members could reach it: give --address");
         if (r == 0 && !peer_is_here())
                 r = etcd_configure(setup, own.text, diag);
         if (r == 0 && !authority_is_here())
@@ -522,9 +513,9 @@ static int prepare_store(Join *join, Diag *diag) {
 
         if (r == 0 && authority_is_here() && !join->has_member &&
             join->credentials >= CREDENTIALS_UNUSABLE)
-                return diag_set(diag, -EINVAL,
-                                "this is the first machine of the cluster: use 'fleetd init "
-                                "--replicated' here");
+                return diag_set(
+                        diag, -EINVAL,
+                        "this is the first machine of the cluster: use 'fleetd init --replicated' here");
         /* The store may have no quorum without it. */
         if (r == 0 && join->has_member && etcd_has_data())
                 r = service_do("start", ETCD_UNIT, diag);
@@ -557,9 +548,9 @@ static int run(Setup *setup, Diag *diag) {
             (!setup->options.is_forced || is_own_authority(&join))) {
                 if (join.credentials != CREDENTIALS_VALID || *setup->options.address ||
                     setup->options.metadata)
-                        return diag_set(diag, -EINVAL,
-                                        "this is the first machine of the cluster: use 'fleetd "
-                                        "init' here, or --force on a clone of it");
+                        return diag_set(
+                                diag, -EINVAL,
+                                "this is the first machine of the cluster: use 'fleetd init' here, or --force on a clone of it");
                 r = service_start_fleet(setup, diag);
         } else
                 r = become_member(setup, &join, diag);
@@ -570,8 +561,8 @@ static int run(Setup *setup, Diag *diag) {
 
         if (setup->config.store_listen.n_items == 0 &&
             !state_is_path(STATE_MACHINE_CERTIFICATE, setup->config.etcd_certfile))
-                (void)puts("Only the API is secured. etcd is yours: whoever can write to it is "
-                           "root on every machine.");
+                (void)puts(
+                        "Only the API is secured. etcd is yours: whoever can write to it is root on every machine.");
         (void)printf("%s machine is a member of the cluster%s.\n",
                      setup->has_changed ? "This" : "Unchanged: this",
                      setup->options.wants_store ? ", and of its store" : "");
@@ -599,9 +590,9 @@ static int follow_ask(const Setup *setup, Join *join, Diag *diag) {
         int r = ask(setup, join, (PkiRequest){ 0 }, diag);
 
         if (r == -EKEYREJECTED || r == -EKEYREVOKED || r == -ENOKEY)
-                return diag_wrap(diag, r,
-                                 "this machine needs 'fleetd join --force', with a token from "
-                                 "'fleetctl create-token' there");
+                return diag_wrap(
+                        diag, r,
+                        "this machine needs 'fleetd join --force', with a token from 'fleetctl create-token' there");
         r = r ?: check_members(setup, join, diag);
         if (r < 0)
                 return r;
@@ -644,16 +635,17 @@ static int follow_store(Setup *setup, Join *join, Diag *diag) {
                 return follow_switch(setup, join, diag);
         followed = edit_get(settings, "followed");
         if (join->cluster.epoch == 0 && (!followed || known.epoch > 0 || authority_is_here()))
-                return diag_set(diag, -EALREADY,
-                                "the store at %s has never been restored: give the address that "
-                                "'fleetd restore' has printed",
-                                join->host);
+                return diag_set(
+                        diag, -EALREADY,
+                        "the store at %s has never been restored: give the address that 'fleetd restore' has printed",
+                        join->host);
         if (join->cluster.epoch < known.epoch)
-                return diag_set(diag, -EALREADY,
-                                "the store at %s has the epoch %" PRIu64 ", and this machine has "
-                                "followed a later restore, with the epoch %" PRIu64
-                                ": run 'fleetd follow' there instead",
-                                join->host, join->cluster.epoch, known.epoch);
+                return diag_set(
+                        diag, -EALREADY,
+                        "the store at %s has the epoch %" PRIu64
+                        ", and this machine has followed a later restore, with the epoch %" PRIu64
+                        ": run 'fleetd follow' there instead",
+                        join->host, join->cluster.epoch, known.epoch);
         /* A former member's fleetd may have found the restored store by itself. */
         return join->cluster.epoch > known.epoch || state_has(STATE_JOIN_NEW_SETTINGS) ||
                                (authority_is_here() &&
@@ -676,9 +668,7 @@ static int run_follow(Setup *setup, Diag *diag) {
         if (join.credentials != CREDENTIALS_VALID)
                 return diag_set(
                         diag, -EALREADY,
-                        "this machine has no valid certificate: run 'fleetctl create-token' "
-                        "there, and here the 'fleetd join' command that it prints, with "
-                        "--force");
+                        "this machine has no valid certificate: run 'fleetctl create-token' there, and here the 'fleetd join' command that it prints, with --force");
         r = is_own_authority(&join) ? 0 : follow_store(setup, &join, diag);
         r = r ?: service_start_fleet(setup, diag);
         if (r == 0)

@@ -45,11 +45,10 @@ static uint64_t now_us(void) {
 }
 
 static int refuse_listed(const char *machine, Diag *diag) {
-        return diag_set(diag, -EEXIST,
-                        "the store still counts a member with this machine's ID or address, whose "
-                        "data is not here. Run 'fleetctl remove %s' on another machine, and repeat "
-                        "this with --force",
-                        machine);
+        return diag_set(
+                diag, -EEXIST,
+                "the store still counts a member with this machine's ID or address, whose data is not here. Run 'fleetctl remove %s' on another machine, and repeat this with --force",
+                machine);
 }
 
 int learner_check(const Setup *setup, const ClusterRecord *cluster, const StrList *addresses,
@@ -115,10 +114,10 @@ static int check_voters(const Learner *learner, Diag *diag) {
                 AdminStatus status;
 
                 if (admin_status(member->client_url, &status, diag) < 0)
-                        return diag_set(diag, -EAGAIN,
-                                        "the member %s at %s does not answer, and none is added "
-                                        "while one is missing: start it, or run 'fleetctl remove'",
-                                        member->name, member->client_url);
+                        return diag_set(
+                                diag, -EAGAIN,
+                                "the member %s at %s does not answer, and none is added while one is missing: start it, or run 'fleetctl remove'",
+                                member->name, member->client_url);
                 if (peer_version_parse(status.version, version))
                         r = peer_version_check(learner->version, version, diag);
         }
@@ -140,10 +139,11 @@ static int await_other(Learner *learner, const AdminMember *other, Diag *diag) {
             admin_remove(learner->url, other->id, diag) == 0)
                 setup_report(learner->setup, "removed the learner at %s, which does not answer",
                              other->peer_url);
-        return diag_set(diag, -EAGAIN,
-                        "another machine is joining the store, at %s. If that was interrupted, "
-                        "repeat it there, or stop " ETCD_UNIT " there",
-                        other->peer_url);
+        return diag_set(
+                diag, -EAGAIN,
+                "another machine is joining the store, at %s. If that was interrupted, repeat it there, or stop " ETCD_UNIT
+                " there",
+                other->peer_url);
 }
 
 static int start(Learner *learner, const AdminMember *self, Diag *diag) {
@@ -201,10 +201,10 @@ static int promote(Learner *learner, const AdminMember *self, Diag *diag) {
                 return r;
         /* etcd judges by the last index that it has heard of, even if the learner has died since. */
         if (!answers_here(self, diag) || admin_promote(learner->url, self->id, diag) < 0)
-                return diag_set(diag, -EAGAIN,
-                                "this member has not caught up. Check that no firewall blocks port "
-                                "%d between the members; see: journalctl -u " ETCD_UNIT,
-                                ETCD_PEER_PORT);
+                return diag_set(
+                        diag, -EAGAIN,
+                        "this member has not caught up. Check that no firewall blocks port %d between the members; see: journalctl -u " ETCD_UNIT,
+                        ETCD_PEER_PORT);
         setup_report(learner->setup, "promoted the learner to a voting member");
         return 0;
 }
@@ -233,10 +233,10 @@ static int step(Learner *learner, Diag *diag) {
         r = has_its_data ? service_enable(learner->setup, ETCD_UNIT, diag)
                          : refuse_listed(self->name, diag);
         if (r == 0 && !answers_here(self, diag))
-                return diag_set(diag, -EAGAIN,
-                                "the etcd here does not answer; see: journalctl -u " ETCD_UNIT
-                                ". If its data is damaged, first run 'fleetctl remove' for this "
-                                "machine on another one");
+                return diag_set(
+                        diag, -EAGAIN,
+                        "the etcd here does not answer; see: journalctl -u " ETCD_UNIT
+                        ". If its data is damaged, first run 'fleetctl remove' for this machine on another one");
         return r;
 }
 

@@ -133,28 +133,24 @@ static bool belongs_to(size_t i, const char *command) {
 
 void setup_options_help(const char *command) {
         if (streq(command, "restore"))
-                (void)puts("Usage: fleetd restore [OPTION..] [FILE]\n\n"
-                           "Make this machine run the cluster's store, with the records of a "
-                           "backup, and print\n"
-                           "the command with which the other machines follow. Without FILE, take "
-                           "the newest\n"
-                           "automatic backup on this machine.\n");
+                (void)puts(
+                        "Usage: fleetd restore [OPTION..] [FILE]\n\n"
+                        "Make this machine run the cluster's store, with the records of a backup, and print\n"
+                        "the command with which the other machines follow. Without FILE, take the newest\n"
+                        "automatic backup on this machine.\n");
         else if (streq(command, "follow"))
-                (void)puts("Usage: fleetd follow [OPTION..] ADDRESS\n\n"
-                           "Make this machine use the store that 'fleetd restore' has set up at "
-                           "ADDRESS,\nor whose machine has moved there.\n");
+                (void)puts(
+                        "Usage: fleetd follow [OPTION..] ADDRESS\n\n"
+                        "Make this machine use the store that 'fleetd restore' has set up at ADDRESS,\nor whose machine has moved there.\n");
         else
                 (void)puts(
                         streq(command, "init")
                                 ? "Usage: fleetd init [OPTION..]\n\n"
-                                  "Make this machine the first of a cluster, or secure the cluster "
-                                  "whose store it has,\n"
+                                  "Make this machine the first of a cluster, or secure the cluster whose store it has,\n"
                                   "and print the command that adds a machine.\n"
                                 : "Usage: fleetd join [OPTION..] ADDRESS TOKEN\n"
                                   "       fleetd join [OPTION..] ADDRESS --token-file FILE\n\n"
-                                  "Make this machine a member of the cluster that 'fleetd init' "
-                                  "has set "
-                                  "up at ADDRESS.\n");
+                                  "Make this machine a member of the cluster that 'fleetd init' has set up at ADDRESS.\n");
         for (size_t i = 0; i < ELEMENTSOF(flags); i++)
                 if (belongs_to(i, command))
                         (void)printf("  %s %-*s %s\n", flags[i].option.name,
@@ -191,10 +187,9 @@ static int check(const SetupOptions *options, const char *command, Diag *diag) {
                 return diag_set(diag, -EINVAL,
                                 "--token-file: name a file; without it, the token is printed");
         if (!is_init && (!options->authority || !options->token == !options->token_file))
-                return diag_set(diag, -EINVAL,
-                                "give the address of the first machine, and either a token or "
-                                "--token-file; "
-                                "'fleetd init' prints both there");
+                return diag_set(
+                        diag, -EINVAL,
+                        "give the address of the first machine, and either a token or --token-file; 'fleetd init' prints both there");
         return 0;
 }
 

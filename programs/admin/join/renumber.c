@@ -74,14 +74,15 @@ int renumber_prepare(Setup *setup, const char *address, Diag *diag) {
 
         /* Another address might be on a network that the admin has kept the store from. */
         if (peer_is_here() || !streq(address, config->public_ip))
-                return diag_set(diag, -EAGAIN,
-                                CONFIG_DEFAULT_PATH " names %s, which this machine does not have: "
-                                                    "wait for the network, or give --address",
-                                address);
-        (void)fprintf(stderr,
-                      "This machine does not have public_ip=%s. Unless that is due to NAT, give "
-                      "--address.\n",
-                      address);
+                return diag_set(
+                        diag, -EAGAIN,
+                        CONFIG_DEFAULT_PATH
+                        " names %s, which this machine does not have: wait for the network, or give --address",
+                        address);
+        (void)fprintf(
+                stderr,
+                "This machine does not have public_ip=%s. Unless that is due to NAT, give --address.\n",
+                address);
         return 0;
 }
 
@@ -103,11 +104,7 @@ static int update_peer_url(const Setup *setup, const char *former, const char *a
         if (r == -EAGAIN)
                 return diag_wrap(
                         diag, r,
-                        "the store needs a quorum to move this member from %s to %s. Start "
-                        "the other members; if they run, repeat this command. If they have new "
-                        "addresses, too, make the "
-                        "former ones reachable until all have moved; fleet's recovery.md "
-                        "says how",
+                        "the store needs a quorum to move this member from %s to %s. Start the other members; if they run, repeat this command. If they have new addresses, too, make the former ones reachable until all have moved; fleet's recovery.md says how",
                         former, address);
         return r < 0 ? diag_wrap(diag, r, "cannot move this member to %s", address) : 0;
 }

@@ -77,8 +77,7 @@ int replicate_check(const Setup *setup, bool uses_builtin, Diag *diag) {
                 return r;
         return diag_set(
                 diag, -EOPNOTSUPP,
-                "this cluster uses an etcd of your own, which --replicated leaves alone. To "
-                "give that up, first move to the built-in store with 'fleetd store copy'");
+                "this cluster uses an etcd of your own, which --replicated leaves alone. To give that up, first move to the built-in store with 'fleetd store copy'");
 }
 
 int etcd_own_url(const Config *config, char ret_url[static ETCD_URL_BYTES], Diag *diag) {
@@ -221,8 +220,7 @@ int replicate_resume(Setup *setup, const char *address, Diag *diag) {
         if (!etcd_has_data())
                 return diag_set(
                         diag, -ENODATA,
-                        "the member of the store on this machine has no data. If other "
-                        "members run, use 'fleetd join --store'; otherwise 'fleetd restore'");
+                        "the member of the store on this machine has no data. If other members run, use 'fleetd join --store'; otherwise 'fleetd restore'");
         if (!names_store(&setup->config))
                 edit_store(setup, address);
         r = service_enable(setup, ETCD_UNIT, diag);

@@ -118,8 +118,7 @@ int secure_check_members(const Setup *setup, Diag *diag) {
         awaited_format(&survey.members, names, sizeof(names));
         return diag_set(
                 diag, -EPROTONOSUPPORT,
-                "all members need fleet %s or later to join: upgrade and restart it on %s, which "
-                "touches no unit. Nothing was changed",
+                "all members need fleet %s or later to join: upgrade and restart it on %s, which touches no unit. Nothing was changed",
                 feature_release(FEATURE_ACCESS), names);
 }
 
@@ -161,8 +160,9 @@ static int finish(Setup *setup, Diag *diag) {
                 r = state_remove(STATE_AUTHORITY_ONLY_TOKENS, diag);
         if (r < 0 || !was_open)
                 return r;
-        setup_report(setup, "closed the store to clients without a certificate, and discarded the "
-                            "tokens and roles that others wrote");
+        setup_report(
+                setup,
+                "closed the store to clients without a certificate, and discarded the tokens and roles that others wrote");
         return service_do("disable", watcher, diag);
 }
 
@@ -189,11 +189,10 @@ int secure_continue(Setup *setup, Diag *diag) {
         if (r == 0)
                 r = service_enable(setup, watcher, diag);
         if (r == 0)
-                (void)printf("The store is STILL OPEN to anybody, until these members have run "
-                             "'fleetd join': %s.\n"
-                             "It then closes by itself. To give up on those that are down: fleetd "
-                             "init --close\n",
-                             missing);
+                (void)printf(
+                        "The store is STILL OPEN to anybody, until these members have run 'fleetd join': %s.\n"
+                        "It then closes by itself. To give up on those that are down: fleetd init --close\n",
+                        missing);
         return r;
 }
 
@@ -208,8 +207,8 @@ int secure_await(Setup *setup, Diag *diag) {
         while (secure_is_pending() && retry_pause(&retry))
                 continue;
         if (!secure_is_pending()) {
-                (void)puts("All members have joined, and the store admits only machines with a "
-                           "certificate.");
+                (void)puts(
+                        "All members have joined, and the store admits only machines with a certificate.");
                 return 0;
         }
         (void)state_read_lines(STATE_AUTHORITY_AWAITED, &awaited, NULL);
@@ -217,10 +216,10 @@ int secure_await(Setup *setup, Diag *diag) {
         if (!*missing)
                 return diag_set(diag, -ETIMEDOUT,
                                 "the store is not secured yet; see: journalctl -u %s", watcher);
-        return diag_set(diag, -ETIMEDOUT,
-                        "the store is still open: run 'fleetd join' on %s, or give up on them with "
-                        "'fleetd init --close'",
-                        missing);
+        return diag_set(
+                diag, -ETIMEDOUT,
+                "the store is still open: run 'fleetd join' on %s, or give up on them with 'fleetd init --close'",
+                missing);
 }
 
 /* ---- fleet-secure.service */
@@ -238,11 +237,12 @@ static void look(Diag *news) {
                         r = finish(&setup, news);
         }
         if (r == 0)
-                (void)diag_set(news, 0,
-                               *missing ? "The store stays open until these members have run "
-                                          "'fleetd join': %s"
-                                        : "%s",
-                               missing);
+                (void)diag_set(
+                        news, 0,
+                        *missing
+                                ? "The store stays open until these members have run 'fleetd join': %s"
+                                : "%s",
+                        missing);
         setup_close(&setup);
 }
 

@@ -167,20 +167,15 @@ int service_await_member(const Setup *setup, Diag *diag) {
                         return diag_set(diag, -ENODATA,
                                         "fleetd does not use its store. Its status: %s", status);
                 if (error == ENOTUNIQ)
-                        return diag_set(diag, -ENOTUNIQ,
-                                        "a member of the cluster has this machine's ID, %s. If "
-                                        "both were made "
-                                        "from one image, give this one an ID of its "
-                                        "own: " MACHINE_NEW_ID_COMMAND
-                                        ". Then run this command again",
-                                        setup->identity.machine);
+                        return diag_set(
+                                diag, -ENOTUNIQ,
+                                "a member of the cluster has this machine's ID, %s. If both were made from one image, give this one an ID of its own: " MACHINE_NEW_ID_COMMAND
+                                ". Then run this command again",
+                                setup->identity.machine);
                 if (is_late)
                         return diag_set(
                                 diag, -ETIMEDOUT,
-                                "this machine is not a member yet; fleetd keeps trying. Check that "
-                                "the store "
-                                "runs, that no firewall blocks its port, and the clocks; see: "
-                                "journalctl -u fleet. Its status: %s",
+                                "this machine is not a member yet; fleetd keeps trying. Check that the store runs, that no firewall blocks its port, and the clocks; see: journalctl -u fleet. Its status: %s",
                                 *status ? status : "none");
                 service_pause(POLL_MS);
         }

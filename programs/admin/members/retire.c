@@ -130,11 +130,11 @@ int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
                 look_at_drain(keeper);
         if (!is_removed(keeper))
                 return is_taken_out
-                               ? diag_set(diag, -EAGAIN, "%s",
-                                          keeper->is_drained
-                                                  ? "This machine is not a member of the store yet"
-                                                  : "This machine was taken out of the store, and "
-                                                    "waits until it is drained")
+                               ? diag_set(
+                                         diag, -EAGAIN, "%s",
+                                         keeper->is_drained
+                                                 ? "This machine is not a member of the store yet"
+                                                 : "This machine was taken out of the store, and waits until it is drained")
                                : 0;
 
         /* `fleetd join` may be making it a member again. */
@@ -142,8 +142,7 @@ int retire_if_removed(Keeper *keeper, bool has_store, Diag *diag) {
         if (r < 0 || !is_removed(keeper))
                 return r;
         (void)fputs(
-                "This machine was removed from the cluster: stopping etcd and fleet, and deleting "
-                "the keys of the authorities\n",
+                "This machine was removed from the cluster: stopping etcd and fleet, and deleting the keys of the authorities\n",
                 stderr);
         return retire(&setup, diag);
 }

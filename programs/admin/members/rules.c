@@ -16,9 +16,9 @@ int rules_check_task(const Quorum *quorum, const char *machine, MemberTask task,
         if (verdict != QUORUM_TOO_FEW || task == TASK_TAKE_OUT)
                 return verdict == QUORUM_SAFE ? 0 : -EAGAIN;
         if (task == TASK_RESTART && quorum->n_members > 1)
-                return diag_set(diag, -EAGAIN,
-                                "the store has no quorum without this member until a third one has "
-                                "joined; new connections are refused already");
+                return diag_set(
+                        diag, -EAGAIN,
+                        "the store has no quorum without this member until a third one has joined; new connections are refused already");
         for (size_t i = 0; i < quorum->n_members; i++) {
                 const QuorumMember *other = &quorum->members[i];
 

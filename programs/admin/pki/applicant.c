@@ -102,7 +102,6 @@ int applicant_read(Applicant *ret_applicant, const PkiMessage *request, const ch
         if (streq(applicant->name, issuer->machine_id))
                 return diag_set(
                         diag, -EKEYREJECTED,
-                        "the authority's own machine has this machine ID. If both were made "
-                        "from one image, give this one an ID of its own (machine-id(5))");
+                        "the authority's own machine has this machine ID. If both were made from one image, give this one an ID of its own (machine-id(5))");
         return read_addresses(applicant, request, issuer);
 }

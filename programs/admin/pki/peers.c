@@ -152,8 +152,8 @@ int peer_version(char ret_version[static PEER_VERSION_BYTES], Diag *diag) {
 int peer_version_check(const char *joining, const char *store, Diag *diag) {
         if (streq(joining, store))
                 return 0;
-        return diag_set(diag, -EKEYREJECTED,
-                        "this machine has etcd %s, and the store has %s: install the same minor "
-                        "version on all members",
-                        joining, store);
+        return diag_set(
+                diag, -EKEYREJECTED,
+                "this machine has etcd %s, and the store has %s: install the same minor version on all members",
+                joining, store);
 }

@@ -52,10 +52,10 @@ static int renew(const char *address, Present *present, Diag *diag) {
         if (r == 0)
                 r = look(address, present, diag);
         if (r == 0 && !present->has_address)
-                return diag_set(diag, -EADDRINUSE,
-                                "the authority does not certify the address %s, which its own "
-                                "machine has, too: set public_ip in fleet.conf",
-                                address);
+                return diag_set(
+                        diag, -EADDRINUSE,
+                        "the authority does not certify the address %s, which its own machine has, too: set public_ip in fleet.conf",
+                        address);
         return r;
 }
 

@@ -52,11 +52,10 @@ static int check_alone(Diag *diag) {
 
         if (r < 0 || cluster.n_members <= 1)
                 return r;
-        return diag_set(diag, -EBUSY,
-                        "the store has %zu members, and each has the authorities' keys. Take the "
-                        "others out with 'fleetctl remove', replace the authorities, and add them "
-                        "again with 'fleetd join --force --store'",
-                        cluster.n_members);
+        return diag_set(
+                diag, -EBUSY,
+                "the store has %zu members, and each has the authorities' keys. Take the others out with 'fleetctl remove', replace the authorities, and add them again with 'fleetd join --force --store'",
+                cluster.n_members);
 }
 
 static int invite_machines(const Setup *setup, const char *pin, Diag *diag) {
@@ -226,9 +225,9 @@ static int finish(const Setup *setup, const PkiCertificate *present, bool is_for
         int r = list_behind(present->expires_s - PKI_AUTHORITY_LIFETIME_S, diag);
 
         if (r > 0 && !is_forced)
-                return diag_set(diag, -EBUSY,
-                                "these members would be cut off: run 'fleetd join' on them, remove "
-                                "them, or add --force");
+                return diag_set(
+                        diag, -EBUSY,
+                        "these members would be cut off: run 'fleetd join' on them, remove them, or add --force");
         if (r >= 0)
                 r = state_remove(STATE_AUTHORITY_FORMER, diag);
         if (r == 0)
@@ -247,8 +246,8 @@ static int finish(const Setup *setup, const PkiCertificate *present, bool is_for
         if (r == 0)
                 r = state_remove(STATE_AUTHORITY_REPLACED_PIN, diag);
         if (r == 0)
-                (void)puts("The former authorities are no longer trusted. Invite people again, and "
-                           "give every secret a new value.");
+                (void)puts(
+                        "The former authorities are no longer trusted. Invite people again, and give every secret a new value.");
         return r;
 }
 
@@ -273,8 +272,7 @@ int command_replace(int argc, char **argv, Diag *diag) {
         if (!authority_is_here())
                 return diag_set(
                         diag, -ENOENT,
-                        "this machine does not hold the authorities: run this where 'fleetd "
-                        "init' was run");
+                        "this machine does not hold the authorities: run this where 'fleetd init' was run");
         r = setup_open(&setup, diag) ?: state_check_authority(setup.identity.machine, diag);
         r = r ?: look(&authority, &present, &stage, diag);
         if (r < 0)

@@ -206,9 +206,9 @@ int command_serve(int argc, char **argv, Diag *diag) {
         (void)getsockopt(LISTEN_FD, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &size);
         if (argc > 1 || !streq_optional(getenv("LISTEN_FDS"), "1") || !is_listening ||
             fcntl(LISTEN_FD, F_SETFL, O_NONBLOCK) < 0)
-                return diag_set(diag, -EINVAL,
-                                "fleet-admin serve takes no arguments, and exactly one socket from "
-                                "fleet-authority.socket");
+                return diag_set(
+                        diag, -EINVAL,
+                        "fleet-admin serve takes no arguments, and exactly one socket from fleet-authority.socket");
 
         log_set_sink(log_with_prefix);
         server->active_us = env_now_us(env_system());

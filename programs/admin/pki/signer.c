@@ -95,10 +95,9 @@ static int check_listed(const Applicant *applicant, const char *hash, Diag *diag
         for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest))
                 if (applicant->kind == PKI_MACHINE && pki_secret_equals(line, wanted))
                         return 0;
-        return diag_set(diag, -EKEYREJECTED,
-                        "the store is still open, or the authorities are being replaced: until "
-                        "that is finished, only the join tokens that fleetd has printed on the "
-                        "authority's machine are accepted");
+        return diag_set(
+                diag, -EKEYREJECTED,
+                "the store is still open, or the authorities are being replaced: until that is finished, only the join tokens that fleetd has printed on the authority's machine are accepted");
 }
 
 /* Returns 0, -EKEYREVOKED, -EKEYREJECTED, or another negative errno if a later attempt may succeed. */
@@ -117,9 +116,9 @@ static int ask_cluster(Signer *signer, const Applicant *applicant, const Source 
 
         if (applicant->has_token) {
                 if (!guesses_allow(&signer->guesses, source, env_now_us(env_system())))
-                        return diag_set(diag, -EAGAIN,
-                                        "too many wrong tokens have come from this address: try "
-                                        "again in a minute");
+                        return diag_set(
+                                diag, -EAGAIN,
+                                "too many wrong tokens have come from this address: try again in a minute");
                 if (pki_token_hash(&applicant->token, hash) < 0)
                         return -ENOMEM;
                 status = check_listed(applicant, hash, diag);
@@ -216,9 +215,9 @@ static int grant_store(const Authority *authority, const Applicant *applicant, c
                 return r;
 
         if (!peer_is_here())
-                return diag_set(diag, -EKEYREJECTED,
-                                "the store is not replicated: run 'fleetd init --replicated' on "
-                                "the authority's machine first");
+                return diag_set(
+                        diag, -EKEYREJECTED,
+                        "the store is not replicated: run 'fleetd init --replicated' on the authority's machine first");
         if (own->cluster.n_members == 0)
                 return diag_set(diag, -EAGAIN, "'fleetd init --replicated' has not finished");
         r = peer_version(version, diag);

@@ -162,19 +162,18 @@ static int read_backup(const Setup *setup, Restore *restore, Diag *diag) {
         else
                 r = backup_folder_newest(restore->path, &contents->head, diag);
         if (r == -ENOENT)
-                return diag_set(diag, r,
-                                "this machine has no backup in %s: name a file, or run this on a "
-                                "machine that has one",
-                                backup_folder_path("", newest));
+                return diag_set(
+                        diag, r,
+                        "this machine has no backup in %s: name a file, or run this on a machine that has one",
+                        backup_folder_path("", newest));
         r = r ?: contents_read(contents, restore->path, true, diag);
         if (r == -ENOEXEC)
-                return diag_wrap(diag, r,
-                                 "name another file. Only for one of 'fleetd store backup', use "
-                                 "'fleetd store restore'");
+                return diag_wrap(
+                        diag, r,
+                        "name another file. Only for one of 'fleetd store backup', use 'fleetd store restore'");
         if ((r == -ENOKEY || r == -EKEYREJECTED) && setup->options.is_forced) {
-                (void)puts("The authorities in the backup cannot be decrypted, so only its records "
-                           "are restored. Its secrets cannot, either: import their key, or set "
-                           "them again.");
+                (void)puts(
+                        "The authorities in the backup cannot be decrypted, so only its records are restored. Its secrets cannot, either: import their key, or set them again.");
                 return 0;
         }
         /* The cipher's own remedy needs a running cluster. */
@@ -216,19 +215,15 @@ static int choose_authority(const Setup *setup, Restore *restore, Diag *diag) {
         /* Whoever has a role under the one authority has none under the other. */
         restore->contents.known_s = 0;
         if (setup->options.is_forced && *restore->pin)
-                (void)puts("The backup has other authorities than this machine. Machines that "
-                           "trust this machine's need 'fleetd join --force'. If those of the "
-                           "backup were replaced, run 'fleetd replace-authorities' again.");
+                (void)puts(
+                        "The backup has other authorities than this machine. Machines that trust this machine's need 'fleetd join --force'. If those of the backup were replaced, run 'fleetd replace-authorities' again.");
         if (setup->options.is_forced)
                 return 0;
         return diag_set(
                 diag, -EALREADY, "%s",
-                *restore->pin ? "the backup is of another cluster than this machine, or from "
-                                "before the authorities were replaced. --force uses the "
-                                "authorities of the backup"
-                              : "the backup has no authorities, and this machine has no automatic "
-                                "one to take them from: run this on a machine that has. --force "
-                                "makes new ones, and all machines and people need new tokens");
+                *restore->pin
+                        ? "the backup is of another cluster than this machine, or from before the authorities were replaced. --force uses the authorities of the backup"
+                        : "the backup has no authorities, and this machine has no automatic one to take them from: run this on a machine that has. --force makes new ones, and all machines and people need new tokens");
 }
 
 static int check_machine(const Setup *setup, Diag *diag) {
@@ -248,8 +243,7 @@ static int check_machine(const Setup *setup, Diag *diag) {
         if (config->store_listen.n_items == 0 && configure_port_is_taken(listen))
                 return diag_set(
                         diag, -EADDRINUSE,
-                        "another program listens at %s, such as the distribution's etcd: stop "
-                        "it, or give --replicated",
+                        "another program listens at %s, such as the distribution's etcd: stop it, or give --replicated",
                         listen);
         return 0;
 }
@@ -365,9 +359,8 @@ static void report_backup(Setup *setup, const Restore *restore) {
         setup_report(setup, "restored %zu unit%s as of %s from %s", contents->head.n_units,
                      contents->head.n_units == 1 ? "" : "s", when, restore->path);
         if (contents->has_secrets && !state_has(STATE_SECRETS_KEY))
-                (void)puts("This machine lacks the key of the secrets in the backup, so units that "
-                           "use "
-                           "them do not start here. Add it with 'fleetd secrets-key'.");
+                (void)puts(
+                        "This machine lacks the key of the secrets in the backup, so units that use them do not start here. Add it with 'fleetd secrets-key'.");
 }
 
 static int begin(Setup *setup, Restore *restore, Diag *diag) {
@@ -446,13 +439,13 @@ static void conclude(const Setup *setup, const Edit *plan, const char *address, 
                 (void)printf("    fleetd join --force %s %s\n\n", address, token);
         else
                 (void)printf("    fleetd follow %s\n\n", address);
-        (void)puts("Exclusive units wait until each has done so, or was removed with 'fleetctl "
-                   "remove'.");
+        (void)puts(
+                "Exclusive units wait until each has done so, or was removed with 'fleetctl remove'.");
         if (lost)
                 (void)printf("If the one that had the store will not return: fleetctl remove %s\n",
                              lost);
-        (void)puts("'fleetctl doctor' names these machines, and the units that differ from the "
-                   "backup.");
+        (void)puts(
+                "'fleetctl doctor' names these machines, and the units that differ from the backup.");
 }
 
 /* The former store may have come back since the run that was interrupted. */
@@ -464,9 +457,7 @@ static int resume(const Setup *setup, const Restore *restore, Diag *diag) {
             stored.epoch < plan_number(&restore->plan, "epoch"))
                 return diag_set(
                         diag, -EALREADY,
-                        "the former store answers again. --force finishes the restore, and "
-                        "discards all changes since the backup. To keep that store, 'fleetctl "
-                        "remove' this machine on another one, and run 'fleetd join --force' here");
+                        "the former store answers again. --force finishes the restore, and discards all changes since the backup. To keep that store, 'fleetctl remove' this machine on another one, and run 'fleetd join --force' here");
         return install_secrets_key(restore, diag);
 }
 

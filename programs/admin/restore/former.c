@@ -197,19 +197,18 @@ int former_find(Former *former, const Setup *setup, Contents *contents, const ch
 
         latest = peers_latest(peers);
         if (latest && latest->epoch > former->epoch && !is_forced)
-                return diag_set(diag, -EALREADY,
-                                "the store has been restored on %s already: run 'fleetd follow %s' "
-                                "here. --force restores it once more",
-                                latest->host, latest->host);
+                return diag_set(
+                        diag, -EALREADY,
+                        "the store has been restored on %s already: run 'fleetd follow %s' here. --force restores it once more",
+                        latest->host, latest->host);
         if (latest && latest->epoch > former->epoch)
                 former->epoch = latest->epoch;
         if (is_forced || !(former->answers || former_answers_here(setup)))
                 return 0;
-        return diag_set(diag, -EALREADY,
-                        "the store still answers%s%s. --force replaces it by the backup, and "
-                        "discards all changes since",
-                        former->answers ? " at " : "",
-                        former->answers ? former->place.blocking.name : "");
+        return diag_set(
+                diag, -EALREADY,
+                "the store still answers%s%s. --force replaces it by the backup, and discards all changes since",
+                former->answers ? " at " : "", former->answers ? former->place.blocking.name : "");
 }
 
 int former_replace(BlockingStore *store, const char *host, Diag *diag) {

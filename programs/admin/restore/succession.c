@@ -104,8 +104,7 @@ static int close_store(const char *host, uint64_t epoch, Diag *diag) {
         if (r < 0)
                 return r;
         (void)printf(
-                "The store was restored on %s, so the one here is closed. Run 'fleetd follow %s' "
-                "here\n",
+                "The store was restored on %s, so the one here is closed. Run 'fleetd follow %s' here\n",
                 host, host);
         return 1;
 }

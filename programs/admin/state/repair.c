@@ -97,22 +97,19 @@ int repair_files(Setup *setup, Diag *diag) {
         }
         (void)state_explain(judgement, why);
         if (r == 0 && facts->damaged & STATE_AUTHORITY_KEYS)
-                return is_forced ? join_retire_authorities(setup, diag)
-                                 : diag_set(diag, -EALREADY,
-                                            "%s, and no backup here has it: put a copy there, or "
-                                            "run 'fleetd restore'. --force begins a new cluster, "
-                                            "also on a machine that was removed, "
-                                            "and all machines and people need new tokens",
-                                            why);
+                return is_forced
+                               ? join_retire_authorities(setup, diag)
+                               : diag_set(
+                                         diag, -EALREADY,
+                                         "%s, and no backup here has it: put a copy there, or run 'fleetd restore'. --force begins a new cluster, also on a machine that was removed, and all machines and people need new tokens",
+                                         why);
         if (r == 0 && is_clone(judgement) && !is_forced)
                 return diag_set(diag, -EALREADY, "%s; %s", why, state_explain(judgement, why));
         if (r == 0 && facts->damaged & STATE_FILES(STATE_SECRETS_KEY)) {
                 if (!is_forced)
                         return diag_set(
                                 diag, -EALREADY,
-                                "%s is missing or damaged: run 'fleetd secrets-key import' here, "
-                                "with that file of another machine as its input. --force makes a "
-                                "new key, which reads no present secret or backup",
+                                "%s is missing or damaged: run 'fleetd secrets-key import' here, with that file of another machine as its input. --force makes a new key, which reads no present secret or backup",
                                 state_path(STATE_SECRETS_KEY).text);
                 r = setup_set_aside(setup, STATE_SECRETS_KEY, "secrets key", diag);
         }
