@@ -11,7 +11,6 @@ agent = static_library('agent', [
     'core/feature.c',
     'core/pace.c',
     'core/plan.c',
-    'core/secrets.c',
     'core/state.c',
     'core/step.c',
     'core/unit.c',

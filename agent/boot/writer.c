@@ -3,12 +3,11 @@
 #include "agent/boot/writer.h"
 
 #include <errno.h>
-#include <stdio.h>
 
 #include "agent/boot/merge.h"
+#include "agent/core/step.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
-#include "lib/unit/options/secret.h"
 
 enum {
         /* Changes are gathered, so that the units that they start have the machine to themselves. After
@@ -242,20 +241,16 @@ static void on_read(RegistryRead *read, int status, const RegistryPage *page) {
 }
 
 static int fetch(Writer *writer, const char *key) {
-        const char *name = key + strcspn(key, "/") + 1;
-        RegistryRange range = { .key = { .kind = RECORD_FILE, .unit = name } };
-        char secret[SECRET_NAME_MAX_BYTES + 1];
+        RecordKind kind = RECORD_FILE;
 
         if (begins_with(key, "kept/"))
-                range.key.kind = RECORD_BLOB;
+                kind = RECORD_BLOB;
         else if (begins_with(key, "unit/"))
-                range.key.kind = RECORD_UNIT;
-        else if (begins_with(key, "secret/")) {
-                (void)snprintf(secret, sizeof(secret), "%.*s", (int)strcspn(name, "/"), name);
-                range.key = (RecordKey){ RECORD_SECRET, secret, name + strlen(secret) + 1 };
-        }
-        store_scope_bind(&writer->agent->scope, &writer->read.request);
-        return registry_read(writer->agent->registry, &writer->read, &range, on_read);
+                kind = RECORD_UNIT;
+        else if (begins_with(key, "secret/"))
+                kind = RECORD_SECRET;
+        return agent_content_read(writer->agent, &writer->read, kind, key + strcspn(key, "/") + 1,
+                                  on_read);
 }
 
 static void fetch_next(Writer *writer) {

@@ -2,33 +2,35 @@
 
 /* Fetching what a unit is loaded with.
  *
- *   unit file --> first attached file --> handed to the host --> next one ... --> its
- *   secrets (secrets.c) --> step continues
+ *   unit file --> each attached file, which is handed to the host --> each secret that the host lacks,
+ *   which a child decrypts and writes --> the step continues
  *
  * A Quadlet unit is also prepared with the files that it names, as the cluster has them now. They need
  * not be scheduled here. For each name in turn:
  *
  *   its unit --> (if there is none, its template) --> its file --> more names
  *
+ * Each stage returns FETCHING if it has asked for another record, and otherwise the status for
+ * agent_op_on_content(), with the reason in `why`.
+ *
  * Steps that wait for the same content share one read. If the store is slow or the cluster large, reads
  * take turns. After a boot without the store, Agent.recall takes their place.
  */
 
-#include "agent/core/content.h"
-
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
-#include <syslog.h>
 
-#include "agent/core/secrets.h"
 #include "agent/core/step.h"
 #include "lib/base/log.h"
+#include "lib/host/secrets.h"
 #include "lib/store/load.h"
 #include "lib/unit/options/attached.h"
 #include "lib/unit/options/requirements.h"
-#include "lib/unit/options/secret.h"
 #include "lib/unit/quadlet.h"
+
+enum { FETCHING = -EINPROGRESS };
 
 /* A content being fetched, shared by all units that wait for it. */
 typedef struct AgentFile {
@@ -42,86 +44,172 @@ typedef struct AgentFile {
         char key[]; /* its hash; the name of a unit, whose record has that; or a secret's NAME/VERSION */
 } AgentFile;
 
+static int fetch(AgentOp *op, RecordKind kind, const char *key) {
+        return agent_content_fetch(op, kind, key) ?: FETCHING;
+}
+
+static void stage_ended(AgentOp *op, int status, const Diag *why) {
+        if (status != FETCHING)
+                agent_op_on_content(op, status, why->message);
+}
+
 /* Quadlet sources */
 
-void agent_sources_free(AgentSources *sources) {
-        if (!sources)
-                return;
-        buf_done(&sources->bytes);
-        strlist_done(&sources->named);
-        free(sources);
-}
-
-static void fetch(AgentOp *op, RecordKind kind, const char *key) {
-        int r = agent_content_fetch(op, kind, key);
-
-        if (r < 0)
-                agent_op_on_content(op, r, NULL);
-}
-
-static int append(AgentSources *sources, const char *name, const char *text, size_t n_bytes) {
+static int source_add(AgentOp *op, const char *name, const char *text, size_t n_bytes, Diag *why) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         int r = unit_file_parse(text, n_bytes, &file, NULL);
 
         if (r == 0)
-                r = buf_printf(&sources->bytes, "%s%c%.*s%c", name, '\0', (int)n_bytes, text, '\0');
-        return r < 0 ? r : quadlet_named(file, name, &sources->named);
-}
-
-static void take_file(AgentOp *op, const char *name, const char *text, size_t n_bytes) {
-        AgentSources *sources = op->sources;
-        int r = append(sources, name, text, n_bytes);
-
-        sources->is_template = false;
+                r = buf_printf(&op->sources, "%s%c%.*s%c", name, '\0', (int)n_bytes, text, '\0');
+        if (r == 0)
+                r = quadlet_named(file, name, &op->named);
         if (r == -E2BIG || r == -ENOBUFS)
-                agent_op_on_content(
-                        op, HOST_E_LOAD,
+                return diag_set(
+                        why, HOST_E_LOAD,
                         "the Quadlet files that it names are too many, or too large together");
-        else if (r < 0 && r != -ENOMEM)
-                agent_op_on_content(op, HOST_E_LOAD,
-                                    "it, or a file that it names, is not a unit file");
-        else if (r == 0 && sources->n_fetched < sources->named.n_items)
-                fetch(op, RECORD_UNIT, sources->named.items[sources->n_fetched]);
-        else
-                agent_op_on_content(op, r, NULL);
+        if (r < 0 && r != -ENOMEM)
+                return diag_set(why, HOST_E_LOAD,
+                                "it, or a file that it names, is not a unit file");
+
+        op->reads_template = false;
+        if (r == 0 && op->n_named < op->named.n_items)
+                return fetch(op, RECORD_UNIT, op->named.items[op->n_named]);
+        return r;
 }
 
-static void take_absence(AgentOp *op, const char *name) {
+static int source_is_missing(AgentOp *op, const char *name, Diag *why) {
         _cleanup_(freep) char *template = NULL;
-        int r = op->sources->is_template ? -EINVAL : unit_name_template(name, &template);
-        Diag why;
+        int r = op->reads_template ? -EINVAL : unit_name_template(name, &template);
 
-        if (r == 0) {
-                op->sources->is_template = true;
-                fetch(op, RECORD_UNIT, template);
-                return;
-        }
-        (void)diag_set(&why, 0, "it names %s, which the cluster does not have: submit that", name);
-        agent_op_on_content(op, r == -ENOMEM ? r : HOST_E_LACK, why.message);
+        if (r != 0)
+                return diag_set(why, r == -ENOMEM ? r : HOST_E_LACK,
+                                "it names %s, which the cluster does not have: submit that", name);
+        op->reads_template = true;
+        return fetch(op, RECORD_UNIT, template);
 }
 
 /* `record` is NULL if there is none. */
-static void sources_take(AgentOp *op, const Record *record) {
-        const char *name = op->sources->named.items[op->sources->n_fetched];
+static int source_take(AgentOp *op, const Record *record, Diag *why) {
+        const char *name = op->named.items[op->n_named];
 
         if (!record || record->is_bad)
-                take_absence(op, name);
-        else if (record->key.kind == RECORD_UNIT)
-                fetch(op, RECORD_FILE, record->unit.file);
+                return source_is_missing(op, name, why);
+        if (record->key.kind == RECORD_UNIT)
+                return fetch(op, RECORD_FILE, record->unit.file);
+        op->n_named++;
+        return source_add(op, name, record->text, record->n_text_bytes, why);
+}
+
+static int sources_begin(AgentOp *op, Diag *why) {
+        if (op->step != AGENT_STEP_PREPARE || quadlet_kind(op->unit->name) == QUADLET_NONE)
+                return 0;
+        op->sources = buf_make(UNIT_FILE_MAX_BYTES);
+        return source_add(op, op->unit->name, op->text, op->n_bytes, why);
+}
+
+/* Secrets. A key may arrive later, and so may a record, by a restore. So their absence counts as a lack
+ * of resources, and is tried again. */
+
+/* The use of the secret that is being fetched, or NULL. */
+static const SecretUse *current_use(const AgentOp *op) {
+        return op->i_secret < op->secrets.n_items ? &op->secrets.items[op->i_secret] : NULL;
+}
+
+static void secret_fail(AgentOp *op, int status, const char *reason) {
+        char why[HOST_WHY_MAX_BYTES];
+
+        (void)snprintf(why, sizeof(why), "cannot get version %" PRIu64 " of the secret %s: %s",
+                       current_use(op)->version, current_use(op)->name, reason);
+        agent_op_on_content(op, status, why);
+}
+
+/* Is it a use of the current secret whose file the host lacks? */
+static bool host_lacks(const AgentOp *op, const SecretUse *use) {
+        return streq(use->name, current_use(op)->name) &&
+               !host_has_secret(op->unit->agent->host, op->unit->name, use);
+}
+
+/* A secret is fetched once, at its first use. */
+static bool secret_is_needed(const AgentOp *op) {
+        for (size_t i = 0; i < op->i_secret; i++)
+                if (streq(op->secrets.items[i].name, current_use(op)->name))
+                        return false;
+        for (size_t i = op->i_secret; i < op->secrets.n_items; i++)
+                if (host_lacks(op, &op->secrets.items[i]))
+                        return true;
+        return false;
+}
+
+static int secrets_next(AgentOp *op, Diag *why) {
+        char key[SECRET_NAME_MAX_BYTES + 32];
+        const SecretUse *use;
+
+        while ((use = current_use(op)) && !secret_is_needed(op))
+                op->i_secret++;
+        if (!use)
+                return sources_begin(op, why);
+        (void)snprintf(key, sizeof(key), "%s/%" PRIu64, use->name, use->version);
+        return fetch(op, RECORD_SECRET, key);
+}
+
+/* Runs in the child. A file that exists may be mounted in a container, and stays. */
+static int secret_put(const void *value, size_t n_bytes, void *userdata, Diag *diag) {
+        const AgentOp *op = userdata;
+        int r = 0;
+
+        for (size_t i = op->i_secret; r == 0 && i < op->secrets.n_items; i++)
+                if (host_lacks(op, &op->secrets.items[i]))
+                        r = host_put_secret(op->unit->agent->host, op->unit->name,
+                                            &op->secrets.items[i], value, n_bytes, diag);
+        return r;
+}
+
+static void on_decrypted(const CipherResult *result, void *userdata) {
+        AgentOp *op = userdata;
+        Diag why = { 0 };
+
+        op->decryption = NULL;
+        if (op->unit->agent->is_closing)
+                agent_op_on_content(op, -ECANCELED, NULL);
+        else if (result->status < 0)
+                secret_fail(op, result->status == -EILSEQ ? HOST_E_LOAD : HOST_E_LACK,
+                            result->why.message);
         else {
-                op->sources->n_fetched++;
-                take_file(op, name, record->text, record->n_text_bytes);
+                /* A container's new files get their owners when it is prepared. */
+                op->unit->is_prepared = false;
+                op->i_secret++;
+                stage_ended(op, secrets_next(op, &why), &why);
         }
 }
 
-static void sources_begin(AgentOp *op) {
-        op->sources = calloc(1, sizeof(*op->sources));
-        if (!op->sources) {
-                agent_op_on_content(op, -ENOMEM, NULL);
+static void secret_take(AgentOp *op, const Record *record) {
+        CipherJob job = { .verb = CIPHER_DECRYPT,
+                          .name = current_use(op)->name,
+                          .version = current_use(op)->version,
+                          .use = secret_put,
+                          .userdata = op };
+
+        if (!record || record->is_bad) {
+                secret_fail(op, HOST_E_LACK,
+                            record ? "its record in the store is damaged; set the secret again"
+                                   : "the store does not have it; set the secret again");
                 return;
         }
-        op->sources->bytes = buf_make(UNIT_FILE_MAX_BYTES);
-        take_file(op, op->unit->name, op->text, op->n_bytes);
+        job.key = record->secret.key;
+        job.input = record->secret.data;
+        job.n_input_bytes = strlen(record->secret.data);
+        if (cipher_call(&op->unit->agent->cipher, &job, on_decrypted, &op->decryption) < 0)
+                agent_op_on_content(op, -ENOMEM, NULL);
+}
+
+static int secrets_begin(AgentOp *op, const UnitFile *file, Diag *why) {
+        int r = secret_check_pinned(file, why);
+
+        if (r == 0)
+                r = secret_uses_read(file, &op->secrets, why);
+        if (r != 0)
+                return r == -ENOMEM ? r : HOST_E_LOAD;
+        return secrets_next(op, why);
 }
 
 /* The unit file and attached files */
@@ -134,68 +222,41 @@ static const UnitOption *attached_option(const UnitFile *file, size_t i) {
         return NULL;
 }
 
-static void content_end(AgentOp *op) {
-        if (op->step == AGENT_STEP_PREPARE && quadlet_kind(op->unit->name) != QUADLET_NONE)
-                sources_begin(op);
-        else
-                agent_op_on_content(op, 0, NULL);
-}
-
-/* Continues with the next attached file; after the last one, with the step. */
-static void content_next(AgentOp *op) {
+static int attached_next(AgentOp *op, Diag *why) {
         _cleanup_(unit_file_freep) UnitFile *file = NULL;
         const UnitOption *option;
         AttachedFile attached;
-        Diag diag = { 0 };
         int r = unit_file_parse(op->text, op->n_bytes, &file, NULL);
 
-        if (r == -ENOMEM) {
-                agent_op_on_content(op, r, NULL);
-                return;
-        }
         /* A unit file that does not parse is left for systemd to reject. */
-        option = r < 0 ? NULL : attached_option(file, op->n_attached);
-        if (!option && r == 0 && secret_is_used(file)) {
-                agent_secrets_begin(op, file, content_end);
-                return;
-        }
-        if (!option) {
-                content_end(op);
-                return;
-        }
-
-        r = attached_read(option, &attached, &diag);
-        if (r < 0) {
-                agent_op_on_content(op, HOST_E_LOAD, diag.message);
-                return;
-        }
-        fetch(op, RECORD_BLOB, attached.hash);
+        if (r < 0)
+                return r == -ENOMEM ? r : sources_begin(op, why);
+        option = attached_option(file, op->n_attached);
+        if (!option)
+                return secret_is_used(file) ? secrets_begin(op, file, why) : sources_begin(op, why);
+        if (attached_read(option, &attached, why) < 0)
+                return HOST_E_LOAD;
+        return fetch(op, RECORD_BLOB, attached.hash);
 }
 
-static void take_text(AgentOp *op, const Record *record) {
-        op->text = malloc(record->n_text_bytes + 1);
-        if (!op->text) {
-                agent_op_on_content(op, -ENOMEM, NULL);
-                return;
-        }
+static int text_take(AgentOp *op, const Record *record, Diag *why) {
+        op->text = calloc(1, record->n_text_bytes + 1);
+        if (!op->text)
+                return -ENOMEM;
         memcpy(op->text, record->text, record->n_text_bytes);
-        op->text[record->n_text_bytes] = '\0';
         op->n_bytes = record->n_text_bytes;
-        content_next(op);
+        return attached_next(op, why);
 }
 
-static void take_attached(AgentOp *op, const Record *record) {
-        char why[HOST_WHY_MAX_BYTES];
+static int attached_take(AgentOp *op, const Record *record, Diag *why) {
         int r = host_attach(op->unit->agent->host, op->unit->name, record->key.unit, record->text,
                             record->n_text_bytes);
 
-        if (r < 0) {
-                (void)snprintf(why, sizeof(why), "cannot write an attached file: %s", strerror(-r));
-                agent_op_on_content(op, HOST_E_LACK, why);
-                return;
-        }
+        if (r < 0)
+                return diag_set(why, HOST_E_LACK, "cannot write an attached file: %s",
+                                strerror(-r));
         op->n_attached++;
-        content_next(op);
+        return attached_next(op, why);
 }
 
 bool agent_awaits_first_content(const AgentUnit *unit) {
@@ -205,6 +266,8 @@ bool agent_awaits_first_content(const AgentUnit *unit) {
 
 /* Continues one of the steps that waited for the content, or fails it. */
 static void content_take(AgentOp *op, int status, const Record *record) {
+        Diag why = { 0 };
+
         /* The step gets its full time before it is reported as unfinished. */
         if (status == 0 && agent_awaits_first_content(op->unit) && op->unit->state_since_us > 0)
                 op->unit->state_since_us = loop_now_us(op->unit->agent->loop);
@@ -218,10 +281,10 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                         "the store cannot be reached, and the schedule on disk lacks a file that it needs");
         else if (status != 0)
                 agent_op_on_content(op, status < 0 ? status : -EAGAIN, NULL);
-        else if (op->secrets)
-                agent_secrets_take(op, record);
-        else if (op->sources)
-                sources_take(op, record);
+        else if (current_use(op))
+                secret_take(op, record);
+        else if (op->sources.data)
+                stage_ended(op, source_take(op, record, &why), &why);
         else if (!record)
                 agent_op_on_content(op, HOST_E_LOAD,
                                     op->text ? "an attached file is missing in the store"
@@ -233,10 +296,12 @@ static void content_take(AgentOp *op, int status, const Record *record) {
                                 ? "an attached file is broken in the store: the content does not have the hash that it is stored under"
                                 : "its unit file in the store is broken: the content does not have the hash that it is stored under");
         else if (!op->text)
-                take_text(op, record);
+                stage_ended(op, text_take(op, record, &why), &why);
         else
-                take_attached(op, record);
+                stage_ended(op, attached_take(op, record, &why), &why);
 }
+
+/* Reads */
 
 static void file_end(AgentFile *file, int status, const Record *record) {
         ListNode *node;
@@ -260,18 +325,22 @@ static void on_file(RegistryRead *read, int status, const RegistryPage *page) {
         read_queued(agent);
 }
 
-/* Returns as registry_read(). */
-static int file_read(AgentFile *file) {
-        RegistryRange range = { .key = { .kind = file->kind, .unit = file->key } };
+int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const char *key,
+                       RegistryReadDone done) {
+        RegistryRange range = { .key = { .kind = kind, .unit = key } };
         char name[SECRET_NAME_MAX_BYTES + 1];
 
-        if (file->kind == RECORD_SECRET) {
-                (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(file->key, "/"), file->key);
-                range.key.machine = name;
-                range.key.unit = file->key + strlen(name) + 1;
+        if (kind == RECORD_SECRET) {
+                (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(key, "/"), key);
+                range.key = (RecordKey){ kind, name, key + strlen(name) + 1 };
         }
+        store_scope_bind(&agent->scope, &read->request);
+        return registry_read(agent->registry, read, &range, done);
+}
+
+static int file_read(AgentFile *file) {
         file->is_queued = false;
-        return registry_read(file->agent->registry, &file->read, &range, on_file);
+        return agent_content_read(file->agent, &file->read, file->kind, file->key, on_file);
 }
 
 bool agent_reads_content_in_turns(const Agent *agent) {
@@ -332,7 +401,6 @@ static AgentFile *agent_file(Agent *agent, RecordKind kind, const char *hash) {
 
         file->agent = agent;
         memcpy(file->key, hash, strlen(hash) + 1);
-        store_scope_bind(&agent->scope, &file->read.request);
         file->kind = kind;
         file->recall.fn = on_recall;
         if (hash_map_put(&agent->files, &file->node, file->key) < 0) {

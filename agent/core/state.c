@@ -27,7 +27,6 @@
 #include <errno.h>
 #include <syslog.h>
 
-#include "agent/core/content.h"
 #include "agent/core/feature.h"
 #include "agent/core/step.h"
 #include "lib/base/backoff.h"

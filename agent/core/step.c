@@ -16,9 +16,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
-#include "agent/core/content.h"
 #include "agent/core/feature.h"
-#include "agent/core/secrets.h"
 #include "lib/base/log.h"
 #include "lib/host/health.h"
 #include "lib/unit/active-state.h"
@@ -38,8 +36,10 @@ static void op_end(AgentOp *op) {
 
         unit->op = NULL;
         unit->agent->stats.n_busy--;
-        agent_sources_free(op->sources);
-        agent_secrets_free(op->secrets);
+        (void)cipher_cancel(op->decryption);
+        secret_uses_done(&op->secrets);
+        buf_done(&op->sources);
+        strlist_done(&op->named);
         free(op->text);
         free(op);
         agent_mark(unit);
@@ -352,14 +352,12 @@ static void op_load(AgentOp *op) {
 }
 
 static void op_prepare(AgentOp *op) {
-        const Buf *sources = op->sources ? &op->sources->bytes : NULL;
-
         if (!op_is_current(op))
                 op_abandon(op);
-        else if (!sources) /* it only needed its secrets */
+        else if (!op->sources.data) /* it only needed its secrets */
                 op_succeed(op);
-        else if (host_prepare(op->unit->agent->host, &op->request, sources->data, sources->n_bytes,
-                              agent_op_on_host) < 0)
+        else if (host_prepare(op->unit->agent->host, &op->request, op->sources.data,
+                              op->sources.n_bytes, agent_op_on_host) < 0)
                 op_try_again(op, "out of memory");
 }
 

@@ -1,21 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The steps by which the agent brings a unit to its desired state. */
+/* The steps by which the agent brings a unit to its desired state, and the content that they load. */
 
 #include "agent/core/unit.h"
+#include "lib/unit/options/secret.h"
 
 /* A step in progress. */
 struct AgentOp {
         AgentUnit *unit; /* back pointer */
         HostRequest request;
-        struct AgentFile *file;       /* content being fetched, or NULL */
-        ListNode file_node;           /* AgentFile.waiters */
-        char *text;                   /* owned: the unit file, once it is there */
-        size_t n_bytes;               /* of the text */
-        size_t n_attached;            /* attached files that the host has */
-        struct AgentSources *sources; /* owned: what is being prepared, or NULL */
-        struct AgentSecrets *secrets; /* owned: those being fetched, or NULL */
         AgentStep step;
         bool reloads;        /* a REPLACE or INSTALL that has the service reload its files */
         int status;          /* of the request or the fetch, once that has ended */
@@ -23,6 +17,20 @@ struct AgentOp {
         uint64_t asked;      /* agent_request() of that assignment */
         uint64_t restart;    /* of that assignment */
         JobState desired;    /* of that assignment */
+
+        /* What it loads, as far as that has been fetched (content.c) */
+        struct AgentFile *file; /* content being fetched, or NULL */
+        ListNode file_node;     /* AgentFile.waiters */
+        char *text;             /* owned: the unit file, once it is there */
+        size_t n_bytes;         /* of the text */
+        size_t n_attached;      /* attached files that the host has */
+        SecretUses secrets;     /* of the unit file */
+        size_t i_secret;        /* the use that is being fetched */
+        CipherCall *decryption; /* owned, or NULL */
+        Buf sources;    /* of a Quadlet unit that is being prepared, as host_prepare() takes them */
+        StrList named;  /* the files that they name */
+        size_t n_named; /* of these, how many are among the sources */
+        bool reads_template; /* the cluster lacks the next one, so its template is being read */
 };
 
 /* Decide on every marked unit and begin its next step (work.c). */
@@ -46,3 +54,21 @@ void agent_give_up_start(AgentUnit *unit);
 
 /* Has this machine refused the unit's open request, and is it waiting for the leader to react? */
 bool agent_is_refused(const AgentUnit *unit);
+
+/* Fetch the content with this hash for a step, and everything that it names. Then
+ * agent_op_on_content() runs, from the loop. Returns 0 or -ENOMEM. */
+int agent_content_fetch(AgentOp *op, RecordKind kind, const char *hash);
+
+/* Read a FILE, BLOB, UNIT or SECRET ("NAME/VERSION") in the agent's scope. Returns as registry_read(). */
+int agent_content_read(Agent *agent, RegistryRead *read, RecordKind kind, const char *key,
+                       RegistryReadDone done);
+
+/* Turn op->text, a template, into the file that the machine gets. Returns 0, -ENOMEM, or -EPERM if the
+ * template is Exclusive. */
+int agent_content_adapt_template(AgentOp *op);
+
+/* Is content being read, and one file at a time because the store is slow or the cluster large? */
+bool agent_reads_content_in_turns(const Agent *agent);
+
+/* Is the unit neither on the host nor reported, and waits for the store to send content? */
+bool agent_awaits_first_content(const AgentUnit *unit);

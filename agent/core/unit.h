@@ -176,7 +176,7 @@ struct Agent {
         /* Units and their steps */
         HashMap units;
         HashMap files; /* contents being fetched (content.c) */
-        Cipher cipher; /* decrypts secrets (secrets.c) */
+        Cipher cipher; /* decrypts secrets (content.c) */
         List to_work;  /* units that need a decision */
         LoopHook hook;
         Refusals refused;                         /* units that this machine cannot run */
