@@ -14,4 +14,11 @@ typedef struct Pace {
 /* Record an event at `now_us`. The next one is due an interval after this one was due, but never
  * more than `burst` intervals behind the clock. So after a pause, `burst` + 1 events may follow
  * each other at once. */
-void pace_take(Pace *pace, uint64_t now_us, uint64_t interval_us, unsigned burst);
+static inline void pace_take(Pace *pace, uint64_t now_us, uint64_t interval_us, unsigned burst) {
+        uint64_t rest_us = burst * interval_us;
+        uint64_t earliest_us = now_us > rest_us ? now_us - rest_us : 0;
+
+        if (pace->due_us < earliest_us)
+                pace->due_us = earliest_us;
+        pace->due_us += interval_us;
+}

@@ -463,7 +463,7 @@ static uint64_t states_rest_until_us(const Agent *agent) {
 }
 
 /* The earliest time of the next report. If a unit has lost its assignment before its first report,
- * its successor takes the lack of a state for its end (agent/moves/copy-watch.h): that ends a rest. */
+ * its successor takes the lack of a state for its end (agent/moves/wait.h): that ends a rest. */
 static uint64_t states_due_us(const Agent *agent) {
         const uint64_t rest_until_us = states_rest_until_us(agent);
 

@@ -5,8 +5,7 @@
 #include "agent/health/unstarted.h"
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/units/exclusive.h"
+#include "agent/units/units.h"
 #include "lib/host/health.h"
 
 enum { WITHHELD_US = US_PER_S /* between checks whether a withheld start may begin */ };

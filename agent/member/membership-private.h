@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #pragma once
 
-/* The membership object, shared by membership.c (lease and decisions), membership-record.c (what the
- * store says about this machine and about itself) and membership-ttl.c (the TTL of the lease). */
+/* The membership object, shared by membership.c (lease and decisions) and membership-record.c (what the
+ * store says about this machine and about itself). */
 
 #include "agent/member/identity-change.h"
 #include "agent/member/membership-plan.h"
@@ -89,20 +89,8 @@ void membership_reconsider(Membership *membership);
 /* This machine is no longer a member; log `why` and notify the listener. */
 void membership_drop(Membership *membership, const char *why);
 
-/* Ask for a lease with the wanted TTL now, unless ours has it. */
-void membership_change_ttl(Membership *membership);
-
 /* While we hold no lease, set the TTL of the next one, as soon as that is known. */
 void membership_prepare_grant(Membership *membership);
-
-/* The lease was renewed: plan the move to the wanted TTL, or begin it. */
-void membership_follow_ttl(Membership *membership);
-
-/* A renewal failed. A move that is due gets a new time, or all would begin when the store is back. */
-void membership_delay_move(Membership *membership);
-
-/* We have joined on the lease that we hold: remember its TTL, and log a change. */
-void membership_note_ttl(Membership *membership);
 
 /* Where is the record of our ID, as far as we know? */
 MembershipPlace membership_place(const Membership *membership);

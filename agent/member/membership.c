@@ -20,7 +20,12 @@
  *
  * If the TTL changes, the machine moves to a new lease: a lease with the new TTL is granted while
  * the old one is kept, the record is rewritten on it, and then the listener is called; the old
- * lease expires. If the TTL has changed again by then, it moves once more. membership-ttl.c says when.
+ * lease expires. If the TTL has changed again by then, it moves once more.
+ *
+ * A new lease has the right TTL from the start, so none is requested before the leader's record has been
+ * read. A member moves at once if its configuration changes. If the cluster's TTL changes, each member
+ * waits for a random time first, since a move writes all its states again. It then moves right after a
+ * renewal: the store has just answered, and the old lease has all its time left for the move.
  *
  * We watch the record, so that we notice its loss even while keep-alives succeed (etcd before
  * 3.4.31 could revoke a lease wrongly). Whoever removed or moved the record, we write it on our
@@ -37,10 +42,95 @@
 #include "agent/member/lease-file.h"
 #include "agent/member/membership-private.h"
 #include "lib/base/log.h"
+#include "lib/model/cluster-ttl.h"
 
 enum {
         MEMBERSHIP_RETRY_US = 750 * US_PER_MS,
+        /* Machines move to a longer lease within that lease's TTL. A shorter one is not urgent, and a
+         * daemon that was restarted while nobody led must have time to hear of the cluster's TTL. */
+        SHORTER_DELAY_US = 180 * US_PER_S,
+        SHORTER_SPREAD_US = 300 * US_PER_S,
 };
+
+/* The TTL */
+
+static uint32_t wanted_ttl_s(const Membership *membership) {
+        const MembershipListener *listener = &membership->listener;
+        uint32_t ttl_s = membership->configured_ttl_s;
+
+        if (ttl_s == 0 && listener->cluster_ttl_s)
+                ttl_s = listener->cluster_ttl_s(listener->userdata);
+        return ttl_s ?: membership->listed_ttl_s ?: CLUSTER_TTL_MIN_S;
+}
+
+/* Asks for a lease with the wanted TTL now, unless ours has it. */
+static void membership_change_ttl(Membership *membership) {
+        const uint32_t ttl_s = wanted_ttl_s(membership);
+
+        membership->next_ttl_s = 0;
+        if (membership->lease.wanted_ttl_s == ttl_s)
+                return;
+        if (membership->state == MEMBERSHIP_MEMBER)
+                membership->state = MEMBERSHIP_MOVING;
+        lease_set_ttl(&membership->lease, ttl_s);
+}
+
+void membership_prepare_grant(Membership *membership) {
+        if (!membership->lease.is_proven &&
+            (membership->view != MEMBERSHIP_VIEW_OPEN || membership->lease.wanted_ttl_s > 0))
+                membership_change_ttl(membership);
+}
+
+static uint64_t move_delay_us(const Membership *membership, uint32_t ttl_s) {
+        const int64_t held_s = membership->lease.wanted_ttl_s;
+        Env *env = loop_env(membership->loop);
+
+        /* An earlier run had another agent_ttl. */
+        if (membership->configured_ttl_s > 0 || !cluster_ttl_is_valid((uint64_t)held_s))
+                return 0;
+        return ttl_s > held_s ? env_random_below(env, (uint64_t)ttl_s * US_PER_S)
+                              : SHORTER_DELAY_US + env_random_below(env, SHORTER_SPREAD_US);
+}
+
+/* The lease was renewed: plans the move to the wanted TTL, or begins it. */
+static void membership_follow_ttl(Membership *membership) {
+        const uint64_t now_us = loop_now_us(membership->loop);
+        const uint32_t ttl_s = wanted_ttl_s(membership);
+
+        if (ttl_s == membership->lease.wanted_ttl_s || membership->state != MEMBERSHIP_MEMBER ||
+            membership->why_closed || membership->record.is_leaving) {
+                membership->next_ttl_s = 0;
+                return;
+        }
+        if (ttl_s != membership->next_ttl_s) {
+                membership->next_ttl_s = ttl_s;
+                membership->move_us = now_us + move_delay_us(membership, ttl_s);
+        }
+        if (now_us >= membership->move_us && membership->view == MEMBERSHIP_VIEW_COMPLETE)
+                membership_change_ttl(membership);
+}
+
+/* We have joined on the lease that we hold: remembers its TTL, and logs a change. */
+static void membership_note_ttl(Membership *membership) {
+        const int64_t before_s = membership->up_ttl_s ?: CLUSTER_TTL_MIN_S;
+
+        membership->up_ttl_s = (uint32_t)membership->lease.ttl_s;
+        if (membership->configured_ttl_s == 0 && membership->up_ttl_s != before_s)
+                log_line(
+                        LOG_INFO,
+                        "This machine counts as lost after %u s without a heartbeat (agent_ttl=auto)",
+                        membership->up_ttl_s);
+}
+
+uint64_t membership_ttl_us(const Membership *membership) {
+        return (uint64_t)(membership->up_ttl_s ?: wanted_ttl_s(membership)) * US_PER_S;
+}
+
+uint64_t membership_longest_ttl_us(const Membership *membership) {
+        const uint32_t ttl_s = wanted_ttl_s(membership);
+
+        return (uint64_t)(ttl_s > membership->up_ttl_s ? ttl_s : membership->up_ttl_s) * US_PER_S;
+}
 
 static const char *membership_prefix(const Membership *membership) {
         return registry_prefix(membership->registry);
@@ -320,7 +410,9 @@ static void on_lease(Lease *lease, LeaseEvent event) {
                 break;
         case LEASE_FAILED:
                 membership_note_failure(membership, lease->status);
-                membership_delay_move(membership);
+                /* A move that is due gets a new time, or all would begin when the store is back. */
+                if (membership->move_us <= loop_now_us(membership->loop))
+                        membership->next_ttl_s = 0;
                 break;
         case LEASE_KEPT:
                 membership->n_defences = 0;

@@ -4,7 +4,7 @@
  * them has a state of it (docs/records.md, ScheduleRecord.after). An agent deletes that state when
  * the unit has stopped and its file is gone; if the machine dies, the state goes with its lease.
  *
- * Each waiting unit watches only those few keys (copy-watch.h). While the store is unreachable, the
+ * Each waiting unit watches only those few keys (CopyWatch). While the store is unreachable, the
  * unit waits.
  */
 
@@ -13,7 +13,6 @@
 #include <syslog.h>
 
 #include "agent/feature-table.h"
-#include "agent/moves/copy-watch.h"
 #include "agent/moves/wait.h"
 #include "lib/base/log.h"
 

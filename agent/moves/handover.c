@@ -40,10 +40,8 @@
 #include <stdio.h>
 #include <syslog.h>
 
-#include "agent/feature-table.h"
 #include "agent/moves/wait.h"
-#include "agent/units/dependencies.h"
-#include "agent/units/timer.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
 #include "lib/unit/quadlet.h"

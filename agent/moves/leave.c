@@ -20,9 +20,7 @@
 
 #include "agent/boot/boot.h"
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/units/job.h"
-#include "agent/units/templates.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 /* Does this running unit have no successor to wait for? A job may end by itself. */

@@ -2,7 +2,7 @@
 
 /* The agent: waiting for other machines. This is what await-predecessor.c (before a unit starts here)
  * and handover.c (before it stops here) share: a few watched records, and a text in the unit's state
- * that says what it waits for. */
+ * that says what it waits for. Jobs and timers use CopyWatch, too. */
 
 #include "agent/moves/wait.h"
 
@@ -12,7 +12,34 @@
 
 #include "agent/feature-table.h"
 
+enum { COPY_ABSENT_US = US_PER_S /* longer than an agent takes to report a unit it works on */ };
+
 DEFINE_UNIT_STATE(wait_slot, AgentWait *, wait_feature)
+
+void copy_watch_note(CopyWatch *watch, size_t machine, const Record *record) {
+        assert(machine < SCHEDULE_AFTER_MAX);
+        assert(record->key.kind == RECORD_STATE);
+
+        watch->seen |= 1U << machine;
+        if (record->is_deleted)
+                watch->present &= ~(1U << machine);
+        else
+                watch->present |= 1U << machine;
+}
+
+bool copy_watch_is_gone(CopyWatch *watch, size_t n_machines, Loop *loop, LoopTimer *timer) {
+        if (watch->first_us == 0)
+                watch->first_us = loop_now_us(loop);
+
+        timer_clear(timer);
+        if (watch->present != 0)
+                return false;
+        if (watch->seen == (1U << n_machines) - 1 ||
+            loop_now_us(loop) >= watch->first_us + COPY_ABSENT_US)
+                return true;
+        timer_set_at(loop, timer, watch->first_us + COPY_ABSENT_US);
+        return false;
+}
 
 AgentWait *agent_wait(const AgentUnit *unit) {
         return *wait_slot(unit);

@@ -6,6 +6,25 @@
 
 #include "agent/core/unit.h"
 
+/* Decides when other machines no longer have a copy of a unit: when none of them has a state of it. A
+ * state that was seen and then deleted is enough. One that is missing from the start may be about to be
+ * written by an agent that is busy with the unit, so it counts as gone only after a while.
+ *
+ * Zero it to begin. The owner follows the state records and passes them in. The masks have a bit for
+ * each machine, which the owner numbers from 0. */
+typedef struct CopyWatch {
+        uint64_t first_us; /* when the states were first known; 0 = not yet */
+        uint32_t present;  /* has a state of the unit; clear it when the listing restarts */
+        uint32_t seen;     /* has had one since the watch began */
+} CopyWatch;
+
+/* Take note of the state record of this machine, or of its deletion. */
+void copy_watch_note(CopyWatch *watch, size_t machine, const Record *record);
+
+/* Are the copies on all `n_machines` gone? Call only while the listing is complete. If the answer
+ * depends on time, `timer` is set for the next call; otherwise it is cleared. */
+bool copy_watch_is_gone(CopyWatch *watch, size_t n_machines, Loop *loop, LoopTimer *timer);
+
 /* What a unit waits for on other machines. First member of the structures of await-predecessor.c and
  * handover.c, which own no other memory. */
 typedef struct AgentWait {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* A name stands for one member, or for a few instances of a template at a time (sweep.h). A member
+/* A name stands for one target unit, or for a few instances of a template at a time (Sweep). A target
  * watches the records that lead to its states, and starts over when they lead elsewhere:
  *
  *   unit/<each name of its service> --> job/, placement/ --> state/ on its machine, and on the one that
@@ -16,8 +16,6 @@
 
 #include <errno.h>
 
-#include "agent/order/sweep.h"
-#include "lib/base/collections/foreach.h"
 #include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"
 #include "lib/unit/options/wait-for.h"
@@ -31,11 +29,38 @@ enum {
         RETRY_US = 470 * US_PER_MS, /* between two queries of a lease; out of step with renewals */
         /* etcd adds its election timeout to the leases that a new leader takes over. */
         RENEWAL_MARGIN_US = 2 * US_PER_S,
+        SWEEP_INTERVAL_US = US_PER_S,
 };
 
-typedef struct Member Member;
+typedef struct Target Target;
+typedef struct Sweep Sweep;
 
-/* A member's state on one machine. */
+typedef struct SweepRead {
+        RegistryRead read;
+        Sweep *sweep; /* NULL once that has stopped */
+} SweepRead;
+
+/* Looks for one that is ready among the instances of a template, or the machines of a global unit. Only
+ * a few are looked at in one second, so the cost does not grow with their number. The sweep stays where
+ * it has found one. Its owner sets the fields above the gap. */
+struct Sweep {
+        Agent *agent;                           /* borrowed */
+        RecordKind kind;                        /* RECORD_UNIT or RECORD_MACHINE */
+        const char *prefix;                     /* borrowed: of the names; or NULL */
+        size_t n_max;                           /* names at a time */
+        Readiness (*judge)(const Sweep *sweep); /* the best of `names` */
+        void (*changed)(Sweep *sweep);          /* `names` were read */
+
+        StrList names;   /* that are looked at now */
+        SweepRead *read; /* in flight, or NULL; it outlives the sweep */
+        LoopTimer timer;
+        Readiness best;        /* of the names that this round has passed */
+        Readiness best_before; /* of the last round */
+        bool is_read;          /* at least once */
+        bool has_more;         /* names follow these */
+};
+
+/* A target's state on one machine. */
 typedef struct Copy {
         StateRecord state; /* owned */
         int64_t lease;
@@ -44,15 +69,15 @@ typedef struct Copy {
         bool exists;
 } Copy;
 
-/* A query of a lease. It outlives its member. */
+/* A query of a lease. It outlives its target. */
 typedef struct LeaseQuery {
         StoreRequest request;
-        Member *member; /* NULL once that has gone */
+        Target *target; /* NULL once that has gone */
         int64_t lease;
         uint64_t sent_us;
 } LeaseQuery;
 
-/* What the records of a member say, apart from its states. */
+/* What the records of a target say, apart from its states. */
 typedef struct Found {
         char *name;                /* owned: of the unit that the cluster has; NULL = it has none */
         UnitRecord record;         /* owned */
@@ -61,7 +86,7 @@ typedef struct Found {
         bool is_job, is_global;    /* by its content */
 } Found;
 
-struct Member {
+struct Target {
         AwaitedSet *set;
         RegistryFollow follow;
         Found found;
@@ -82,26 +107,129 @@ struct Awaited {
         AwaitedSet *set;
         size_t n_refs;
         int64_t revision;               /* the highest that it was asked for */
-        Member *members[INSTANCES_MAX]; /* owned, or NULL */
+        Target *targets[INSTANCES_MAX]; /* owned, or NULL */
         Sweep sweep;                    /* of a template */
         char *prefix;                   /* owned: "web@" for a template; else NULL */
         char name[];
 };
 
-static void member_update(Member *member);
+static void target_update(Target *target);
 
-static uint64_t now_us(const Member *member) {
-        return loop_now_us(member->set->agent->loop);
+static uint64_t now_us(const Target *target) {
+        return loop_now_us(target->set->agent->loop);
 }
 
-static bool is_synced(const Member *member) {
-        return member->follow.registry && member->follow.is_synced;
+static bool is_synced(const Target *target) {
+        return target->follow.registry && target->follow.is_synced;
+}
+
+/* Sweeps */
+
+static Readiness better(Readiness a, Readiness b) {
+        return a > b ? a : b;
+}
+
+/* Notes the best readiness of the page that is left. A ready name counts as starting, because the page
+ * is left only when it is no longer ready. */
+static void leave_names(Sweep *sweep) {
+        const Readiness left = sweep->is_read ? sweep->judge(sweep) : READINESS_UNKNOWN;
+        const bool is_only_page = !sweep->has_more && sweep->best == READINESS_UNKNOWN;
+
+        sweep->best = better(sweep->best, left == READINESS_READY ? READINESS_STARTING : left);
+        if (sweep->has_more)
+                return;
+        sweep->best_before = is_only_page ? READINESS_UNKNOWN : sweep->best;
+        sweep->best = READINESS_UNKNOWN;
+}
+
+static void on_page(RegistryRead *registry_read, int status, const RegistryPage *page) {
+        _cleanup_(freep) SweepRead *read = container_of(registry_read, SweepRead, read);
+        Sweep *sweep = read->sweep;
+        StrList names = { 0 };
+
+        if (!sweep)
+                return;
+        sweep->read = NULL;
+        for (size_t i = 0; status == 0 && i < page->n_records; i++)
+                status = strlist_add(&names,
+                                     page->records[i].key.unit ?: page->records[i].key.machine);
+        if (status != 0) {
+                strlist_done(&names);
+                return;
+        }
+
+        leave_names(sweep);
+        strlist_done(&sweep->names);
+        sweep->names = names;
+        sweep->has_more = page->more && names.n_items > 0;
+        sweep->is_read = true;
+        sweep->changed(sweep);
+}
+
+static bool must_stay(const Sweep *sweep) {
+        const Readiness readiness = sweep->is_read ? sweep->judge(sweep) : READINESS_ABSENT;
+
+        return readiness == READINESS_READY || readiness == READINESS_UNKNOWN ||
+               (readiness == READINESS_UNCONFIRMED && sweep->has_more);
+}
+
+static void on_sweep_timer(LoopTimer *timer) {
+        Sweep *sweep = container_of(timer, Sweep, timer);
+        const RegistryRange range = {
+                .key.kind = sweep->kind,
+                .prefix = sweep->prefix,
+                .after = sweep->has_more ? sweep->names.items[sweep->names.n_items - 1] : NULL,
+                .limit = (int64_t)sweep->n_max,
+                .keys_only = true,
+        };
+
+        timer_set_in(sweep->agent->loop, timer, SWEEP_INTERVAL_US);
+        if (sweep->read || must_stay(sweep) || !(sweep->read = calloc(1, sizeof(SweepRead))))
+                return;
+        sweep->read->sweep = sweep;
+        store_scope_bind(&sweep->agent->scope, &sweep->read->read.request);
+        if (registry_read(sweep->agent->registry, &sweep->read->read, &range, on_page) < 0)
+                free(TAKE(sweep->read));
+}
+
+/* Does nothing if it has begun. */
+static void sweep_start(Sweep *sweep) {
+        sweep->timer.fn = on_sweep_timer;
+        if (!timer_is_set(&sweep->timer))
+                on_sweep_timer(&sweep->timer);
+}
+
+/* Also forgets what it has found. */
+static void sweep_stop(Sweep *sweep) {
+        SweepRead *read = TAKE(sweep->read);
+
+        if (read) {
+                read->sweep = NULL;
+                registry_read_cancel(&read->read);
+        }
+        timer_clear(&sweep->timer);
+        strlist_done(&sweep->names);
+        sweep->best = sweep->best_before = READINESS_UNKNOWN;
+        sweep->is_read = sweep->has_more = false;
+}
+
+/* The best of all names, as far as is known. */
+static Readiness sweep_readiness(const Sweep *sweep) {
+        const Readiness now = sweep->is_read ? sweep->judge(sweep) : READINESS_UNKNOWN;
+        const Readiness best = better(now, better(sweep->best, sweep->best_before));
+
+        /* Only a whole round through the pages can show that none will be ready. */
+        if (best <= READINESS_BLOCKED &&
+            (now == READINESS_UNKNOWN ||
+             (sweep->has_more && sweep->best_before == READINESS_UNKNOWN)))
+                return READINESS_UNKNOWN;
+        return best;
 }
 
 /* Signs of life */
 
-static bool is_believed(const Member *member, const Copy *copy) {
-        const AwaitedSet *set = member->set;
+static bool is_believed(const Target *target, const Copy *copy) {
+        const AwaitedSet *set = target->set;
 
         return copy->lease == set->agent->lease ||
                (set->contact_us > 0 && copy->alive_us >= set->contact_us);
@@ -109,66 +237,66 @@ static bool is_believed(const Member *member, const Copy *copy) {
 
 /* Returns the time at which the lease was renewed at the earliest; 0 if that may have been the store's
  * own doing. A renewal leaves less than the whole TTL, in whole seconds. */
-static uint64_t find_renewal_us(Member *member, const LeaseQuery *query, const StoreReply *reply) {
+static uint64_t find_renewal_us(Target *target, const LeaseQuery *query, const StoreReply *reply) {
         uint64_t age_us;
 
         if (reply->lease_left_s >= reply->lease_ttl_s) {
-                member->refreshed_us = now_us(member);
+                target->refreshed_us = now_us(target);
                 return 0;
         }
         age_us = (uint64_t)(reply->lease_ttl_s - reply->lease_left_s) * US_PER_S +
                  RENEWAL_MARGIN_US;
-        return query->sent_us > member->refreshed_us + age_us ? query->sent_us - age_us : 0;
+        return query->sent_us > target->refreshed_us + age_us ? query->sent_us - age_us : 0;
 }
 
 static void on_lease(StoreRequest *request, int status, const StoreReply *reply) {
         _cleanup_(freep) LeaseQuery *query = container_of(request, LeaseQuery, request);
-        Member *member = query->member;
+        Target *target = query->target;
         uint64_t renewed_us;
 
-        if (!member)
+        if (!target)
                 return;
-        member->query = NULL;
-        renewed_us = status == 0 ? find_renewal_us(member, query, reply) : 0;
-        for (size_t i = 0; i < member->machines.n_items; i++) {
-                Copy *copy = &member->copies[i];
+        target->query = NULL;
+        renewed_us = status == 0 ? find_renewal_us(target, query, reply) : 0;
+        for (size_t i = 0; i < target->machines.n_items; i++) {
+                Copy *copy = &target->copies[i];
 
                 if (copy->lease != query->lease)
                         continue;
-                copy->queried_us = now_us(member);
+                copy->queried_us = now_us(target);
                 copy->alive_us = renewed_us > copy->alive_us ? renewed_us : copy->alive_us;
         }
-        member_update(member);
+        target_update(target);
 }
 
 /* Queries the lease that has waited longest for that, if it is due. */
-static void member_query(Member *member) {
-        Agent *agent = member->set->agent;
+static void target_query(Target *target) {
+        Agent *agent = target->set->agent;
         const Copy *next = NULL;
 
-        FOREACH_IN_ARRAY (const Copy, copy, member->copies, member->machines.n_items)
-                if (copy->exists && !is_believed(member, copy) &&
+        FOREACH_IN_ARRAY (const Copy, copy, target->copies, target->machines.n_items)
+                if (copy->exists && !is_believed(target, copy) &&
                     (!next || copy->queried_us < next->queried_us))
                         next = copy;
-        if (!next || member->query || member->set->contact_us == 0)
+        if (!next || target->query || target->set->contact_us == 0)
                 return;
 
-        timer_set_in(agent->loop, &member->timer, RETRY_US);
-        if ((next->queried_us > 0 && now_us(member) < next->queried_us + RETRY_US) ||
-            !(member->query = malloc(sizeof(LeaseQuery))))
+        timer_set_in(agent->loop, &target->timer, RETRY_US);
+        if ((next->queried_us > 0 && now_us(target) < next->queried_us + RETRY_US) ||
+            !(target->query = malloc(sizeof(LeaseQuery))))
                 return;
-        *member->query =
-                (LeaseQuery){ .member = member, .lease = next->lease, .sent_us = now_us(member) };
-        store_scope_bind(&agent->scope, &member->query->request);
-        if (store_lease_query(registry_store(agent->registry), &member->query->request, next->lease,
+        *target->query =
+                (LeaseQuery){ .target = target, .lease = next->lease, .sent_us = now_us(target) };
+        store_scope_bind(&agent->scope, &target->query->request);
+        if (store_lease_query(registry_store(agent->registry), &target->query->request, next->lease,
                               registry_timeout_us(agent->registry, false), on_lease) < 0)
-                free(TAKE(member->query));
+                free(TAKE(target->query));
 }
 
 /* Judging */
 
-static bool is_global(const Member *member) {
-        return member->found.name && member->found.is_global;
+static bool is_global(const Target *target) {
+        return target->found.name && target->found.is_global;
 }
 
 static bool has_succeeded(const Found *found) {
@@ -176,26 +304,26 @@ static bool has_succeeded(const Found *found) {
                job_run_is_of(found->ended, found->record.generation, found->record.keeps);
 }
 
-static Readiness judge_copies(const Member *member) {
-        const Found *found = &member->found;
+static Readiness judge_copies(const Target *target) {
+        const Found *found = &target->found;
         Readiness best = READINESS_UNKNOWN;
         bool is_open = false;
 
-        if (!is_synced(member))
+        if (!is_synced(target))
                 return READINESS_UNKNOWN;
-        for (size_t i = 0; i < member->machines.n_items; i++) {
-                const Copy *copy = &member->copies[i];
+        for (size_t i = 0; i < target->machines.n_items; i++) {
+                const Copy *copy = &target->copies[i];
                 Readiness readiness = READINESS_UNCONFIRMED;
 
                 if (!copy->exists)
                         continue;
-                if (is_believed(member, copy))
+                if (is_believed(target, copy))
                         readiness = readiness_of_copy(&found->record, found->is_job,
-                                                      found->is_global, member->machines.items[i],
+                                                      found->is_global, target->machines.items[i],
                                                       &copy->state);
                 else
                         is_open |= copy->queried_us == 0;
-                best = readiness > best ? readiness : best;
+                best = better(best, readiness);
         }
         if (is_open && best != READINESS_READY)
                 return READINESS_UNKNOWN;
@@ -204,16 +332,16 @@ static Readiness judge_copies(const Member *member) {
         return found->record.desired == JOB_STATE_LAUNCHED ? READINESS_ABSENT : READINESS_STOPPED;
 }
 
-static Readiness member_readiness(const Member *member) {
-        if (!is_synced(member))
+static Readiness target_readiness(const Target *target) {
+        if (!is_synced(target))
                 return READINESS_UNKNOWN;
-        if (!member->found.name)
+        if (!target->found.name)
                 return READINESS_MISSING;
-        if (member->found.record.desired == JOB_STATE_INACTIVE)
+        if (target->found.record.desired == JOB_STATE_INACTIVE)
                 return READINESS_STOPPED;
-        if (is_global(member))
-                return sweep_readiness(&member->sweep);
-        return has_succeeded(&member->found) ? READINESS_READY : judge_copies(member);
+        if (is_global(target))
+                return sweep_readiness(&target->sweep);
+        return has_succeeded(&target->found) ? READINESS_READY : judge_copies(target);
 }
 
 /* Records */
@@ -225,11 +353,11 @@ static void found_done(Found *found) {
         *found = (Found){ 0 };
 }
 
-static void member_clear(Member *member) {
-        found_done(&member->found);
-        for (size_t i = 0; i < member->machines.n_items; i++) {
-                state_record_done(&member->copies[i].state);
-                member->copies[i] = (Copy){ 0 };
+static void target_clear(Target *target) {
+        found_done(&target->found);
+        for (size_t i = 0; i < target->machines.n_items; i++) {
+                state_record_done(&target->copies[i].state);
+                target->copies[i] = (Copy){ 0 };
         }
 }
 
@@ -260,8 +388,8 @@ static int take_file(Found *found, const Record *record) {
         return r == -ENOMEM ? r : 0;
 }
 
-static int take_state(Member *member, Copy *copy, const Record *record) {
-        const Agent *agent = member->set->agent;
+static int take_state(Target *target, Copy *copy, const Record *record) {
+        const Agent *agent = target->set->agent;
 
         state_record_done(&copy->state);
         *copy = (Copy){ .lease = record->lease };
@@ -274,9 +402,9 @@ static int take_state(Member *member, Copy *copy, const Record *record) {
         return copy->exists ? 0 : -ENOMEM;
 }
 
-static int take_record(Member *member, const Record *record) {
+static int take_record(Target *target, const Record *record) {
         const bool is_there = !record->is_deleted && !record->is_bad;
-        Found *found = &member->found;
+        Found *found = &target->found;
 
         switch (record->key.kind) {
         case RECORD_UNIT:
@@ -290,39 +418,39 @@ static int take_record(Member *member, const Record *record) {
                 return placement_record_assign(
                         is_there ? &record->placement : &(PlacementRecord){ 0 }, &found->placement);
         default:
-                for (size_t i = 0; i < member->machines.n_items; i++)
-                        if (streq(member->machines.items[i], record->key.machine))
-                                return take_state(member, &member->copies[i], record);
+                for (size_t i = 0; i < target->machines.n_items; i++)
+                        if (streq(target->machines.items[i], record->key.machine))
+                                return take_state(target, &target->copies[i], record);
                 return 0;
         }
 }
 
 static void on_reset(RegistryFollow *follow) {
-        member_clear(container_of(follow, Member, follow));
+        target_clear(container_of(follow, Target, follow));
 }
 
 static void on_record(RegistryFollow *follow, const Record *record) {
-        Member *member = container_of(follow, Member, follow);
+        Target *target = container_of(follow, Target, follow);
 
-        if (take_record(member, record) < 0) {
+        if (take_record(target, record) < 0) {
                 registry_follow_stop(follow);
-                timer_set_in(member->set->agent->loop, &member->timer, RETRY_US);
+                timer_set_in(target->set->agent->loop, &target->timer, RETRY_US);
         } else if (follow->is_synced)
-                member_update(member);
+                target_update(target);
 }
 
 static void on_synced(RegistryFollow *follow, int64_t revision) {
         (void)revision;
-        member_update(container_of(follow, Member, follow));
+        target_update(container_of(follow, Target, follow));
 }
 
 /* Following */
 
-static int member_follow(Member *member) {
+static int target_follow(Target *target) {
         static const RegistryFollowFns fns = { .on_reset = on_reset,
                                                .on_record = on_record,
                                                .on_synced = on_synced };
-        const char *name = member->name, *twin;
+        const char *name = target->name, *twin;
         RegistryFollowKey keys[FOLLOWED_MAX] = { { .key = { RECORD_UNIT, .unit = name } },
                                                  { .key = { RECORD_PLACEMENT, .unit = name } },
                                                  { .key = { RECORD_JOB, .unit = name } } };
@@ -332,23 +460,23 @@ static int member_follow(Member *member) {
         for (size_t i = 0; i < QUADLET_TWINS_MAX && (twin = quadlet_other_name(name, i, &rooms[i]));
              i++)
                 keys[n++].key = (RecordKey){ RECORD_UNIT, .unit = twin };
-        if (*member->file)
-                keys[n++] = (RegistryFollowKey){ { RECORD_FILE, .unit = member->file },
+        if (*target->file)
+                keys[n++] = (RegistryFollowKey){ { RECORD_FILE, .unit = target->file },
                                                  .is_list_only = true };
-        for (size_t i = 0; i < member->machines.n_items; i++)
-                keys[n++].key = (RecordKey){ RECORD_STATE, member->machines.items[i], name };
-        return registry_follow_start(member->set->agent->registry, &member->follow, keys, n, &fns);
+        for (size_t i = 0; i < target->machines.n_items; i++)
+                keys[n++].key = (RecordKey){ RECORD_STATE, target->machines.items[i], name };
+        return registry_follow_start(target->set->agent->registry, &target->follow, keys, n, &fns);
 }
 
-static int list_machines(Member *member, StrList *ret_machines) {
-        const PlacementRecord *placement = &member->found.placement;
+static int list_machines(Target *target, StrList *ret_machines) {
+        const PlacementRecord *placement = &target->found.placement;
         int r = 0;
 
-        if (is_global(member) && member->found.record.desired != JOB_STATE_INACTIVE) {
-                sweep_start(&member->sweep);
-                return strlist_copy(&member->sweep.names, ret_machines);
+        if (is_global(target) && target->found.record.desired != JOB_STATE_INACTIVE) {
+                sweep_start(&target->sweep);
+                return strlist_copy(&target->sweep.names, ret_machines);
         }
-        sweep_stop(&member->sweep);
+        sweep_stop(&target->sweep);
         if (placement->machine)
                 r = strlist_add(ret_machines, placement->machine);
         return r == 0 && placement->from ? strlist_add_once(ret_machines, placement->from) : r;
@@ -356,93 +484,93 @@ static int list_machines(Member *member, StrList *ret_machines) {
 
 /* If the records point to other records than those that are watched, stops the watcher and notes the
  * new ones. */
-static int member_redirect(Member *member) {
+static int target_redirect(Target *target) {
         _cleanup_(strlist_done) StrList machines = { 0 };
         _cleanup_(freep) Copy *copies = NULL;
-        Found *found = &member->found;
+        Found *found = &target->found;
 
         if (!found->name) {
-                sweep_stop(&member->sweep);
+                sweep_stop(&target->sweep);
                 return 0;
         }
-        if (list_machines(member, &machines) < 0)
+        if (list_machines(target, &machines) < 0)
                 return -ENOMEM;
-        if (streq(found->name, member->name) && streq(found->record.file, member->file) &&
-            strlist_equals(&machines, &member->machines))
+        if (streq(found->name, target->name) && streq(found->record.file, target->file) &&
+            strlist_equals(&machines, &target->machines))
                 return 0;
         copies = calloc(machines.n_items + 1, sizeof(Copy));
         if (!copies)
                 return -ENOMEM;
 
-        registry_follow_stop(&member->follow);
-        free(member->name);
-        member->name = TAKE(found->name);
-        memcpy(member->file, found->record.file, sizeof(member->file));
-        member_clear(member);
-        strlist_done(&member->machines);
-        free(member->copies);
-        member->copies = TAKE(copies);
-        member->machines = machines;
+        registry_follow_stop(&target->follow);
+        free(target->name);
+        target->name = TAKE(found->name);
+        memcpy(target->file, found->record.file, sizeof(target->file));
+        target_clear(target);
+        strlist_done(&target->machines);
+        free(target->copies);
+        target->copies = TAKE(copies);
+        target->machines = machines;
         machines = (StrList){ 0 };
         return 0;
 }
 
-static void member_update(Member *member) {
-        if (is_synced(member) && member_redirect(member) < 0)
-                registry_follow_stop(&member->follow);
-        if (!member->follow.registry && member_follow(member) < 0)
-                timer_set_in(member->set->agent->loop, &member->timer, RETRY_US);
-        if (is_synced(member))
-                member_query(member);
-        member->set->changed(member->set);
+static void target_update(Target *target) {
+        if (is_synced(target) && target_redirect(target) < 0)
+                registry_follow_stop(&target->follow);
+        if (!target->follow.registry && target_follow(target) < 0)
+                timer_set_in(target->set->agent->loop, &target->timer, RETRY_US);
+        if (is_synced(target))
+                target_query(target);
+        target->set->changed(target->set);
 }
 
-static void on_member_timer(LoopTimer *timer) {
-        member_update(container_of(timer, Member, timer));
+static void on_target_timer(LoopTimer *timer) {
+        target_update(container_of(timer, Target, timer));
 }
 
 static Readiness judge_machines(const Sweep *sweep) {
-        return judge_copies(container_of(sweep, Member, sweep));
+        return judge_copies(container_of(sweep, Target, sweep));
 }
 
 static void on_machines(Sweep *sweep) {
-        member_update(container_of(sweep, Member, sweep));
+        target_update(container_of(sweep, Target, sweep));
 }
 
-static Member *member_new(AwaitedSet *set, const char *name) {
-        Member *member = calloc(1, sizeof(*member));
+static Target *target_new(AwaitedSet *set, const char *name) {
+        Target *target = calloc(1, sizeof(*target));
 
-        if (!member)
+        if (!target)
                 return NULL;
-        *member = (Member){ .set = set,
+        *target = (Target){ .set = set,
                             .name = strdup(name),
                             .copies = calloc(1, sizeof(Copy)),
-                            .timer.fn = on_member_timer,
+                            .timer.fn = on_target_timer,
                             .sweep = { set->agent, RECORD_MACHINE, .n_max = MACHINES_MAX,
                                        .judge = judge_machines, .changed = on_machines } };
-        if (member->name && member->copies && member_follow(member) == 0)
-                return member;
-        free(member->name);
-        free(member->copies);
-        free(member);
+        if (target->name && target->copies && target_follow(target) == 0)
+                return target;
+        free(target->name);
+        free(target->copies);
+        free(target);
         return NULL;
 }
 
-static void member_free(Member *member) {
-        if (!member)
+static void target_free(Target *target) {
+        if (!target)
                 return;
-        if (member->query) {
-                member->query->member = NULL;
-                store_cancel(&member->query->request);
+        if (target->query) {
+                target->query->target = NULL;
+                store_cancel(&target->query->request);
         }
-        registry_follow_stop(&member->follow);
-        sweep_stop(&member->sweep);
-        timer_clear(&member->timer);
-        member_clear(member);
-        strlist_done(&member->machines);
-        free(member->copies);
-        free(member->name);
-        free(member);
+        registry_follow_stop(&target->follow);
+        sweep_stop(&target->sweep);
+        timer_clear(&target->timer);
+        target_clear(target);
+        strlist_done(&target->machines);
+        free(target->copies);
+        free(target->name);
+        free(target);
 }
 
 /* Templates */
@@ -453,8 +581,8 @@ static Readiness judge_instances(const Sweep *sweep) {
         bool is_open = false;
 
         for (size_t i = 0; i < INSTANCES_MAX; i++) {
-                const Readiness readiness = awaited->members[i]
-                                                    ? member_readiness(awaited->members[i])
+                const Readiness readiness = awaited->targets[i]
+                                                    ? target_readiness(awaited->targets[i])
                                                     : READINESS_STOPPED;
 
                 is_open |= readiness == READINESS_UNKNOWN;
@@ -470,12 +598,12 @@ static void on_instances(Sweep *sweep) {
 
         for (size_t i = 0; i < INSTANCES_MAX; i++) {
                 const char *name = i < sweep->names.n_items ? sweep->names.items[i] : NULL;
-                Member **member = &awaited->members[i];
+                Target **target = &awaited->targets[i];
 
-                if (*member && !streq_optional((*member)->name, name))
-                        member_free(TAKE(*member));
-                if (!*member && name && wait_for_means(awaited->name, name))
-                        *member = member_new(awaited->set, name);
+                if (*target && !streq_optional((*target)->name, name))
+                        target_free(TAKE(*target));
+                if (!*target && name && wait_for_means(awaited->name, name))
+                        *target = target_new(awaited->set, name);
         }
         awaited->set->changed(awaited->set);
 }
@@ -487,8 +615,8 @@ static int awaited_start(Awaited *awaited) {
         if (unit_name_check(awaited->name, NULL) < 0)
                 return 0;
         if (!unit_name_is_template(awaited->name)) {
-                awaited->members[0] = member_new(awaited->set, awaited->name);
-                return awaited->members[0] ? 0 : -ENOMEM;
+                awaited->targets[0] = target_new(awaited->set, awaited->name);
+                return awaited->targets[0] ? 0 : -ENOMEM;
         }
 
         awaited->prefix = strndup(awaited->name, strcspn(awaited->name, "@") + 1);
@@ -506,12 +634,12 @@ static void awaited_catch_up(Awaited *awaited, int64_t revision) {
                 return;
         awaited->revision = revision;
         for (size_t i = 0; i < INSTANCES_MAX; i++) {
-                Member *member = awaited->members[i];
+                Target *target = awaited->targets[i];
 
-                if (!member || member->follow.revision >= revision)
+                if (!target || target->follow.revision >= revision)
                         continue;
-                registry_follow_stop(&member->follow);
-                member_update(member);
+                registry_follow_stop(&target->follow);
+                target_update(target);
         }
 }
 
@@ -542,7 +670,7 @@ void awaited_unref(Awaited *awaited) {
         if (!awaited || --awaited->n_refs > 0)
                 return;
         for (size_t i = 0; i < INSTANCES_MAX; i++)
-                member_free(awaited->members[i]);
+                target_free(awaited->targets[i]);
         sweep_stop(&awaited->sweep);
         list_remove(&awaited->node);
         free(awaited->prefix);
@@ -554,7 +682,7 @@ Readiness awaited_readiness(const Awaited *awaited) {
                 return READINESS_UNKNOWN;
         if (awaited->prefix)
                 return sweep_readiness(&awaited->sweep);
-        return awaited->members[0] ? member_readiness(awaited->members[0]) : READINESS_MISSING;
+        return awaited->targets[0] ? target_readiness(awaited->targets[0]) : READINESS_MISSING;
 }
 
 void awaited_set_turn(AwaitedSet *set) {
@@ -565,7 +693,7 @@ void awaited_set_turn(AwaitedSet *set) {
         set->contact_us = is_connected ? loop_now_us(set->agent->loop) : 0;
         FOREACH_IN_LIST (Awaited, awaited, &set->all, node)
                 for (size_t i = 0; i < INSTANCES_MAX; i++)
-                        if (awaited->members[i])
-                                member_update(awaited->members[i]);
+                        if (awaited->targets[i])
+                                target_update(awaited->targets[i]);
         set->changed(set);
 }

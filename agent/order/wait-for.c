@@ -26,7 +26,7 @@
 
 #include "agent/feature-table.h"
 #include "agent/order/awaited.h"
-#include "agent/order/started.h"
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/needs.h"
 
@@ -35,6 +35,8 @@ enum {
         PROGRESS_MAX_US = 5 * LIMIT_US, /* later progress does not extend a wait */
         ALONE_POLL_US = 500 * US_PER_MS,
         NEEDED_MAX = 32, /* units whose option is inherited */
+        STARTED_RETRY_MIN_US = 200 * US_PER_MS,
+        STARTED_RETRY_MAX_US = 10 * US_PER_S,
 };
 
 typedef enum GatePhase {
@@ -44,6 +46,20 @@ typedef enum GatePhase {
         GATE_ALONE,
         GATE_PASSED,
 } GatePhase;
+
+/* Writes started/<unit>, by which any machine can tell the first start of a version from later ones,
+ * whatever has been booted or moved since. */
+typedef struct Started {
+        AgentUnit *unit; /* back pointer */
+        RegistryFollow follow;
+        RegistryWrite write;
+        LoopTimer retry;
+        StrList files;    /* of the record, as last read */
+        int64_t revision; /* of the record; 0 = none */
+        unsigned n_failures;
+        bool has_unit;              /* the cluster has the unit */
+        char file[UNIT_HASH_BYTES]; /* that is to be recorded; empty = none is */
+} Started;
 
 /* One of the names. */
 typedef struct GateItem {
@@ -76,7 +92,113 @@ typedef struct Gates {
 DEFINE_AGENT_STATE(gates_of, Gates, wait_for_feature)
 DEFINE_UNIT_OBJECT(gate, Gate, wait_for_feature)
 
-/* The object */
+/* started/<unit> is read, and written if it lacks the content. After a failure it is read again. */
+
+static bool started_is_busy(const Started *started) {
+        return *started->file != '\0';
+}
+
+static void started_retry(Started *started) {
+        Loop *loop = started->unit->agent->loop;
+
+        timer_set_in(loop, &started->retry,
+                     backoff_next_us(&started->n_failures, loop_env(loop), STARTED_RETRY_MIN_US,
+                                     STARTED_RETRY_MAX_US));
+}
+
+static void started_finish(Started *started) {
+        *started->file = '\0';
+        started->n_failures = 0;
+        agent_mark(started->unit);
+}
+
+static void on_started_written(RegistryWrite *write, int status, int64_t revision) {
+        Started *started = container_of(write, Started, write);
+
+        (void)revision;
+        if (started->unit->agent->is_closing)
+                return;
+        if (status == 0 && strlist_has(&started->files, started->file))
+                started_finish(started);
+        else
+                started_retry(started);
+}
+
+static int started_write(Started *started) {
+        const AgentUnit *unit = started->unit;
+        int r = strlist_add(&started->files, started->file);
+
+        if (r < 0)
+                return r;
+        while (started->files.n_items > VERSIONS_MAX)
+                strlist_remove(&started->files, started->files.items[0]);
+        agent_begin_swap(unit, &started->write, RECORD_STARTED, started->revision, false);
+        registry_write_if_present(&started->write, (RecordKey){ RECORD_UNIT, .unit = unit->name });
+        registry_write_put(&started->write, &(Record){ { RECORD_STARTED, .unit = unit->name },
+                                                       .started.files = started->files });
+        return registry_write_commit(&started->write, on_started_written);
+}
+
+static void on_started_reset(RegistryFollow *follow) {
+        Started *started = container_of(follow, Started, follow);
+
+        strlist_done(&started->files);
+        started->revision = 0;
+        started->has_unit = false;
+}
+
+/* A record that cannot be read is overwritten. */
+static void on_started_record(RegistryFollow *follow, const Record *record) {
+        Started *started = container_of(follow, Started, follow);
+
+        if (record->key.kind == RECORD_UNIT) {
+                started->has_unit = true;
+                return;
+        }
+        started->revision = record->mod_revision;
+        if (strlist_copy(&record->started.files, &started->files) < 0)
+                registry_follow_restart(follow);
+}
+
+static void on_started_synced(RegistryFollow *follow, int64_t revision) {
+        Started *started = container_of(follow, Started, follow);
+
+        (void)revision;
+        registry_follow_stop(follow);
+        if (!started->has_unit || strlist_has(&started->files, started->file))
+                started_finish(started);
+        else if (started_write(started) < 0)
+                started_retry(started);
+}
+
+static void started_read(LoopTimer *timer) {
+        static const RegistryFollowFns fns = { .on_reset = on_started_reset,
+                                               .on_record = on_started_record,
+                                               .on_synced = on_started_synced };
+        Started *started = container_of(timer, Started, retry);
+        const AgentUnit *unit = started->unit;
+        const RegistryFollowKey keys[] = {
+                { .key = { RECORD_UNIT, .unit = unit->name }, .is_list_only = true },
+                { .key = { RECORD_STARTED, .unit = unit->name }, .is_list_only = true },
+        };
+
+        if (registry_follow_start(unit->agent->registry, &started->follow, keys, ELEMENTSOF(keys),
+                                  &fns) < 0)
+                started_retry(started);
+}
+
+/* Has the record name the content of the unit's assignment. The unit is marked when that is done. */
+static void started_note(Started *started, AgentUnit *unit) {
+        const bool was_busy = started_is_busy(started);
+
+        started->unit = unit;
+        started->retry.fn = started_read;
+        memcpy(started->file, unit->assignment.file, sizeof(started->file));
+        if (!was_busy)
+                started_read(&started->retry);
+}
+
+/* The gate */
 
 static void on_timer(LoopTimer *timer) {
         agent_mark_work(container_of(timer, Gate, timer)->unit);
@@ -113,15 +235,25 @@ static void gate_leave(Gate *gate, GatePhase phase) {
                 gate_say(gate, "");
 }
 
-static void gate_free(AgentUnit *unit) {
-        Gate *gate = TAKE(*gate_slot(unit));
+/* The agent's scope cancels a write. */
+static void gate_close(AgentUnit *unit) {
+        Gate *gate = gate_of(unit);
 
         if (!gate)
                 return;
         *gate->text = '\0';
         gate_leave(gate, GATE_IDLE);
-        started_done(&gate->started);
-        free(gate);
+        registry_follow_stop(&gate->started.follow);
+        timer_clear(&gate->started.retry);
+}
+
+static void gate_free(AgentUnit *unit) {
+        if (!gate_of(unit))
+                return;
+        gate_close(unit);
+        registry_write_clear(&gate_of(unit)->started.write);
+        strlist_done(&gate_of(unit)->started.files);
+        free(TAKE(*gate_slot(unit)));
 }
 
 /* The names */
@@ -506,16 +638,6 @@ static unsigned wait_for_uses(const AgentUnit *unit) {
                (is_waiting(unit) && !*gate->text ? AGENT_USES_TIME : 0);
 }
 
-static void wait_for_close(AgentUnit *unit) {
-        Gate *gate = gate_of(unit);
-
-        if (!gate)
-                return;
-        *gate->text = '\0';
-        gate_leave(gate, GATE_IDLE);
-        started_close(&gate->started);
-}
-
 const AgentFeature wait_for_feature = {
         .unit_bytes = sizeof(Gate *),
         .agent_bytes = sizeof(Gates),
@@ -527,7 +649,7 @@ const AgentFeature wait_for_feature = {
         .request_done = wait_for_request_done,
         .report = wait_for_report,
         .uses = wait_for_uses,
-        .close = wait_for_close,
+        .close = gate_close,
         .free = gate_free,
 };
 

@@ -13,9 +13,7 @@
 #include <stdio.h>
 #include <syslog.h>
 
-#include "agent/feature-table.h"
-#include "agent/units/exclusive.h"
-#include "agent/units/request-note.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 enum { NAMES_MAX = 5, RETRY_US = US_PER_S };

@@ -18,8 +18,7 @@
 
 #include <syslog.h>
 
-#include "agent/feature-table.h"
-#include "agent/units/request-note.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 enum { CLAIM_US = 30 * US_PER_S /* for a leader, or the next one, to notice it */ };

@@ -23,10 +23,7 @@
 #include <syslog.h>
 
 #include "agent/core/state.h"
-#include "agent/feature-table.h"
-#include "agent/units/dependencies.h"
-#include "agent/units/reach.h"
-#include "agent/units/socket.h"
+#include "agent/units/units.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/unit/active-state.h"
@@ -51,6 +48,14 @@ typedef enum Withdrawal {
         WITHDRAWAL_NOTICE,
         WITHDRAWAL_OVER,
 } Withdrawal;
+
+/* Can other machines reach the unit's ports? One that nothing listens on yet counts as reachable. */
+typedef enum Reach {
+        REACH_ALL,     /* or it cannot be known */
+        REACH_PENDING, /* some port is not open yet */
+        REACH_SOME,
+        REACH_NONE,
+} Reach;
 
 /* A unit with Port=. */
 typedef struct Announcement {
@@ -208,6 +213,56 @@ static void read_address(Announcement *announcement) {
                                  : "this machine knows no IP address of its own; set public_ip");
 }
 
+/* With REACH_SOME and REACH_NONE, `ret_reason` says what to change. Only a loopback address or the wrong
+ * family counts against a socket: any other address may be the target of a NAT. */
+static Reach reach_find(const Announcement *announcement, Diag *ret_reason) {
+        const char *address = address_of(announcement), *own_network = announcement->own_network;
+        const EndpointPorts *ports = &announcement->ports;
+        const Host *host = announcement->unit->agent->host;
+        const int family = strchr(address, ':') ? AF_INET6 : AF_INET;
+        HostListening cause = HOST_LISTENING_UNKNOWN;
+        const EndpointPort *closed = NULL;
+        size_t n_open = 0;
+
+        if (ports->place != ENDPOINT_ON_MACHINE || !*address || begins_with(address, "127.") ||
+            streq(address, "::1"))
+                return REACH_ALL;
+        FOREACH_IN_ARRAY (const EndpointPort, port, ports->items, ports->n_items) {
+                const HostListening found = host_find_listener(host, family, port->number,
+                                                               port->is_udp);
+
+                n_open += found == HOST_LISTENING_OUTSIDE || found == HOST_LISTENING_UNKNOWN;
+                if (!closed &&
+                    (found == HOST_LISTENING_LOOPBACK || found == HOST_LISTENING_OTHER_FAMILY ||
+                     (found == HOST_LISTENING_NOWHERE && own_network))) {
+                        closed = port;
+                        cause = found;
+                }
+        }
+        if (!closed)
+                return n_open == ports->n_items ? REACH_ALL : REACH_PENDING;
+
+        if (cause == HOST_LISTENING_NOWHERE)
+                (void)diag_set(
+                        ret_reason, 0,
+                        "port %u is in a network of its own; remove %s=, or let a socket unit listen for it",
+                        closed->number, own_network);
+        else
+                (void)diag_set(
+                        ret_reason, 0,
+                        "port %u is open %s only; set ListenStream=, or the program's bind or listen address, to %s or to all addresses",
+                        closed->number,
+                        cause == HOST_LISTENING_LOOPBACK ? "on the loopback"
+                        : family == AF_INET              ? "for IPv6"
+                                                         : "for IPv4",
+                        address);
+        /* Whoever has made a namespace may have forwarded the port into it, too. */
+        return n_open > 0 || (cause == HOST_LISTENING_NOWHERE &&
+                              streq(own_network, "NetworkNamespacePath"))
+                       ? REACH_SOME
+                       : REACH_NONE;
+}
+
 /* A unit without a check may still be setting itself up, as databases do on the loopback. */
 static bool has_failed(const Announcement *announcement) {
         return announcement->reach == REACH_NONE &&
@@ -219,9 +274,7 @@ static void look_at_ports(Announcement *announcement) {
         const AgentUnit *unit = announcement->unit;
         Diag reason = { 0 };
 
-        announcement->reach = reach_find(unit->agent->host, &announcement->ports,
-                                         address_of(announcement), announcement->own_network,
-                                         &reason);
+        announcement->reach = reach_find(announcement, &reason);
         if (*reason.message)
                 (void)diag_wrap(&reason, 0, "%s",
                                 has_failed(announcement) ? ENDPOINT_REASON

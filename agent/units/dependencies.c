@@ -18,15 +18,12 @@
  * or is moved by a drain or rebalance.
  */
 
-#include "agent/units/dependencies.h"
-
 #include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/moves/wait.h"
-#include "agent/units/templates.h"
+#include "agent/units/units.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/once.h"
 #include "lib/unit/options/requirements.h"

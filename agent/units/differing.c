@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* Each unit has a note of the request for which it has its content, and of that assignment's revision
- * (request-note.h). An assignment with other content that is older in both comes from a backup. The
+/* The agent: a unit that runs content from a later request than its assignment's, because the store was
+ * restored, is left running until the next request. All its replicas find that out at the same moment,
+ * and would otherwise restart together.
+ *
+ * Each unit has a note of the request for which it has its content, and of that assignment's revision
+ * (request-note.c). An assignment with other content that is older in both comes from a backup. The
  * note then takes the assignment's request instead, and the unit differs until a later one: a restored
  * etcd uses the lost generations again. After `fleetd restore` all revisions are higher; there, the note
  * is known to be from a lower epoch.
@@ -10,13 +14,9 @@
  * unit.
  */
 
-#include "agent/units/differing.h"
-
 #include <syslog.h>
 
-#include "agent/feature-table.h"
-#include "agent/units/exclusive.h"
-#include "agent/units/request-note.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/model/health.h"
 

@@ -37,11 +37,9 @@
 #include <syslog.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
 #include "agent/moves/wait.h"
 #include "agent/restore/followers.h"
-#include "agent/units/exclusive.h"
-#include "agent/units/socket.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/unit/options/requirements.h"
 

@@ -17,7 +17,7 @@
 #include <syslog.h>
 
 #include "agent/feature-table.h"
-#include "agent/moves/copy-watch.h"
+#include "agent/moves/wait.h"
 #include "agent/units/job-file.h"
 #include "agent/units/job-runs.h"
 #include "lib/base/log.h"

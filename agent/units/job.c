@@ -39,12 +39,8 @@
 #include <syslog.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/units/dependencies.h"
-#include "agent/units/differing.h"
-#include "agent/units/exclusive.h"
 #include "agent/units/job-runs.h"
-#include "agent/units/job.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 enum { JOB_RETRY_US = 500 * US_PER_MS /* when out of memory */ };

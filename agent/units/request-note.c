@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 
-/* The note is the target of a symbolic link ("17 950", "12 804 differs", "17 950 loaded"), which takes
+/* The agent: what the next run of the daemon must know about a unit's request, even without a state in
+ * the store.
+ *
+ * The note is the target of a symbolic link ("17 950", "12 804 differs", "17 950 loaded"), which takes
  * no block of /run.
  *
  * The states also say that a request to only load the unit has been carried out, but they end with the
@@ -11,8 +14,6 @@
  * later start completes that restart, so the next run does not interrupt a slow one to repeat it.
  */
 
-#include "agent/units/request-note.h"
-
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -22,7 +23,7 @@
 #include <unistd.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 
 enum { TARGET_BYTES = 56 };

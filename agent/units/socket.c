@@ -9,13 +9,10 @@
  * service is stopped once: if something else starts it at once, systemd's refusal is reported.
  */
 
-#include "agent/units/socket.h"
-
 #include <errno.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/units/dependencies.h"
+#include "agent/units/units.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/unit-name.h"
 

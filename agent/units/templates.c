@@ -11,14 +11,11 @@
  * does not have it, or the machine has one of its own.
  */
 
-#include "agent/units/templates.h"
-
 #include <errno.h>
 #include <stdio.h>
 
 #include "agent/core/step.h"
-#include "agent/feature-table.h"
-#include "agent/units/socket.h"
+#include "agent/units/units.h"
 #include "lib/unit/needs.h"
 #include "lib/unit/unit-name.h"
 

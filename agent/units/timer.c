@@ -25,15 +25,11 @@
  * the same order, so that its service can end a run.
  */
 
-#include "agent/units/timer.h"
-
 #include <errno.h>
 #include <syslog.h>
 
-#include "agent/feature-table.h"
-#include "agent/units/exclusive.h"
 #include "agent/units/job-runs.h"
-#include "agent/units/job.h"
+#include "agent/units/units.h"
 #include "lib/base/log.h"
 #include "lib/unit/activation.h"
 #include "lib/unit/once.h"

@@ -187,7 +187,7 @@ typedef struct TriesRecord {
 DECLARE_RECORD(TriesRecord, tries_record)
 
 /* started/<unit>: the contents with which a unit has been started after its WaitFor=
- * (agent/order/started.h). Not on a lease. Written by the agents that start it; deleted with the
+ * (agent/order/wait-for.c). Not on a lease. Written by the agents that start it; deleted with the
  * unit. */
 typedef struct StartedRecord {
         StrList files; /* their hashes, the newest last; at most VERSIONS_MAX are written */
